@@ -52,10 +52,10 @@ class Check {
   readonly #budget: CheckBudget;
   readonly #decidedBy: Partial<Record<Tier, number>> = {};
   /**
-   * For each partition (group of keys), keyed by its first row in the operation table: the row at
-   * which replaying the operations in their recorded order failed.
+   * Where replaying a partition (group of keys) in its recorded order failed. Maps the partition's
+   * first row in the operation table to the row that failed.
    */
-  readonly #suspects = new Map<number, number>();
+  readonly #replayFailureRows = new Map<number, number>();
 
   constructor(history: History, compiled: CompiledHistory, options: CheckOptions) {
     this.#history = history;
@@ -77,20 +77,26 @@ class Check {
       if (verdict === null) undecided.push(partition);
       else if (verdict !== "order") return verdict;
     }
-    const searched = searchRoundRobin(compiled, undecided, this.#budget);
-    if (searched.violation !== null) return searched.violation;
+    const searchResult = searchRoundRobin(compiled, undecided, this.#budget);
+    if (searchResult.violation !== null) return searchResult.violation;
     const violation = checkRevisionOrder(compiled) ?? this.#checkWatches();
     if (violation !== null) return violation;
-    if (searched.undecided.length > 0) return this.#unknown(searched.why, searched.undecided);
-    for (const tier of TIERS) this.#count(tier, searched.decidedBy[tier] ?? 0);
+    if (searchResult.undecided.length > 0) {
+      return this.#unknown(searchResult.why, searchResult.undecided);
+    }
+    for (const tier of TIERS) this.#addDecidedCount(tier, searchResult.decidedBy[tier] ?? 0);
     return this.#linearizable();
   }
 
-  #count(tier: Tier, partitions: number): void {
+  #addDecidedCount(tier: Tier, partitions: number): void {
     if (partitions === 0) return;
     this.#decidedBy[tier] = (this.#decidedBy[tier] ?? 0) + partitions;
   }
 
+  /**
+   * Returns a verdict if the partition has a phantom read (a read of a value that was never
+   * written), and otherwise null.
+   */
   #findPhantom(partition: Partition): Verdict | null {
     const compiled = this.#compiled;
     const phantom = findPhantom(compiled, partition);
@@ -123,13 +129,13 @@ class Check {
       const window = smallestWindow(compiled, partition, { rows: zones.rows });
       if (window !== null) return windowViolation(compiled, partition, window, "zones");
     }
-    if (suspect !== -1) this.#suspects.set(partition.firstRow, suspect);
+    if (suspect !== -1) this.#replayFailureRows.set(partition.firstRow, suspect);
     const window = suspect === -1 ? null : smallestWindow(compiled, partition, { suspect });
     return window === null ? null : windowViolation(compiled, partition, window, "witness");
   }
 
   #recordDecision(tier: Tier): "order" {
-    this.#count(tier, 1);
+    this.#addDecidedCount(tier, 1);
     this.#budget.recordDecision();
     return "order";
   }
@@ -162,7 +168,9 @@ class Check {
 
   #unknown(why: UnknownWhy, undecided: readonly Partition[]): Unknown {
     const { keys, counts } = this.#compiled;
-    const cells = undecided.flatMap(({ firstCell, endCell }) => keys.slice(firstCell, endCell));
+    const undecidedKeys = undecided.flatMap(({ firstCell, endCell }) =>
+      keys.slice(firstCell, endCell),
+    );
     const reasons: Readonly<Record<UnknownWhy, string>> = {
       time: "the time limit was reached",
       steps: "the step limit was reached",
@@ -174,16 +182,16 @@ class Check {
       kind: "unknown",
       why,
       explanation: `${groups} are undecided: ${reasons[why]}.${this.#describeSuspect(undecided)}`,
-      keys: cells.slice(0, KEYS_REPORTED_MAX),
+      keys: undecidedKeys.slice(0, KEYS_REPORTED_MAX),
       counts,
     };
   }
 
-  /** A hint about where to look, when nothing could be proven. */
+  /** Names the operation at which the recorded order failed, as a hint for an `unknown` verdict. */
   #describeSuspect(undecided: readonly Partition[]): string {
     const { operations, table } = this.#compiled;
     for (const { firstRow } of undecided) {
-      const suspect = this.#suspects.get(firstRow);
+      const suspect = this.#replayFailureRows.get(firstRow);
       const operation = operations[table.source[suspect ?? -1] ?? -1];
       if (operation === undefined) continue;
       const what = `${operation.client}'s "${describeOperation(operation)}" at ${operation.call}`;
@@ -204,8 +212,9 @@ interface SearchResult {
 }
 
 /**
- * Decides partitions by search. Both algorithms run on each partition in round-robin slices that
- * grow every round, so that a hard key cannot hide a violation on an easy one.
+ * Decides partitions by running both search algorithms on each. Partitions take turns, each for a
+ * slice of steps that doubles every round, so that a hard key cannot hide a violation on an easy
+ * one.
  */
 function searchRoundRobin(
   compiled: CompiledHistory,
@@ -239,14 +248,18 @@ function searchRoundRobin(
   return { violation: null, decidedBy, undecided, why: why ?? "steps" };
 }
 
-/** The memo size of each search. All searches together get the memory of two full-size memos. */
+/**
+ * The number of slots in each search's memo (its cache of visited states). Memos shrink as the
+ * number of partitions grows, so that together they use about as much memory as two full-size
+ * memos.
+ */
 function memoSlots(partitions: number): number {
   let slots = MEMO_SLOTS_MAX;
   for (let share = partitions; share > 2 && slots > MEMO_SLOTS_MIN; share /= 2) slots /= 2;
   return slots;
 }
 
-/** One partition, and both searches on it. */
+/** Runs both search algorithms, depth-first and just-in-time, on one partition. */
 class PartitionSearch {
   readonly partition: Partition;
   violation: Violation | null = null;
@@ -295,8 +308,8 @@ class PartitionSearch {
   }
 
   get #problem(): PlacementProblem {
-    const known = this.#search?.problem ?? this.#justInTime?.problem;
-    return known ?? partitionProblem(this.#compiled, this.partition);
+    const existingProblem = this.#search?.problem ?? this.#justInTime?.problem;
+    return existingProblem ?? partitionProblem(this.#compiled, this.partition);
   }
 
   #run(search: OrderSearch | JustInTimeSearch, slice: number, budget: CheckBudget): SearchOutcome {
@@ -317,8 +330,8 @@ class PartitionSearch {
   #confirm(search: OrderSearch | JustInTimeSearch, tier: Tier): void {
     const { table } = this.#compiled;
     const { events, rows } = search.problem;
-    const place = ~(events[search.furthest] ?? -1);
-    const furthest = table.end[rows[place] ?? 0] ?? -Infinity;
+    const stuckRowIndex = ~(events[search.furthest] ?? -1);
+    const furthest = table.end[rows[stuckRowIndex] ?? 0] ?? -Infinity;
     const window = smallestWindow(this.#compiled, this.partition, { furthest });
     if (window === null) this.stopReason = "unconfirmed";
     else this.violation = windowViolation(this.#compiled, this.partition, window, tier);

@@ -62,8 +62,8 @@ export class KeySpace {
   }
 
   /**
-   * The keys under `prefix`, shown without it. The namespace shares this client's connections, and
-   * needs no closing.
+   * A view of the keys under `prefix`, in which keys appear without the prefix. The namespace
+   * shares this client's connections, and needs no closing.
    *
    * @throws RequestError `invalid` or `tooLarge`.
    */
@@ -194,9 +194,10 @@ export class KeySpace {
   }
 
   /**
-   * Brings a set of keys back to an earlier state, by writing their old values as new revisions. Skips
-   * locks, keys of ended leases, and keys that change after its preview. More than 100 keys or 256 KiB
-   * are written in parts. If it fails midway, call it again with the same `toRevision`.
+   * Restores a set of keys to an earlier state, by writing their old values as new revisions. Skips
+   * locks, keys whose lease has ended, and keys that change after the revert has computed its
+   * changes. More than 100 keys or 256 KiB are written in several transactions. If it fails midway,
+   * call it again with the same `toRevision`.
    */
   revert(keys: Keys, options: RevertOptions): Promise<RevertResult> {
     return revert(this.#deps, keys, options).catch(rethrowToCaller);

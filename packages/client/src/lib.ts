@@ -1,8 +1,8 @@
 /**
- * The unbundled library, which uses the same `@quorate/wire` classes as the other packages. They
- * import it as `@quorate/client/lib` and `/credentials`. package.json has one export pattern for
- * both, which resolves to this file when running from source, because it must not name a file that
- * the published package lacks.
+ * The client's entry point for the other packages of this repository. It is not bundled, so it
+ * shares their `@quorate/wire` classes. When running from source, both `@quorate/client/lib` and
+ * `@quorate/client/credentials` resolve to this file. package.json covers them with one export
+ * pattern, because it must not name a file that the published package lacks.
  */
 export * from "./credentials.ts";
 export * from "./index.ts";

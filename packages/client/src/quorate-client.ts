@@ -57,7 +57,7 @@ import { NodeSearch } from "./connection/node-search.ts";
 import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
 import { resolveCredentials } from "./security/client-security.ts";
-import { untilNewMembers } from "./admin/member-change.ts";
+import { waitForNewConfiguration } from "./admin/member-change.ts";
 import { limitsLeft } from "./store/call-scope.ts";
 import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
@@ -134,8 +134,8 @@ export class QuorateClient extends KeySpace {
     const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_RULES);
     const security = resolveCredentials(passed, platform);
     const credentials = security?.();
-    const listed = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
-    const endpoints = endpointsArgument(passed.get("endpoints") ?? listed ?? null);
+    const credentialEndpoints = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
+    const endpoints = endpointsArgument(passed.get("endpoints") ?? credentialEndpoints ?? null);
     const clientName = passed.get("clientName") ?? "";
     if (typeof clientName !== "string") throw invalidArgument("clientName", clientName, "text");
     const timeoutMs = passed.timeoutMs(TIMEOUT_MS);
@@ -224,9 +224,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Saves a backup of the whole cluster. A file gets its name only once it is durable and verified.
-   * Rejects with a `BackupError` if the file cannot be written or fails its check, and with whatever
-   * a function `target` throws.
+   * Saves a backup of the whole cluster. A file is renamed to its final name only once it is
+   * durable and verified. Rejects with a `BackupError` if the file cannot be written or fails
+   * verification. If `target` is a function, rejects with whatever it throws.
    */
   saveBackup(target: BackupTarget, options: SaveBackupOptions = {}): Promise<BackupSummary> {
     return orRejected(() => new BackupSaver(this.#calls, target, options).save());
@@ -293,9 +293,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Changes the cluster's membership (Raft §6). A departing member may be stopped only if the result
-   * has `isComplete`. A new member catches up in the background, and a replacement ends after that;
-   * follow them with {@link members}.
+   * Changes the cluster's membership (Raft §6). A departing member may be stopped only if the
+   * result has `isComplete`. A new member catches up in the background, and the member that it
+   * replaces leaves only after that. Use {@link members} to follow the progress.
    */
   changeMembers(
     change: MembersChange,
@@ -324,7 +324,10 @@ export class QuorateClient extends KeySpace {
         timeoutMs: Math.min(remainingLimits().timeoutMs, calls.timeoutMs),
       };
       const pending = { started: started.configurationIndex, departing: checked.id };
-      return { ...started, isComplete: await untilNewMembers(calls, this, pending, limits) };
+      return {
+        ...started,
+        isComplete: await waitForNewConfiguration(calls, this, pending, limits),
+      };
     });
   }
 

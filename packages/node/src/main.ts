@@ -40,7 +40,10 @@ if (commandLine?.kind === "check") {
   process.exitCode = exitCode;
 }
 
-/** Exits when the output is written, even if an application's module has left a timer or socket open. */
+/**
+ * Sets the exit code. After a second for the output to be written, forces the exit, in case an
+ * application's module has left a timer or socket open.
+ */
 function exitWith(code: number): void {
   process.exitCode = code;
   setTimeout(() => process.exit(), 1000).unref();
@@ -75,28 +78,31 @@ async function resolveNodeName(config: NodeConfig): Promise<NodeConfig | null> {
   }
 }
 
-async function run(given: NodeConfig): Promise<void> {
-  const config = await resolveNodeName(given);
+async function run(parsedConfig: NodeConfig): Promise<void> {
+  const config = await resolveNodeName(parsedConfig);
   if (config === null) return;
-  // Values are stored off-heap, so the heap is small, and V8 would run a full collection after
-  // every few megabytes of entries: a fifth of a busy node's time. A process that embeds a node
-  // keeps its own flags.
+  // Let the heap grow further between collections. Values are stored off-heap, so the heap is
+  // small, and by default V8 would run a full collection after every few megabytes of entries,
+  // taking a fifth of a busy node's time. Only the daemon sets these flags, not a process that
+  // embeds a node.
   setFlagsFromString(`--heap-growing-percent=${heapGrowthPercent(memoryLimitBytes())}`);
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   takeOverCollections();
   const destination = openLog(config);
   if (destination === null) return;
   const log = createLogger(config, readableOnTerminal(destination));
-  const current: DaemonState = { server: null };
-  exitOnUnhandled(log, () => (current.server === null ? null : saveLastTrace(current.server)));
+  const daemonState: DaemonState = { server: null };
+  exitOnUnhandled(log, () =>
+    daemonState.server === null ? null : saveLastTrace(daemonState.server),
+  );
   const signals = new SignalHandler(log, () => {
-    void current.server?.reloadTls();
+    void daemonState.server?.reloadTls();
     return destination.reopen();
   });
   log.info({ config }, "starting");
   const notice = memoryNotice(config, memoryLimitBytes());
   if (notice !== null) log[notice.level](notice.text);
-  await serve(config, log, signals, current);
+  await serve(config, log, signals, daemonState);
 }
 
 interface DaemonState {
@@ -113,32 +119,32 @@ async function serve(
   config: NodeConfig,
   log: Logger,
   signals: SignalHandler,
-  current: DaemonState,
+  daemonState: DaemonState,
 ): Promise<void> {
-  current.server = null;
-  const waiting = new AbortController();
+  daemonState.server = null;
+  const waitController = new AbortController();
   try {
-    if (current.application !== undefined) await resetApplication(current.application);
+    if (daemonState.application !== undefined) await resetApplication(daemonState.application);
     else if (config.app !== undefined) {
-      current.application = await loadApplication(config.app);
-      await claimApplication(current.application);
+      daemonState.application = await loadApplication(config.app);
+      await claimApplication(daemonState.application);
     }
     const starting: Promise<QuorateServer> = startServer(config, {
-      ...(current.application === undefined ? {} : { application: current.application }),
+      ...(daemonState.application === undefined ? {} : { application: daemonState.application }),
       log,
       onFailure: (error) => abortOnDiskFailure(log, error),
       onReplaced: (error) => void exitAsReplaced(log, error, starting),
-      onSealed: () => void serve(config, log, signals, current),
-      signal: waiting.signal,
+      onSealed: () => void serve(config, log, signals, daemonState),
+      signal: waitController.signal,
       onWaiting: (address) => {
         log.info({ pid: process.pid, address }, "listening, without data");
-        signals.setServer({ stop: () => stopWaiting(waiting, starting) });
+        signals.setServer({ stop: () => stopWaiting(waitController, starting) });
       },
     });
     const server = await starting;
-    current.server = server;
-    // The daemon is compiled eagerly, and V8 would discard bytecode that rarely runs, such as an
-    // election's.
+    daemonState.server = server;
+    // Keep all bytecode. The daemon is compiled eagerly, and V8 would otherwise discard code that
+    // rarely runs, such as the election code.
     setFlagsFromString("--no-flush-bytecode");
     signals.setServer(server);
     const { listenAddress: address, bootId } = server;
@@ -154,7 +160,7 @@ async function serve(
       exitWith(EXIT.configuration);
       return;
     }
-    if (error === waiting.signal.reason) return;
+    if (error === waitController.signal.reason) return;
     if (!(error instanceof StorageError || error instanceof ListenError)) throw error;
     const exitCode = exitCodeOf(error);
     log.fatal({ code: error.code, exitCode }, error.message);

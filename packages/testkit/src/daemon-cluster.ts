@@ -35,7 +35,10 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
     }
   }
 
-  /** Starts a node of the next unused name, which waits to be added. Resolves when it answers. */
+  /**
+   * Starts a new node with `--join`, so that it waits to be added to the cluster. Resolves once it
+   * answers status requests.
+   */
   async launchJoining(): Promise<Node> {
     const node = await this.#createNext();
     node.members = formatInitialCluster(this.nodes);
@@ -116,8 +119,8 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   converged(): Promise<NodeStatus[]> {
     return this.eventually("all nodes to agree", async () => {
       const statuses = await this.statuses();
-      const end = findLeader(statuses)?.lastLogIndex;
-      const areCaughtUp = statuses.every(({ lastApplied }) => lastApplied === end);
+      const leaderLastIndex = findLeader(statuses)?.lastLogIndex;
+      const areCaughtUp = statuses.every(({ lastApplied }) => lastApplied === leaderLastIndex);
       return areCaughtUp && statuses.length === this.nodes.length ? statuses : null;
     });
   }

@@ -6,7 +6,10 @@ import { killOnExit } from "./process-exit.ts";
 import { QUORATED } from "./quorated.ts";
 
 const LAST_LINES = 5;
-/** Not shorter, because each poll rereads the whole log file. */
+/**
+ * How often to poll the log. Polling faster would be wasteful, because each poll rereads the whole
+ * file.
+ */
 const POLL_INTERVAL_MS = 40;
 
 export type { DaemonExit };
@@ -44,7 +47,10 @@ export class Daemon extends ChildDaemon {
   readonly address: string;
   readonly port: number;
   readonly dataDirectory: string;
-  /** The value of `--initial-cluster`. It lists only this node until its cluster sets it. */
+  /**
+   * The value of `--initial-cluster`. Initially it lists only this node; a `DaemonCluster`
+   * overwrites it.
+   */
   members: string;
   readonly #options: DaemonOptions;
   #lastEnd: DaemonExit | null = null;

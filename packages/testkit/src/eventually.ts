@@ -1,6 +1,6 @@
 import { pause, realTimeMs } from "./real-time.ts";
 
-/** A timeout that no test reaches, however busy the machine is. */
+/** A timeout so long that a passing test never reaches it, however busy the machine is. */
 export const GENEROUS_MS = 60_000;
 
 /** The condition did not hold before the deadline. */

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
 /**
- * A worker that is behind finds the folders already created, which is quicker, so it catches up.
- * The workers therefore collide repeatedly.
+ * Each worker creates the same sequence of folders. A worker that falls behind finds its folders
+ * already there, runs faster, and catches up, so the two keep racing for the same folder.
  */
 const WORKER_SCRIPT = `
   const { parentPort, workerData } = require("node:worker_threads");

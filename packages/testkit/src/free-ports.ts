@@ -5,12 +5,18 @@ import { once } from "node:events";
 import type { Server } from "node:net";
 import { createServer } from "node:net";
 
-/** Below the ephemeral port range, so that a killed node's port is still free when it restarts. */
+/**
+ * Test ports lie below the ephemeral range, so that the system does not reuse a killed node's port
+ * before the node restarts.
+ */
 const FIRST_PORT = 10_000;
 const END_PORT = 20_000;
 const BLOCK_PORTS = 100;
 
-/** An array whose first items need no check for `undefined`, if its length is a small literal. */
+/**
+ * A fixed-length tuple if `Length` is 1, 2 or 3, so that destructuring needs no `undefined` checks.
+ * Otherwise a plain array.
+ */
 export type Tuple<T, Length extends number> = Length extends 1 | 2 | 3
   ? [never, [T], [T, T], [T, T, T]][Length]
   : T[];
@@ -38,21 +44,22 @@ export async function claimPorts(from: number, to: number, count: number): Promi
   throw new Error(`all ports from ${from} to ${to} are claimed`);
 }
 
-let next = 0;
-let end = 0;
+let nextPort = 0;
+let blockEnd = 0;
 
 /** Ports of 127.0.0.1 that were free a moment ago. No port is returned twice. */
 export async function freePorts<Count extends number>(count: Count): Promise<Tuple<number, Count>> {
   const ports: number[] = [];
   while (ports.length < count) {
-    if (next === end) {
+    if (nextPort === blockEnd) {
       const { first } = await claimPorts(FIRST_PORT, END_PORT, BLOCK_PORTS);
-      // A concurrent call may also have claimed a block. The rest of that block stays unused.
-      next = first;
-      end = first + BLOCK_PORTS - 1;
+      // This may overwrite a block that a concurrent call just claimed, which only wastes that
+      // block's remaining ports.
+      nextPort = first;
+      blockEnd = first + BLOCK_PORTS - 1;
     }
-    const port = next;
-    next += 1;
+    const port = nextPort;
+    nextPort += 1;
     const server = await listenOn(port);
     if (server === null) continue;
     await once(server.close(), "close");

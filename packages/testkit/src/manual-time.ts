@@ -6,7 +6,7 @@ import type { ClientPlatform } from "../../client/src/runtime/client-platform.ts
 import { systemPlatform } from "../../client/src/runtime/client-platform.ts";
 import { type NetworkStack, type StackTimer, systemStack } from "@quorate/wire/net";
 
-/** A timeout that no test reaches, however busy the machine is. */
+/** A timeout so long that a passing test never reaches it, however busy the machine is. */
 export const GENEROUS_MS = 60_000;
 const POLL_MS = 2;
 
@@ -87,9 +87,9 @@ class SteppedTime extends ManualTime {
 }
 
 /**
- * A network stack whose clock advances by at most `stepMs` per event loop turn, and per real
- * millisecond. The clock stands still while the process is starved of CPU, so a peer in the same
- * process can always reply before a timeout expires. A larger step shortens long waits.
+ * A network stack whose clock is advanced by `stepMs` on each tick of a real 1 ms interval timer.
+ * The clock stands still while the process is starved of CPU, so a peer in the same process can
+ * always reply before a timeout expires. A larger step shortens long waits.
  */
 export function steppedStack(stepMs = 1): NetworkStack {
   return new SteppedTime(stepMs).stack;

@@ -1,4 +1,7 @@
-/** An external CA for tests: an operator's own, or a signer that uses an unauthorized key. */
+/**
+ * Issues certificates for tests independently of Quorate, to imitate an operator's own CA or an
+ * unauthorized signer.
+ */
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, sign as signBytes, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
@@ -6,7 +9,7 @@ import { elementsOf } from "@quorate/wire/net";
 import { newPrivateKey } from "../../wire/src/pki/parties.ts";
 import type {} from "../../wire/src/pki/web-crypto.ts";
 
-/** In PEM. */
+/** A certificate and its private key, both in PEM. */
 export interface CertificateAndKey {
   readonly cert: string;
   readonly key: string;
@@ -14,7 +17,7 @@ export interface CertificateAndKey {
 
 export interface CertificateOptions {
   readonly name: string;
-  /** Default: it signs itself. */
+  /** Default: the certificate is self-signed. */
   readonly issuer?: CertificateAndKey;
   readonly isCa?: boolean;
   /**
@@ -34,7 +37,10 @@ export interface CertificateOptions {
 
 export const DAY_MS = 86_400_000;
 
-/** OpenSSL validates certificates against the real date. Whole seconds, as in a certificate. */
+/**
+ * The real current time, because OpenSSL validates certificates against it. Truncated to whole
+ * seconds, like the dates in a certificate.
+ */
 export const TODAY_MS: number = new Date().setMilliseconds(0);
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
@@ -86,7 +92,10 @@ function constraintExtensions(
   return [new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 2, 4))];
 }
 
-/** The library issues only version 3. Version 1 has neither a version field nor extensions. */
+/**
+ * Rewrites a certificate as X.509 version 1, which the x509 library cannot issue: removes the
+ * version field and the extensions, and signs it again.
+ */
 function asVersion1(der: Buffer, key: string): Buffer {
   const encode = (tag: number, ...parts: Buffer[]): Buffer => {
     const size = Buffer.concat(parts).length;
@@ -100,7 +109,7 @@ function asVersion1(der: Buffer, key: string): Buffer {
   return encode(0x30, body, algorithm?.encoded ?? Buffer.alloc(0), signature);
 }
 
-/** A revocation list in PEM, valid between these days from now. */
+/** Creates a certificate revocation list in PEM. `days` is its validity period, in days from now. */
 export async function revocationList(
   issuer: CertificateAndKey,
   revoked: readonly CertificateAndKey[],

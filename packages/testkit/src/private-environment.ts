@@ -30,18 +30,21 @@ const ALLOWED_VARIABLES: ReadonlySet<string> = new Set([
   "QUORATE_SEED",
 ]);
 
-/** Tells a child process that its variables come from a test, and not from the user. */
-const IS_PRIVATE = "QUORATE_PRIVATE_ENVIRONMENT";
+/**
+ * This variable is set once the environment is isolated, so that child processes keep the variables
+ * that a test gives them.
+ */
+const ISOLATED_MARKER_VARIABLE = "QUORATE_PRIVATE_ENVIRONMENT";
 
 /**
  * Node.js reads NODE_OPTIONS and NODE_USE_ENV_PROXY at startup, so only a restart undoes them.
  * Either can route requests through a proxy.
  */
 function restartWithoutNodeOptions(): void {
-  const { NODE_OPTIONS, NODE_USE_ENV_PROXY, ...others } = USER_ENVIRONMENT;
+  const { NODE_OPTIONS, NODE_USE_ENV_PROXY, ...remainingVariables } = USER_ENVIRONMENT;
   if (NODE_OPTIONS === undefined && NODE_USE_ENV_PROXY === undefined) return;
   const { execPath, execArgv, argv } = process;
-  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], others);
+  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], remainingVariables);
 }
 
 function createHome(): string {
@@ -55,13 +58,13 @@ function createHome(): string {
   return home;
 }
 
-if (process.env[IS_PRIVATE] === undefined) {
+if (process.env[ISOLATED_MARKER_VARIABLE] === undefined) {
   restartWithoutNodeOptions();
   for (const name of Object.keys(process.env)) {
     if (!ALLOWED_VARIABLES.has(name)) delete process.env[name];
   }
   Object.assign(process.env, {
-    [IS_PRIVATE]: "1",
+    [ISOLATED_MARKER_VARIABLE]: "1",
     HOME: createHome(),
     LANG: process.platform === "darwin" ? "en_US.UTF-8" : "C.UTF-8",
     SHELL: "/bin/sh",

@@ -32,7 +32,8 @@ function installHandlers(): void {
   process.on("exit", cleanAll);
   for (const signal of SIGNALS) {
     process.on(signal, () => {
-      // Another listener decides when to exit, and may need the child processes until then.
+      // Exit only if this is the sole listener. Otherwise the other listener decides when to exit,
+      // and may need the child processes until then.
       if (process.listenerCount(signal) === 1) process.exit(128 + constants.signals[signal]);
     });
   }

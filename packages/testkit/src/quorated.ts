@@ -1,6 +1,9 @@
 import { fileURLToPath } from "node:url";
 
-/** Set to run the sources instead of the build, so that a bug can be injected into them in memory. */
+/**
+ * If this variable is set, tests run the daemon's TypeScript sources instead of its build, so that
+ * a deliberate bug can be injected as they load.
+ */
 const FROM_SOURCES_VARIABLE = "QUORATE_FROM_SOURCES";
 
 const program =
@@ -8,5 +11,8 @@ const program =
     ? "../../../bin/quorated.js"
     : "../../node/src/main.ts";
 
-/** The daemon as users get it, built from the current sources. Run it with `process.execPath`. */
+/**
+ * The path of the `quorated` entry script, by default that of the current build. Run it with
+ * `process.execPath`.
+ */
 export const QUORATED: string = fileURLToPath(new URL(program, import.meta.url));

@@ -1,7 +1,10 @@
-/** Access to real time, for the few cases in which a slow machine cannot make a test fail. */
+/** Access to real time. Use it only where a slow machine cannot make the test fail. */
 import { setTimeout } from "node:timers/promises";
 
-/** The monotonic clock, for reports, histories and lower bounds. Never assert an upper bound. */
+/**
+ * Reads the monotonic clock. Use it to record times, or to assert a minimum duration. Never assert
+ * a maximum duration: that fails on a slow machine.
+ */
 export function realTimeMs(): number {
   return performance.now();
 }

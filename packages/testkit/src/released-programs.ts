@@ -28,7 +28,7 @@ const COMMITS = {
 
 export type Release = keyof typeof COMMITS;
 
-/** The two builds of 0.1. */
+/** The two commits that were released as version 0.1. */
 export const RELEASES: readonly Release[] = ["787ceaa", "179b542"];
 
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
@@ -61,11 +61,13 @@ export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms
     build(commit, folder);
   }
   const embedding = join(folder, "packages/node/dist/embedding/index.js");
-  const inWire = join(folder, "packages/wire/dist/client/index.js");
+  const clientInWirePackage = join(folder, "packages/wire/dist/client/index.js");
   return {
     quorated: join(folder, "packages/node/bin/quorated.js"),
     quorate: join(folder, "packages/cli/bin/quorate.js"),
-    client: existsSync(inWire) ? inWire : join(folder, "packages/client/dist/lib.js"),
+    client: existsSync(clientInWirePackage)
+      ? clientInWirePackage
+      : join(folder, "packages/client/dist/lib.js"),
     embedding: existsSync(embedding) ? embedding : null,
   };
 }
@@ -123,8 +125,8 @@ function build(commit: string, folder: string): void {
 }
 
 /**
- * Stands in for the compiler. That is enough, because the sources use only erasable TypeScript
- * syntax.
+ * Builds `dist` by stripping types instead of running the compiler. That suffices, because the
+ * sources use only erasable TypeScript syntax.
  */
 function stripTypes(packageFolder: string): void {
   for (const file of globSync("**/*.ts", { cwd: join(packageFolder, "src") })) {

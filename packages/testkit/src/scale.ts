@@ -7,8 +7,8 @@ export function scaled(short: number, long: number): number {
 }
 
 /**
- * Whether randomized tests run only their first inputs, as in a plain `npm test`. Assertions that
- * every rare case was reached need all inputs, so they are then skipped and left to CI.
+ * True in a plain `npm test`, where randomized tests try only a sample of their inputs. They then
+ * skip assertions that every rare case was reached; CI runs those with all inputs.
  */
 export const IS_SAMPLE: boolean = process.env["QUORATE_SAMPLE_TESTS"] === "1";
 

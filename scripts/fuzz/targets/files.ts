@@ -69,7 +69,7 @@ function readBackup(input: Uint8Array, size: () => number): string {
 }
 
 function fixHash(input: Uint8Array): Uint8Array {
-  const hashed = input.subarray(0, format.HASH_AT - format.TRAILER_BYTES);
+  const hashed = input.subarray(0, format.HASH_OFFSET - format.TRAILER_BYTES);
   return concatBytes([hashed, createHash("sha256").update(hashed).digest()]);
 }
 

@@ -61,7 +61,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-lost-majority-is-founded-again",
     file: `${NODE}/reservations.ts`,
-    find: "lost.length < majorityOf(founders.length)",
+    find: "droppedFounders.length < majorityOf(founders.length)",
     replace: "true",
     test: INIT,
   },

@@ -87,7 +87,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "overtaken-member-keeps-running",
     file: FORKS,
-    find: "else this.#onContradicted(evidence);",
+    find: "else this.#onSuperseded(evidence);",
     replace: "",
   },
   {
@@ -135,7 +135,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     test: "packages/node/test/server/handshakes.test.ts",
     name: "fork-on-an-open-connection-goes-unnoticed",
     file: `${NODE}/membership/handshakes.ts`,
-    find: "hello === undefined ? null : this.#forks.check(hello)",
+    find: "hello === undefined ? null : this.#forkCheck.check(hello)",
     replace: "null",
   },
 ];

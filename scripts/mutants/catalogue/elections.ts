@@ -35,7 +35,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     name: "entries-before-their-term",
     file: "packages/node/src/raft/persistence.ts",
     find: "writesHardState ?",
-    replace: "log.lastIndex < this.#firstUnhandedIndex ?",
+    replace: "log.lastIndex < this.#firstUnsubmittedIndex ?",
   },
   {
     rule: 6,

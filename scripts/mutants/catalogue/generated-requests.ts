@@ -17,7 +17,7 @@ export const GENERATED_REQUEST_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "generated-put-keeps-a-deleted-value",
     file: "packages/node/src/kv/transaction/transaction-check.ts",
-    find: 'if (compareBytes(from, step.key) <= 0) return "conflict";',
+    find: 'if (compareBytes(lowestInBranch, step.key) <= 0) return "conflict";',
     replace: "",
     test: "packages/node/test/kv/generated/model.test.ts",
   },

@@ -62,7 +62,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 36,
     name: "wiped-node-is-let-in",
     file: "packages/node/src/transport/peer-admission.ts",
-    find: "before.incarnation !== incarnation",
+    find: "lastAdmitted.incarnation !== incarnation",
     replace: "false",
   },
   {
@@ -90,7 +90,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 64,
     name: "only-the-agreed-address",
     file: "packages/node/src/transport/address-candidates.ts",
-    find: "[this.#newest, this.#reached, configured, this.#advertised, startup]",
+    find: "[this.#newest, this.#lastReachedAddress, configured, this.#advertised, startup]",
     replace: "[configured ?? startup]",
   },
 ];

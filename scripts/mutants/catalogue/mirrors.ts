@@ -89,7 +89,7 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
     ...AGE,
     name: "mirror-dates-a-read-by-its-reply",
     file: `${STORE}/watched-nodes.ts`,
-    find: ".add(sent, revision)",
+    find: ".add(sentAt, revision)",
     replace: ".add(readClock(platform), revision)",
   },
   {
@@ -110,8 +110,8 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
     ...MIRROR,
     name: "mirror-is-current-before-it-has-caught-up",
     file: `${RECIPES}/mirror.ts`,
-    find: "this.#currentFrom = revision;",
-    replace: "this.#currentFrom = 0;",
+    find: "this.#catchUpRevision = revision;",
+    replace: "this.#catchUpRevision = 0;",
   },
   {
     ...SERVICE,

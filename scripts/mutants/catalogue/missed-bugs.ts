@@ -22,7 +22,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "repeated-transaction-reads-compacted-state",
     file: "packages/node/src/kv/store-change.ts",
-    find: "before < state.versions.compactRevision",
+    find: "revisionBefore < state.versions.compactRevision",
     replace: "stored.revision < state.versions.compactRevision",
     test: "packages/node/test/kv/transaction-limits.test.ts",
   },

@@ -54,8 +54,8 @@ export const PAST_BUG_MUTANTS: readonly Mutant[] = [
     rule: 41,
     name: "compaction-overtakes-a-large-snapshot",
     file: "packages/node/src/driver/snapshot-taker.ts",
-    find: "Math.max(OVERDUE_FACTOR * limitBytes, awaitedBytes)",
-    replace: "OVERDUE_FACTOR * limitBytes",
+    find: "Math.max(OVERDUE_FACTOR * thresholdBytes, awaitedBytes)",
+    replace: "OVERDUE_FACTOR * thresholdBytes",
     test: "packages/node/test/driver/snapshot-taker.test.ts",
   },
   {

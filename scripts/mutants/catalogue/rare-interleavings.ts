@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const TEST = "packages/sim/test/rare-meetings.slow.test.ts";
+const TEST = "packages/sim/test/rare-interleavings.slow.test.ts";
 
 /**
  * Mutants that show only under rare interleavings of events. The simulator missed them until it

@@ -18,7 +18,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "recovery-prefers-a-later-term-to-a-committed-entry",
     file: "packages/wire/src/recovery/best-log.ts",
-    find: "holdsCommitted(log, furthest))",
+    find: "holdsCommitted(log, highestCommitLog))",
     replace: "true)",
     test: PLAN,
   },

@@ -6,7 +6,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     rule: 15,
     name: "earlier-terms-commit-by-counting",
     file: "packages/node/src/raft/leader.ts",
-    find: "state.log.termAt(reached) !== state.currentTerm",
+    find: "state.log.termAt(quorumIndex) !== state.currentTerm",
     replace: "false",
   },
   {

@@ -40,7 +40,7 @@ export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
     ...RUNS,
     name: "etcd-unused-lane-keeps-its-connection",
     file: `${SENDING}/principal-channel.ts`,
-    find: "this.#parts.service.release(this.#requests);",
+    find: "this.#parts.service.release(this.#requestContext);",
     replace: "",
   },
 ];

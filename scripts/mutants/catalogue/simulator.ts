@@ -8,7 +8,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/invariant-violation.ts",
     find: "if (!condition)",
     replace: "if (false)",
-    test: "packages/node/test/sim/checkers/ledgers.test.ts",
+    test: "packages/node/test/model/checkers/ledgers.test.ts",
   },
   {
     rule: 62,
@@ -24,7 +24,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/disk/sim-disk.ts",
     find: "this.sync(survivors)",
     replace: "this.sync(this.#unsynced.length)",
-    test: "packages/node/test/sim/disk/sim-disk.test.ts",
+    test: "packages/node/test/model/disk/sim-disk.test.ts",
   },
   {
     rule: 62,
@@ -32,7 +32,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/coverage.ts",
     find: "this.count(mark) === 0",
     replace: "false",
-    test: "packages/node/test/sim/checkers/coverage.test.ts",
+    test: "packages/node/test/model/checkers/coverage.test.ts",
   },
   {
     rule: 62,
@@ -40,7 +40,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/history.ts",
     find: "at === index",
     replace: "true",
-    test: "packages/node/test/sim/checkers/history.test.ts",
+    test: "packages/node/test/model/checkers/history.test.ts",
   },
   {
     rule: 62,
@@ -48,7 +48,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/commit-quorum.ts",
     find: "durableHashOf(node) === chainHash",
     replace: "true",
-    test: "packages/node/test/sim/checkers/progress.test.ts",
+    test: "packages/node/test/model/checkers/progress.test.ts",
   },
   {
     rule: 62,
@@ -56,7 +56,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/steps/step.ts",
     find: 'requireInvariant(condition, "Rules',
     replace: 'requireInvariant(true, "Rules',
-    test: "packages/node/test/sim/checkers/steps/vote-rules.test.ts",
+    test: "packages/node/test/model/checkers/steps/vote-rules.test.ts",
   },
   {
     rule: 62,
@@ -64,7 +64,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/election-ledger.ts",
     find: "known === undefined || known === node",
     replace: "true",
-    test: "packages/node/test/sim/checkers/ledgers.test.ts",
+    test: "packages/node/test/model/checkers/ledgers.test.ts",
   },
   {
     rule: 62,
@@ -72,15 +72,15 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/committed-ledger.ts",
     find: "known.chainHash === chainHash",
     replace: "true",
-    test: "packages/node/test/sim/checkers/ledgers.test.ts",
+    test: "packages/node/test/model/checkers/ledgers.test.ts",
   },
   {
     rule: 62,
     name: "repeats-are-not-judged",
     file: "packages/node/src/model/checkers/session-ledger.ts",
-    find: 'isRight,\n      "Exactly Once"',
+    find: 'isExpectedResult,\n      "Exactly Once"',
     replace: 'true,\n      "Exactly Once"',
-    test: "packages/node/test/sim/checkers/session-ledger.test.ts",
+    test: "packages/node/test/model/checkers/session-ledger.test.ts",
   },
   {
     rule: 62,
@@ -88,7 +88,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/model/checkers/cluster-checker.ts",
     find: "this.ledger.leaderElected(",
     replace: "void (",
-    test: "packages/node/test/sim/checkers/cluster-checker.test.ts",
+    test: "packages/node/test/model/checkers/cluster-checker.test.ts",
   },
   {
     rule: 62,

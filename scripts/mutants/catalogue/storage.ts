@@ -20,8 +20,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     rule: 56,
     name: "commit-point-ahead-of-its-entries",
     file: "packages/node/src/raft/persistence.ts",
-    find: "this.#firstUnhandedIndex, log.lastIndex",
-    replace: "this.#firstUnhandedIndex, log.lastIndex - 1",
+    find: "this.#firstUnsubmittedIndex, log.lastIndex",
+    replace: "this.#firstUnsubmittedIndex, log.lastIndex - 1",
   },
   {
     rule: 57,

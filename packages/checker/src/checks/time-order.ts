@@ -24,7 +24,10 @@ export function checkPositionOrder(compiled: CompiledHistory): Violation | null 
   });
 }
 
-/** The same check for the revisions of writes. */
+/**
+ * Checks the revisions of writes against real time: a write must not have a higher revision than
+ * one that began only after it had ended. Returns null if none has.
+ */
 export function checkRevisionOrder(compiled: CompiledHistory): Violation | null {
   const rows: number[] = [];
   const { table } = compiled;
@@ -53,7 +56,7 @@ function checkRealTimeOrder(
   { positionOf, problem, tier, noun }: OrderCheck,
 ): Violation | null {
   const { table, operations } = compiled;
-  let latest = -1;
+  let latestCalledRow = -1;
   let latestCall = -Infinity;
   for (const row of orderByPosition(table, sortByCall(compiled, rows), positionOf)) {
     if ((table.end[row] ?? Infinity) < latestCall) {
@@ -63,20 +66,20 @@ function checkRealTimeOrder(
         return `${operation.client}'s "${describeOperation(operation)}"`;
       };
       const explanation =
-        `${describe(row)} ended at ${table.end[row]}, before ${describe(latest)} began at` +
-        ` ${table.call[latest]}, yet its ${noun} is ${positionOrRevision(compiled, row, noun)}, which comes after` +
-        ` ${positionOrRevision(compiled, latest, noun)}.`;
+        `${describe(row)} ended at ${table.end[row]}, before ${describe(latestCalledRow)} began at` +
+        ` ${table.call[latestCalledRow]}, yet its ${noun} is ${positionOrRevision(compiled, row, noun)}, which comes after` +
+        ` ${positionOrRevision(compiled, latestCalledRow, noun)}.`;
       return createViolation(compiled, {
         tier,
         problem,
-        rows: [row, latest],
+        rows: [row, latestCalledRow],
         culprit: row,
         explanation,
       });
     }
     if ((table.call[row] ?? 0) > latestCall) {
       latestCall = table.call[row] ?? 0;
-      latest = row;
+      latestCalledRow = row;
     }
   }
   return null;

@@ -62,6 +62,7 @@ export function windowViolation(
   });
 }
 
+/** The keys that a row reads or writes, as cells (indexes into the history's key list). */
 function cellsOf({ table }: CompiledHistory, row: number): number[] {
   const kinds = [TERM_GUARD, TERM_UNLESS, TERM_EFFECT];
   return kinds.flatMap((kind) => table.termsOf(row, kind)).map((term) => table.termCell[term] ?? 0);
@@ -75,16 +76,18 @@ function findWriters(compiled: CompiledHistory, rows: readonly number[]): number
   const { table, partitions } = compiled;
   const valueOf = (term: number): number => table.termValue[term] ?? ABSENT;
   const guards = rows.flatMap((row) => table.termsOf(row, TERM_GUARD));
-  const seen = new Set(guards.map(valueOf).filter((value) => value >= 0));
-  const inside = new Set(rows);
+  const observedValues = new Set(guards.map(valueOf).filter((value) => value >= 0));
+  const givenRows = new Set(rows);
   const first = rows[0] ?? 0;
   const partition = partitions.find(({ firstRow, endRow }) => first >= firstRow && first < endRow);
-  const found: number[] = [];
+  const writerRows: number[] = [];
   for (let row = partition?.firstRow ?? 0; row < (partition?.endRow ?? 0); row++) {
-    if (inside.has(row) || table.readOnly[row] === 1) continue;
-    if (table.termsOf(row, TERM_EFFECT).some((term) => seen.has(valueOf(term)))) found.push(row);
+    if (givenRows.has(row) || table.readOnly[row] === 1) continue;
+    if (table.termsOf(row, TERM_EFFECT).some((term) => observedValues.has(valueOf(term)))) {
+      writerRows.push(row);
+    }
   }
-  return found;
+  return writerRows;
 }
 
 function describeRow({ operations, table }: CompiledHistory, row: number): string {
@@ -96,28 +99,28 @@ function explainWindow(compiled: CompiledHistory, partition: Partition, window: 
   const { operations, table } = compiled;
   const { culprit, rows, best } = window;
   const operation = operations[table.source[culprit] ?? -1];
-  const who = operation?.client ?? "";
-  const shown = describeRow(compiled, culprit);
+  const clientName = operation?.client ?? "";
+  const culpritText = describeRow(compiled, culprit);
   if (rows.length === 1) {
-    return `${who}'s ${shown} is impossible on its own: ${explainSingleOperation(compiled, partition, culprit)}.`;
+    return `${clientName}'s ${culpritText} is impossible on its own: ${explainSingleOperation(compiled, partition, culprit)}.`;
   }
   const inWindow = best.filter((row) => rows.includes(row));
   const order = inWindow.map((row) => describeRow(compiled, row));
-  const before =
+  const orderText =
     order.length === 0
       ? "None of them can come first"
       : `The longest valid order is: ${order.join("; ")}`;
   const finalState = describeFinalState(compiled, partition, window);
   return [
     `No order of these ${rows.length} operations respects real time and explains every result.`,
-    `${before}.${finalState === "" ? "" : ` At that point ${finalState}.`}`,
-    `${who}'s ${shown} cannot be ordered.`,
+    `${orderText}.${finalState === "" ? "" : ` At that point ${finalState}.`}`,
+    `${clientName}'s ${culpritText} cannot be ordered.`,
   ].join(" ");
 }
 
 /**
- * Describes the values, after the longest valid order, of the keys used by the culprit (the
- * operation that cannot be ordered).
+ * Replays the longest valid order, then describes the value of each key that the culprit uses. The
+ * culprit is the operation that cannot be ordered.
  */
 function describeFinalState(
   compiled: CompiledHistory,
@@ -134,12 +137,12 @@ function describeFinalState(
     : compiled.initialRevisions.slice(firstCell, endCell);
   for (const row of window.best) if (!table.apply(row, values, revisions, firstCell)) return "";
   const cells = [...new Set(cellsOf(compiled, window.culprit))].slice(0, 3);
-  const held = cells.flatMap((cell) => {
+  const descriptions = cells.flatMap((cell) => {
     const value = values[cell - firstCell] ?? ANYTHING;
     if (value === ANYTHING) return [];
     return `${describeBytes(keys[cell] ?? "")} holds ${describeValue(compiled, partition, value)}`;
   });
-  return held.join(", ");
+  return descriptions.join(", ");
 }
 
 /** Describes a value, using an operation that wrote it. */

@@ -28,21 +28,21 @@ function voidVerdict(
  * others.
  */
 function findOverlap(compiled: CompiledHistory): Void | null {
-  const last = new Map<string, Operation>();
+  const lastByClient = new Map<string, Operation>();
   for (const source of compiled.byCall) {
     const operation = compiled.operations[source];
     if (operation === undefined || operation.op.kind === "watch") continue;
-    const before = last.get(operation.client);
-    if (before?.outcome !== undefined && before.outcome !== "info") {
-      if (before.return > operation.call) {
+    const previous = lastByClient.get(operation.client);
+    if (previous?.outcome !== undefined && previous.outcome !== "info") {
+      if (previous.return > operation.call) {
         const explanation =
           `Client ${operation.client} called "${describeOperation(operation)}" at ${operation.call}` +
-          ` while its "${describeOperation(before)}" was in flight until ${before.return}:` +
+          ` while its "${describeOperation(previous)}" was in flight until ${previous.return}:` +
           " a client must run one operation at a time, so the recording is unreliable.";
-        return voidVerdict(compiled, "overlap", explanation, [before, operation]);
+        return voidVerdict(compiled, "overlap", explanation, [previous, operation]);
       }
     }
-    if (operation.outcome !== "info") last.set(operation.client, operation);
+    if (operation.outcome !== "info") lastByClient.set(operation.client, operation);
   }
   return null;
 }
@@ -55,24 +55,29 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
   const { table, operations } = compiled;
   const writers = new Map<number, number>();
   /** For each log position that several writes share: the revisions of those writes. */
-  const shared = new Map<number, Set<number>>();
+  const revisionsByPosition = new Map<number, Set<number>>();
   if (table.rows > 2 ** 23) return null;
   for (let row = 0; row < table.rows; row++) {
     const position = table.position[row] ?? -1;
     if (position === -1 || table.readOnly[row] === 1) continue;
-    const other = writers.get(position);
+    const otherWriter = writers.get(position);
     writers.set(position, row);
-    if (other === undefined) continue;
+    if (otherWriter === undefined) continue;
     const revision = table.revision[row] ?? NO_REVISION;
-    const revisions = shared.get(position) ?? new Set([table.revision[other] ?? NO_REVISION]);
+    const revisions =
+      revisionsByPosition.get(position) ?? new Set([table.revision[otherWriter] ?? NO_REVISION]);
     if (revision !== NO_REVISION && !revisions.has(NO_REVISION) && !revisions.has(revision)) {
-      shared.set(position, revisions.add(revision));
+      revisionsByPosition.set(position, revisions.add(revision));
       continue;
     }
-    const both = [other, row].flatMap((one) => operations[table.source[one] ?? -1] ?? []);
-    const shown = both.map((one) => `${one.client}'s "${describeOperation(one)}"`).join(" and ");
-    const explanation = `Two writes share log position ${position}: ${shown}.`;
-    return voidVerdict(compiled, "duplicate", explanation, both);
+    const conflictingWrites = [otherWriter, row].flatMap(
+      (one) => operations[table.source[one] ?? -1] ?? [],
+    );
+    const writesText = conflictingWrites
+      .map((one) => `${one.client}'s "${describeOperation(one)}"`)
+      .join(" and ");
+    const explanation = `Two writes share log position ${position}: ${writesText}.`;
+    return voidVerdict(compiled, "duplicate", explanation, conflictingWrites);
   }
   return null;
 }
@@ -142,7 +147,7 @@ export function findDirtyStart(
 }
 
 /**
- * The operation that tried to write what was read, and was reported to have had no effect; null if
+ * Finds a write that was reported as failed although `read` returned its value. Returns null if
  * there is none.
  */
 export function findFailedWriter(
@@ -151,11 +156,11 @@ export function findFailedWriter(
 ): Operation | null {
   if (read.op.kind !== "get" || read.outcome !== "ok" || !("value" in read.result)) return null;
   const wanted = JSON.stringify([read.op.key, read.result.value]);
-  const refused = operations.find(
+  const failedWrite = operations.find(
     ({ outcome, op }) =>
       outcome === "fail" &&
       (op.kind === "put" || op.kind === "cas") &&
       JSON.stringify([op.key, op.value]) === wanted,
   );
-  return refused ?? null;
+  return failedWrite ?? null;
 }

@@ -24,7 +24,7 @@ export interface WatchFault {
   readonly explanation: string;
 }
 
-/** A change that surely happened, and the evidence for it. */
+/** A change that is known to have happened. `source` is the operation that reported it. */
 interface Change {
   readonly key: HistoryBytes;
   /** Null for a delete. */
@@ -101,23 +101,25 @@ function createFault(
 /** Finds violations that are evident from the stream alone. */
 function checkStream(stream: OkWatch): WatchFault | null {
   const { op, client } = stream;
-  let last = op.fromRevision;
-  let seen = new Set<string>();
+  let lastRevision = op.fromRevision;
+  let keysAtRevision = new Set<string>();
   for (const event of eventsOf(stream)) {
     const what = `${client}'s stream delivered ${describeEvent(event)}`;
     if (!isInRange(op, event.key)) {
       return createFault("watchPhantom", event, [stream], `${what}, which is outside its range.`);
     }
-    if (event.revision < last) {
-      const limit = last === op.fromRevision ? "was asked to start at" : "had reached";
-      const explanation = `${what} after it ${limit} revision ${last}.`;
+    if (event.revision < lastRevision) {
+      const limit = lastRevision === op.fromRevision ? "was asked to start at" : "had reached";
+      const explanation = `${what} after it ${limit} revision ${lastRevision}.`;
       return createFault("watchOrder", event, [stream], explanation);
     }
-    if (event.revision > last) seen = new Set();
-    last = event.revision;
+    if (event.revision > lastRevision) keysAtRevision = new Set();
+    lastRevision = event.revision;
     const key = bytesIdentity(event.key);
-    if (seen.has(key)) return createFault("watchDuplicate", event, [stream], `${what} twice.`);
-    seen.add(key);
+    if (keysAtRevision.has(key)) {
+      return createFault("watchDuplicate", event, [stream], `${what} twice.`);
+    }
+    keysAtRevision.add(key);
   }
   return null;
 }
@@ -208,13 +210,13 @@ class KnownChanges {
       const value = event.kind === "put" ? (event.value ?? null) : null;
       const known = this.#record(event.key, value, event.revision, stream);
       if (known === null || identityOf(known.value) === identityOf(value)) continue;
-      const other =
+      const knownChangeText =
         known.value === null
           ? `delete ${describeBytes(known.key)}`
           : `put ${describeBytes(known.key)} = ${describeBytes(known.value)}`;
       const explanation =
         `${stream.client}'s stream delivered ${describeEvent(event)}, but ${known.source.client}` +
-        ` observed ${other}.`;
+        ` observed ${knownChangeText}.`;
       return createFault("watchPhantom", event, [known.source, stream], explanation);
     }
     return null;
@@ -249,17 +251,20 @@ class KnownChanges {
   #recordTransaction(operation: Operation, answer: TransactionAnswer): void {
     const { succeeded, results, revision } = answer;
     if (operation.op.kind !== "txn" || revision === undefined) return;
-    const last = new Map<string, Pick<Change, "key" | "value">>();
+    const lastChangeByKey = new Map<string, Pick<Change, "key" | "value">>();
     for (const [at, step] of (succeeded ? operation.op.success : operation.op.failure).entries()) {
       const name = bytesIdentity(step.key);
-      if (step.kind === "put") last.set(name, step);
-      if (step.kind !== "delete" || last.get(name)?.value === null) continue;
-      // If the transaction itself put the key, the net effect may be no change.
-      const wasPutHere = last.delete(name);
+      if (step.kind === "put") lastChangeByKey.set(name, step);
+      if (step.kind !== "delete" || lastChangeByKey.get(name)?.value === null) continue;
+      // A key that this transaction put and then deleted may be unchanged overall, so no change is
+      // recorded for it.
+      const wasPutHere = lastChangeByKey.delete(name);
       const existed = (results?.[at] as WriteAnswer | undefined)?.deleted === true;
-      if (existed && !wasPutHere) last.set(name, { key: step.key, value: null });
+      if (existed && !wasPutHere) lastChangeByKey.set(name, { key: step.key, value: null });
     }
-    for (const { key, value } of last.values()) this.#record(key, value, revision, operation);
+    for (const { key, value } of lastChangeByKey.values()) {
+      this.#record(key, value, revision, operation);
+    }
   }
 
   /** Records a change, or returns the one already known for that key and revision. */

@@ -21,9 +21,10 @@ export type WitnessOutcome =
   | { readonly kind: "untold" };
 
 /**
- * Replays the rows in the order of their recorded positions, with a write before the reads of its
- * state, and checks that this respects real time and explains every result. Rows without a position
- * are fitted in: reads at the first valid point, and writes just before a row that needs them.
+ * Replays the rows (operations) in the order of their recorded positions, and checks that this
+ * order respects real time and explains every result. At the same position, writes come before
+ * reads. A read without a position is inserted at the first point where it is valid. A write
+ * without a position is inserted just before a row that depends on it.
  */
 export function checkWitness(
   compiled: CompiledHistory,
@@ -31,19 +32,23 @@ export function checkWitness(
   positionOf: PositionOf,
 ): WitnessOutcome {
   const { table } = compiled;
-  const placed: number[] = [];
-  const reads: number[] = [];
-  const writes: number[] = [];
+  const positioned: number[] = [];
+  const unpositionedReads: number[] = [];
+  const unpositionedWrites: number[] = [];
   for (let row = partition.firstRow; row < partition.endRow; row++) {
     if (isLeftOut(table, row)) continue;
-    if (positionOf(row) !== -1) placed.push(row);
-    else if (table.readOnly[row] === 1) reads.push(row);
-    else writes.push(row);
+    if (positionOf(row) !== -1) positioned.push(row);
+    else if (table.readOnly[row] === 1) unpositionedReads.push(row);
+    else unpositionedWrites.push(row);
   }
   // If most writes have no position, the replay would be guesswork.
-  if (writes.length > placed.length) return { kind: "untold" };
-  const order = orderByPosition(table, placed, positionOf);
-  const replay = new Replay(compiled, partition, { placed: order, reads, writes });
+  if (unpositionedWrites.length > positioned.length) return { kind: "untold" };
+  const order = orderByPosition(table, positioned, positionOf);
+  const replay = new Replay(compiled, partition, {
+    placed: order,
+    reads: unpositionedReads,
+    writes: unpositionedWrites,
+  });
   return replay.run() ? { kind: "order" } : { kind: "none", suspect: replay.stuckAt };
 }
 
@@ -99,11 +104,11 @@ function sortByPosition(
   // Sorting numbers is much faster than using a comparator, so pack the index into the key.
   const { length } = rows;
   if ((greatest + 1) * length > Number.MAX_SAFE_INTEGER) {
-    const places = Array.from(keys, (_, place) => place);
-    places.sort((a, b) => (keys[a] ?? 0) - (keys[b] ?? 0));
-    return places.map((place) => rows[place] ?? 0);
+    const indexes = Array.from(keys, (_, index) => index);
+    indexes.sort((a, b) => (keys[a] ?? 0) - (keys[b] ?? 0));
+    return indexes.map((index) => rows[index] ?? 0);
   }
-  const packed = keys.map((key, place) => key * length + place).sort();
+  const packed = keys.map((key, index) => key * length + index).sort();
   return Array.from(packed, (key) => rows[key % length] ?? 0);
 }
 

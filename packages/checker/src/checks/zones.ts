@@ -4,7 +4,11 @@ import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import type { OperationTable } from "../model/terms.ts";
 import { ABSENT, NO_REVISION, TERM_EFFECT, TERM_GUARD } from "../model/terms.ts";
 
-/** `order`: a valid order provably exists. `none`: `rows` alone have no valid order. */
+/**
+ * - `order`: a valid order of the operations provably exists.
+ * - `none`: no valid order exists, and the operations in `rows` are enough to show it.
+ * - `notApplicable`: this check cannot decide.
+ */
 export type ZonesOutcome =
   | { readonly kind: "order" }
   | { readonly kind: "none"; readonly rows: readonly number[] }
@@ -27,10 +31,10 @@ const NO_ROW = -1;
 
 /**
  * Decides a key that has only reads and unconditional puts of unique values (Gibbons & Korach,
- * "Testing shared memories", 1997). Each value has a zone, from the first end to the last call of
- * its operations. The zone is forward, or backward if that interval is negative. The history is
- * linearizable if and only if no read ends before its write begins, no two forward zones overlap,
- * and no backward zone lies within a forward one.
+ * "Testing shared memories", 1997). Each value has a zone: the interval between the earliest end
+ * time and the latest call time of its operations. The zone is forward if the earliest end comes
+ * first, and otherwise backward. The history is linearizable if and only if no read ends before its
+ * write begins, no two forward zones overlap, and no backward zone lies within a forward one.
  */
 export function checkZones(compiled: CompiledHistory, partition: Partition): ZonesOutcome {
   const zones = buildZones(compiled, partition);
@@ -80,18 +84,18 @@ function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | n
   const { firstRow, endRow, firstValue, endValue, firstCell, endCell } = partition;
   if (endCell - firstCell !== 1) return null;
   const zones: (Zone | undefined)[] = [];
-  const absent = endValue - firstValue;
+  const absentZoneIndex = endValue - firstValue;
   const initial = initialValues[firstCell] ?? ABSENT;
-  zones[initial === ABSENT ? absent : initial - firstValue] = {
+  zones[initial === ABSENT ? absentZoneIndex : initial - firstValue] = {
     ...newZone(),
     firstEnd: -Infinity,
     writer: INITIAL_WRITER,
   };
   for (let row = firstRow; row < endRow; row++) {
     if (isLeftOut(table, row)) continue;
-    if (!isPlain(table, row)) return null;
+    if (!isSimpleReadOrWrite(table, row)) return null;
     const value = table.termValue[table.firstTerm[row] ?? 0] ?? 0;
-    const zone = (zones[value === ABSENT ? absent : value - firstValue] ??= newZone());
+    const zone = (zones[value === ABSENT ? absentZoneIndex : value - firstValue] ??= newZone());
     if (!extend(zone, table, row)) return null;
   }
   return zones.filter((zone) => zone !== undefined);
@@ -111,7 +115,8 @@ function extend(zone: Zone, table: OperationTable, row: number): boolean {
   }
   const end = table.end[row] ?? 0;
   const call = table.call[row] ?? 0;
-  // On a tie prefer the read: an indeterminate write takes its end from the read that observed it.
+  // On a tie, prefer the read. A write with an unknown outcome has no end time of its own: it was
+  // given the end time of the read that observed it.
   if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[row] === 1)) {
     zone.firstEnd = end;
     zone.firstEndRow = row;
@@ -123,7 +128,10 @@ function extend(zone: Zone, table: OperationTable, row: number): boolean {
   return true;
 }
 
-/** Zones ignore revisions, so with revisions they can refute an order but not prove one. */
+/**
+ * Whether the partition records any revisions. Zones ignore revisions, so for such a partition they
+ * can prove a violation, but not linearizability.
+ */
 function hasRevisions(table: OperationTable, { firstRow, endRow }: Partition): boolean {
   const end = table.firstTerm[endRow] ?? 0;
   for (let term = table.firstTerm[firstRow] ?? 0; term < end; term++) {
@@ -133,7 +141,7 @@ function hasRevisions(table: OperationTable, { firstRow, endRow }: Partition): b
 }
 
 /** Whether the row is known to have taken effect, and is a single read or write of one value. */
-function isPlain(table: OperationTable, row: number): boolean {
+function isSimpleReadOrWrite(table: OperationTable, row: number): boolean {
   const term = table.firstTerm[row] ?? 0;
   if ((table.firstTerm[row + 1] ?? 0) !== term + 1 || table.required[row] !== 1) return false;
   if (table.rangeFrom[row] !== -1) return false;

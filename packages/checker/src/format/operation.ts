@@ -176,9 +176,10 @@ interface OkOperation<Body extends HistoryOperationBody> extends OperationBase<B
   readonly return: number;
   readonly result: AnswerOf[Body["kind"]];
   /**
-   * The log position at which a write took effect, or from whose state a read was served. Lets the
-   * witness tier decide in linear time. Recording a later position from within the same call slows
-   * the check but does not change the verdict.
+   * For a write, the log position at which it took effect. For a read, the log position of the
+   * state that it read. With positions, the checker can replay the log order in linear time instead
+   * of searching. Recording a later position that the log reached during the call slows the check
+   * but does not change the verdict.
    */
   readonly index?: number;
 }

@@ -21,49 +21,49 @@ export async function parseHistory(
   for await (const text of lines) {
     line++;
     if (text === "" || text.trim() === "") continue;
-    const read = new FieldReader(line);
+    const reader = new FieldReader(line);
     // Files saved on Windows may start with a byte-order mark, which JSON does not allow.
-    const fields = parseLine(read, line === 1 ? text.replace(/^\ufeff/u, "") : text);
-    if (isFirst && "history" in fields) header = readHeader(read, fields);
-    else operations.push(readOperation(read, fields));
+    const fields = parseLine(reader, line === 1 ? text.replace(/^\ufeff/u, "") : text);
+    if (isFirst && "history" in fields) header = readHeader(reader, fields);
+    else operations.push(readOperation(reader, fields));
     isFirst = false;
   }
   return { header, operations };
 }
 
-function parseLine(read: FieldReader, text: string): Fields {
+function parseLine(reader: FieldReader, text: string): Fields {
   let value: unknown;
   try {
     value = parseShallowJson(text);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new HistoryError("notJson", `is not JSON: ${reason}`, { line: read.line, cause });
+    throw new HistoryError("notJson", `is not JSON: ${reason}`, { line: reader.line, cause });
   }
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields;
-  throw new HistoryError("notJson", "must be a JSON object", { line: read.line });
+  throw new HistoryError("notJson", "must be a JSON object", { line: reader.line });
 }
 
-function readHeader(read: FieldReader, fields: Fields): HistoryHeader {
-  read.allowOnly(fields, ["history", "note", "initial"], "");
+function readHeader(reader: FieldReader, fields: Fields): HistoryHeader {
+  reader.allowOnly(fields, ["history", "note", "initial"], "");
   if (fields["history"] !== 1) {
-    read.fail("history", "only version 1 of the format is supported", "badHeader");
+    reader.fail("history", "only version 1 of the format is supported", "badHeader");
   }
   const { note, initial } = fields as { readonly note?: unknown; readonly initial?: unknown };
-  const entries = initial === undefined ? [] : read.list(initial, "initial");
+  const entries = initial === undefined ? [] : reader.list(initial, "initial");
   return {
     history: 1,
-    ...(note === undefined ? {} : { note: read.text(note, "note") }),
+    ...(note === undefined ? {} : { note: reader.text(note, "note") }),
     ...(initial === undefined
       ? {}
-      : { initial: entries.map((entry, at) => readInitial(read, entry, `initial[${at}]`)) }),
+      : { initial: entries.map((entry, at) => readInitial(reader, entry, `initial[${at}]`)) }),
   };
 }
 
-function readInitial(read: FieldReader, value: unknown, path: string): InitialEntry {
-  const entry = read.object(value, path);
-  read.allowOnly(entry, ["key", "value", "revision"], path);
-  const key = read.bytes(entry["key"], `${path}.key`);
-  const pair = { key, value: read.bytes(entry["value"], `${path}.value`) };
+function readInitial(reader: FieldReader, value: unknown, path: string): InitialEntry {
+  const entry = reader.object(value, path);
+  reader.allowOnly(entry, ["key", "value", "revision"], path);
+  const key = reader.bytes(entry["key"], `${path}.key`);
+  const pair = { key, value: reader.bytes(entry["value"], `${path}.value`) };
   if (entry["revision"] === undefined) return pair;
-  return { ...pair, revision: read.count(entry["revision"], `${path}.revision`) };
+  return { ...pair, revision: reader.count(entry["revision"], `${path}.revision`) };
 }

@@ -18,7 +18,7 @@ export interface HistoryCounts {
   readonly indeterminate: number;
   readonly watches: number;
   readonly keys: number;
-  /** Groups of keys that were checked independently (locality). */
+  /** The number of groups of keys that were checked independently. */
   readonly partitions: number;
 }
 
@@ -58,8 +58,8 @@ export interface Violation {
   /** The keys involved. */
   readonly keys: readonly HistoryBytes[];
   /**
-   * The smallest contradiction that was found, sorted by call time. None of these operations can be
-   * left out, whatever the keys held before the first of them.
+   * The smallest set of contradicting operations that was found, sorted by call time. None of them
+   * can be left out, whatever the keys held before the first of them.
    */
   readonly window: readonly Operation[];
   /** Operations outside the window that wrote values read inside it. */

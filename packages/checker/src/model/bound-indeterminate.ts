@@ -4,24 +4,26 @@ import { ABSENT, PRESENT, TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.t
 
 /** How the rows (operations) of a partition (group of keys) write and observe its values. */
 interface ValueUse {
-  /** By value: the number of rows that write it, plus one if it is an initial value. */
+  /** For each value, the number of rows that write it, plus one if it is an initial value. */
   readonly writers: Int32Array;
-  /** By value: the earliest end of a completed row that observed it, or Infinity. */
+  /** For each value, the earliest end time of a completed row that observed it, or Infinity. */
   readonly firstReadEnd: Float64Array;
   /**
-   * By cell (key): whether some result depends on the key not having a given value, or on the key
-   * merely existing. Any write to such a key may explain that result.
+   * For each cell (key), whether any write to the key could explain some result. That is so if a
+   * result requires only that the key exists, or that it does not have a given value.
    */
   readonly isWriteSensitive: Uint8Array;
-  /** By cell: whether a completed row saw that the key is absent. */
+  /** For each cell, whether a completed row saw that the key is absent. */
   readonly isSeenAbsent: Uint8Array;
 }
 
 /**
- * Indeterminate writes make the search explode, because each can take effect at any later time or
- * never. Most can be bounded without changing the verdict. If a completed operation observed a
- * value that only this write wrote, the write took effect before that operation returned. If its
- * value was never observed and it can explain no other observation, it can be dropped.
+ * Gives indeterminate writes (those with an unknown outcome) an end time, or drops them, where that
+ * cannot change the verdict. Otherwise they make the search explode, because each can take effect
+ * at any later time or never.
+ * If a completed operation observed a value that only this write wrote, the write took effect
+ * before that operation returned. If its value was never observed and it can explain no other
+ * observation, it is dropped.
  */
 export function boundIndeterminate(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
@@ -107,7 +109,8 @@ function recordTerm(
     case TERM_GUARD:
       if (value === PRESENT) use.isWriteSensitive[cell] = 1;
       if (value === ABSENT) use.isSeenAbsent[cell] = 1;
-      // An observation by an indeterminate operation is as uncertain as the operation itself.
+      // An indeterminate operation may or may not have observed this value. So it gives the value's
+      // writer no end time, but writes to the key must be kept.
       if (value >= 0 && table.required[row] === 0) use.isWriteSensitive[cell] = 1;
       if (value >= 0 && table.required[row] === 1) {
         use.firstReadEnd[at] = Math.min(
@@ -128,18 +131,18 @@ function latestEffectTime(
   partition: Partition,
   use: ValueUse,
 ): number {
-  let before = Infinity;
+  let latestTime = Infinity;
   const end = table.firstTerm[row + 1] ?? 0;
   for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
     const value = table.termValue[term] ?? 0;
     const at = value - partition.firstValue;
     if (table.termKind[term] !== TERM_EFFECT || value < 0 || use.writers[at] !== 1) continue;
-    before = Math.min(before, use.firstReadEnd[at] ?? Infinity);
+    latestTime = Math.min(latestTime, use.firstReadEnd[at] ?? Infinity);
   }
-  return before;
+  return latestTime;
 }
 
-/** Whether no observation shows that the transaction took its other branch. */
+/** False if the row is one branch of a transaction, and a read shows that the other branch ran. */
 function isOnlyBranch(
   table: OperationTable,
   row: number,

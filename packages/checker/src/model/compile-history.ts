@@ -43,9 +43,9 @@ export function compileHistory({ header, operations }: History): CompiledHistory
       initialValues[cell] = builder.internValue(cell, entry.value);
       if (entry.revision !== undefined) initialRevisions[cell] = rankOf(entry.revision);
     }
-    for (const source of bucket) {
-      const operation = operations[source];
-      if (operation !== undefined) builder.add(operation, source);
+    for (const operationIndex of bucket) {
+      const operation = operations[operationIndex];
+      if (operation !== undefined) builder.add(operation, operationIndex);
     }
     const ends = { endRow: table.rows, endCell, endValue: builder.values };
     partitions.push({ firstRow, firstCell, firstValue, ...ends });
@@ -67,7 +67,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
 }
 
 function orderByCall(operations: readonly Operation[]): number[] {
-  const order = operations.map((_, source) => source);
+  const order = operations.map((_, operationIndex) => operationIndex);
   let isSorted = true;
   let last = -Infinity;
   for (const { call } of operations) {
@@ -87,16 +87,19 @@ function groupOperations(
   groups: KeyGroups,
 ): number[][] {
   const buckets: number[][] = groups.firstCell.slice(1).map(() => []);
-  for (const source of byCall) {
-    const operation = operations[source];
+  for (const operationIndex of byCall) {
+    const operation = operations[operationIndex];
     if (operation === undefined || !needsOrdering(operation)) continue;
     const cell = cellOfOperation(operation, groups);
-    if (cell !== -1) buckets[groups.groupOfCell[cell] ?? 0]?.push(source);
+    if (cell !== -1) buckets[groups.groupOfCell[cell] ?? 0]?.push(operationIndex);
   }
   return buckets;
 }
 
-/** The cell (index in the model's state) of one of the operation's keys, or -1 if it touches no key. */
+/**
+ * Picks one key that the operation touches, and returns its cell (its index in the model's state).
+ * Returns -1 if the operation touches no key.
+ */
 function cellOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number {
   switch (op.kind) {
     case "get":
@@ -122,22 +125,26 @@ function cellOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number 
 
 const REVISION_MAX: number = 2 ** 31 - 2;
 
-/** Maps revisions to themselves, or to their ranks if any is too large for 32 bits. */
+/**
+ * Returns a function that maps each revision to a 32-bit number, preserving their order. It is the
+ * identity if all revisions fit, and otherwise gives the revision's rank among those in the
+ * history.
+ */
 function rankRevisions(
   operations: readonly Operation[],
   initial: readonly { readonly revision?: number }[],
 ): (revision: number) => number {
-  const all: number[] = [];
+  const revisions: number[] = [];
   let greatest = 0;
   const visit = (revision: number | undefined): void => {
     if (revision === undefined) return;
-    all.push(revision);
+    revisions.push(revision);
     greatest = Math.max(greatest, revision);
   };
   for (const { revision } of initial) visit(revision);
   for (const operation of operations) forEachRevision(operation, visit);
   if (greatest <= REVISION_MAX) return (revision) => revision;
-  const sorted = Float64Array.from([0, ...all]).sort();
+  const sorted = Float64Array.from([0, ...revisions]).sort();
   return (revision) => countWhile(sorted, (other) => other < revision);
 }
 

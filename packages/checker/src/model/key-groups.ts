@@ -6,17 +6,20 @@ interface Range {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
   /**
-   * The number of the first key that the read returned, which may be outside the range; -1 if it
-   * returned none.
+   * The ID of the first key that the range read returned, or -1 if it returned none. A faulty store
+   * may return a key outside the range.
    */
   readonly first: number;
 }
 
-/** Groups the keys that must be checked together because an operation spans several of them. */
+/**
+ * Groups the keys that must be checked together because an operation spans several of them. Each
+ * key gets a numeric ID when it is added, and groups are merged with union-find.
+ */
 export class KeyGroups {
   /**
-   * Maps a key's number to its cell, the key's index in the model's state. A group's cells are
-   * contiguous, and in the byte order of their keys if the history has range reads.
+   * Maps a key's ID to its cell, the key's index in the model's state. A group's cells are
+   * contiguous. If the history has range reads, they are also sorted bytewise by key.
    */
   cellOfKey: Int32Array = new Int32Array(0);
   /** The key of each cell. */
@@ -24,11 +27,11 @@ export class KeyGroups {
   /** The first cell of each group, followed by the end of the last group. */
   firstCell: number[] = [0];
   groupOfCell: Int32Array = new Int32Array(0);
-  readonly #numbers = new StringInterner();
-  readonly #keysByNumber: HistoryBytes[] = [];
+  readonly #keyIds = new StringInterner();
+  readonly #keysById: HistoryBytes[] = [];
   readonly #parent: number[] = [];
   readonly #ranges: Range[] = [];
-  /** Key numbers in byte order. Computed only if the history has range reads. */
+  /** Key IDs, sorted bytewise by key. Computed only if the history has range reads. */
   #sorted: number[] | null = null;
 
   /** Registers an operation's keys, and joins them into one group. */
@@ -43,8 +46,8 @@ export class KeyGroups {
         break;
       case "txn": {
         const steps = [...op.compares, ...op.success, ...op.failure];
-        const numbers = steps.map((step) => this.addKey(step.key));
-        for (const number of numbers) this.#join(number, numbers[0] ?? number);
+        const keyIds = steps.map((step) => this.addKey(step.key));
+        for (const keyId of keyIds) this.#join(keyId, keyIds[0] ?? keyId);
         break;
       }
       case "range":
@@ -56,46 +59,46 @@ export class KeyGroups {
   }
 
   #addRange({ from, to }: RangeOperation, { entries }: RangeAnswer): void {
-    const numbers = entries.map((entry) => this.addKey(entry.key));
-    const [first = -1] = numbers;
-    for (const number of numbers) this.#join(number, first);
+    const keyIds = entries.map((entry) => this.addKey(entry.key));
+    const [first = -1] = keyIds;
+    for (const keyId of keyIds) this.#join(keyId, first);
     this.#ranges.push({ from, to, first });
   }
 
   addKey(key: HistoryBytes): number {
-    const number = this.#numbers.intern(bytesIdentity(key));
-    if (number === this.#keysByNumber.length) {
-      this.#keysByNumber.push(key);
-      this.#parent.push(number);
+    const keyId = this.#keyIds.intern(bytesIdentity(key));
+    if (keyId === this.#keysById.length) {
+      this.#keysById.push(key);
+      this.#parent.push(keyId);
     }
-    return number;
+    return keyId;
   }
 
   /** Assigns every key its cell. Call after all keys have been added. */
   assignCells(): void {
     if (this.#ranges.length > 0) this.#joinRanges();
-    const order = this.#sorted ?? this.#keysByNumber.map((_, number) => number);
+    const order = this.#sorted ?? this.#keysById.map((_, keyId) => keyId);
     const members = new Map<number, number[]>();
-    for (const number of order) {
-      const root = this.#root(number);
+    for (const keyId of order) {
+      const root = this.#root(keyId);
       const group = members.get(root);
-      if (group === undefined) members.set(root, [number]);
-      else group.push(number);
+      if (group === undefined) members.set(root, [keyId]);
+      else group.push(keyId);
     }
-    this.cellOfKey = new Int32Array(this.#keysByNumber.length);
-    this.groupOfCell = new Int32Array(this.#keysByNumber.length);
+    this.cellOfKey = new Int32Array(this.#keysById.length);
+    this.groupOfCell = new Int32Array(this.#keysById.length);
     for (const group of members.values()) {
-      for (const number of group) {
-        this.cellOfKey[number] = this.keys.length;
+      for (const keyId of group) {
+        this.cellOfKey[keyId] = this.keys.length;
         this.groupOfCell[this.keys.length] = this.firstCell.length - 1;
-        this.keys.push(this.#keysByNumber[number] ?? "");
+        this.keys.push(this.#keysById[keyId] ?? "");
       }
       this.firstCell.push(this.keys.length);
     }
   }
 
   cellOf(key: HistoryBytes): number {
-    return this.cellOfKey[this.#numbers.find(bytesIdentity(key))] ?? -1;
+    return this.cellOfKey[this.#keyIds.find(bytesIdentity(key))] ?? -1;
   }
 
   /** The contiguous cells of a range, or null if it contains no key of the history. */
@@ -107,10 +110,8 @@ export class KeyGroups {
   }
 
   #joinRanges(): void {
-    this.#sorted = this.#keysByNumber.map((_, number) => number);
-    this.#sorted.sort((a, b) =>
-      compareBytes(this.#keysByNumber[a] ?? "", this.#keysByNumber[b] ?? ""),
-    );
+    this.#sorted = this.#keysById.map((_, keyId) => keyId);
+    this.#sorted.sort((a, b) => compareBytes(this.#keysById[a] ?? "", this.#keysById[b] ?? ""));
     const seen = new Set<string>();
     for (const range of this.#ranges) {
       const [begin, end] = this.#span(range.from, range.to);
@@ -134,18 +135,15 @@ export class KeyGroups {
   }
 
   #lowerBound(key: HistoryBytes): number {
-    return countWhile(
-      this.#sorted ?? [],
-      (at) => compareBytes(this.#keysByNumber[at] ?? "", key) < 0,
-    );
+    return countWhile(this.#sorted ?? [], (at) => compareBytes(this.#keysById[at] ?? "", key) < 0);
   }
 
   #join(left: number, right: number): void {
     this.#parent[this.#root(left)] = this.#root(right);
   }
 
-  #root(number: number): number {
-    let at = number;
+  #root(keyId: number): number {
+    let at = keyId;
     for (let up = this.#parent[at] ?? at; up !== at; up = this.#parent[at] ?? at) {
       this.#parent[at] = this.#parent[up] ?? up;
       at = up;

@@ -11,11 +11,11 @@ export interface ReplayRows {
   readonly writes: readonly number[];
 }
 
-/** Maximum length of a chain of writes inserted to enable one row. */
+/** At most this many writes without a position are inserted in a chain to make one row valid. */
 const CHAIN_MAX = 3;
 /**
- * How many candidate writes are tried as a single insertion (`TRIES_MAX`), and how many as the last
- * write of a chain (`CHAIN_TRIES_MAX`).
+ * Limits on the search for writes to insert before a row. Up to `TRIES_MAX` candidates are tried
+ * alone. If none is enough, the first `CHAIN_TRIES_MAX` are tried together with other writes.
  */
 const TRIES_MAX = 4096;
 const CHAIN_TRIES_MAX = 16;
@@ -30,48 +30,51 @@ export class Replay {
   /** The row at which the replay failed. */
   stuckAt = -1;
   readonly #table: OperationTable;
-  readonly #base: number;
+  readonly #firstCell: number;
   readonly #state: CellState;
   readonly #rows: ReplayRows;
-  /** By index in the order: the earliest end of that row and all later ones. */
-  readonly #endsAfter: Float64Array;
-  /** The latest call so far. A row that ended before it can no longer be placed. */
+  /** Element i is the earliest end time among the positioned rows from index i onward. */
+  readonly #earliestEndFrom: Float64Array;
+  /**
+   * The latest call time among the rows replayed so far. A row that ended before this time can no
+   * longer be appended.
+   */
   #latestCall = -Infinity;
   #nextRead = 0;
-  #waiting: number[] = [];
+  #waitingReads: number[] = [];
   /**
    * For each cell (key): the writes without a position that are not placed yet, sorted by call
    * time.
    */
-  readonly #unplaced = new Map<number, number[]>();
-  readonly #isPlaced = new Set<number>();
+  readonly #unplacedWrites = new Map<number, number[]>();
+  readonly #insertedWrites = new Set<number>();
 
   constructor(compiled: CompiledHistory, partition: Partition, rows: ReplayRows) {
     const { table } = compiled;
     const { firstCell, endCell } = partition;
     this.#table = table;
-    this.#base = firstCell;
+    this.#firstCell = firstCell;
     this.#state = {
       values: compiled.initialValues.slice(firstCell, endCell),
       revisions: compiled.initialRevisions.slice(firstCell, endCell),
     };
     this.#rows = rows;
     const { placed, writes } = rows;
-    this.#endsAfter = new Float64Array(placed.length + 1).fill(Infinity);
+    this.#earliestEndFrom = new Float64Array(placed.length + 1).fill(Infinity);
     for (let at = placed.length - 1; at >= 0; at--) {
       const end = table.end[placed[at] ?? 0] ?? Infinity;
-      this.#endsAfter[at] = Math.min(end, this.#endsAfter[at + 1] ?? Infinity);
+      this.#earliestEndFrom[at] = Math.min(end, this.#earliestEndFrom[at + 1] ?? Infinity);
     }
     for (const row of writes) {
       for (const cell of this.#cellsOf(row, TERM_EFFECT)) {
-        const list = this.#unplaced.get(cell);
-        if (list === undefined) this.#unplaced.set(cell, [row]);
+        const list = this.#unplacedWrites.get(cell);
+        if (list === undefined) this.#unplacedWrites.set(cell, [row]);
         else list.push(row);
       }
     }
   }
 
-  /** Returns whether every required row was placed. */
+  /** Returns whether every row that is known to have taken effect could be replayed. */
   run(): boolean {
     const table = this.#table;
     const { placed, reads, writes } = this.#rows;
@@ -82,20 +85,24 @@ export class Replay {
       if (!this.#place(row, at)) return false;
     }
     if (!this.#placeReads(placed.length, Infinity)) return false;
-    const isDone = this.#waiting.length === 0 && this.#nextRead === reads.length;
-    return isDone && writes.every((row) => table.required[row] === 0 || this.#isPlaced.has(row));
+    const isDone = this.#waitingReads.length === 0 && this.#nextRead === reads.length;
+    return (
+      isDone && writes.every((row) => table.required[row] === 0 || this.#insertedWrites.has(row))
+    );
   }
 
   /** Appends a row, preceded by any writes that it needs. */
   #place(row: number, at: number): boolean {
     const table = this.#table;
     if ((table.end[row] ?? 0) < this.#latestCall) return false;
-    const needed =
-      this.#unplaced.size === 0 ? [] : this.#findEnablingWrites(row, this.#state, at, CHAIN_MAX);
-    if (needed === null) return false;
-    for (const one of needed) if (!this.#append(one)) return false;
+    const enablingWrites =
+      this.#unplacedWrites.size === 0
+        ? []
+        : this.#findEnablingWrites(row, this.#state, at, CHAIN_MAX);
+    if (enablingWrites === null) return false;
+    for (const one of enablingWrites) if (!this.#append(one)) return false;
     if (!this.#append(row)) return false;
-    for (const one of needed) this.#markPlaced(one);
+    for (const one of enablingWrites) this.#markPlaced(one);
     return true;
   }
 
@@ -103,15 +110,15 @@ export class Replay {
     const table = this.#table;
     if ((table.end[row] ?? 0) < this.#latestCall) return false;
     this.#latestCall = Math.max(this.#latestCall, table.call[row] ?? 0);
-    return table.apply(row, this.#state.values, this.#state.revisions, this.#base);
+    return table.apply(row, this.#state.values, this.#state.revisions, this.#firstCell);
   }
 
   #markPlaced(row: number): void {
-    this.#isPlaced.add(row);
+    this.#insertedWrites.add(row);
     for (const cell of this.#cellsOf(row, TERM_EFFECT)) {
-      const left = (this.#unplaced.get(cell) ?? []).filter((other) => other !== row);
-      if (left.length === 0) this.#unplaced.delete(cell);
-      else this.#unplaced.set(cell, left);
+      const remaining = (this.#unplacedWrites.get(cell) ?? []).filter((other) => other !== row);
+      if (remaining.length === 0) this.#unplacedWrites.delete(cell);
+      else this.#unplacedWrites.set(cell, remaining);
     }
   }
 
@@ -129,13 +136,14 @@ export class Replay {
       if (this.#stateAfter(state, [candidate, row]) !== null) return [candidate];
     }
     for (const candidate of candidates.slice(0, CHAIN_TRIES_MAX)) {
-      const before = this.#findEnablingWrites(candidate, state, at, chainMax - 1);
-      const next = before === null ? null : this.#stateAfter(state, [...before, candidate]);
-      if (before === null || next === null) continue;
-      if (before.length > 0 || this.#isReadBy(candidate, row)) {
-        const others = this.#findEnablingWrites(row, next, at, chainMax - 1);
-        const all = [...before, candidate, ...(others ?? [])];
-        if (others !== null && new Set(all).size === all.length) return all;
+      const writesBefore = this.#findEnablingWrites(candidate, state, at, chainMax - 1);
+      const nextState =
+        writesBefore === null ? null : this.#stateAfter(state, [...writesBefore, candidate]);
+      if (writesBefore === null || nextState === null) continue;
+      if (writesBefore.length > 0 || this.#isReadBy(candidate, row)) {
+        const writesAfter = this.#findEnablingWrites(row, nextState, at, chainMax - 1);
+        const chain = [...writesBefore, candidate, ...(writesAfter ?? [])];
+        if (writesAfter !== null && new Set(chain).size === chain.length) return chain;
       }
     }
     return null;
@@ -145,7 +153,7 @@ export class Replay {
   #stateAfter({ values, revisions }: CellState, rows: readonly number[]): CellState | null {
     const next = { values: values.slice(), revisions: revisions.slice() };
     for (const row of rows) {
-      if (!this.#table.apply(row, next.values, next.revisions, this.#base)) return null;
+      if (!this.#table.apply(row, next.values, next.revisions, this.#firstCell)) return null;
     }
     return next;
   }
@@ -156,23 +164,23 @@ export class Replay {
    */
   #candidatesFor(row: number, at: number): number[] {
     const table = this.#table;
-    const latest = this.#endsAfter[at] ?? Infinity;
-    const found = new Set<number>();
+    const latestAllowedCall = this.#earliestEndFrom[at] ?? Infinity;
+    const candidates = new Set<number>();
     for (const cell of this.#observedCells(row)) {
-      for (const candidate of this.#unplaced.get(cell) ?? []) {
-        if ((table.call[candidate] ?? 0) > latest) break;
+      for (const candidate of this.#unplacedWrites.get(cell) ?? []) {
+        if ((table.call[candidate] ?? 0) > latestAllowedCall) break;
         const hasEnded = (table.end[candidate] ?? 0) < this.#latestCall;
-        if (hasEnded || this.#isPlaced.has(table.otherBranch[candidate] ?? -1)) continue;
-        found.add(candidate);
+        if (hasEnded || this.#insertedWrites.has(table.otherBranch[candidate] ?? -1)) continue;
+        candidates.add(candidate);
       }
     }
-    const rows = [...found];
-    const wanted = rows.filter((one) => this.#isReadBy(one, row));
-    const others = rows.filter((one) => !this.#isReadBy(one, row));
-    // Try last the writes whose values are observed elsewhere, since they are needed there.
-    const optional = others.filter((one) => table.required[one] === 0);
-    const observed = others.filter((one) => table.required[one] === 1);
-    return [...wanted, ...optional, ...observed].slice(0, TRIES_MAX);
+    const rows = [...candidates];
+    const readByRow = rows.filter((one) => this.#isReadBy(one, row));
+    const notReadByRow = rows.filter((one) => !this.#isReadBy(one, row));
+    // Writes whose values other rows observe are tried last, because those rows will need them.
+    const optional = notReadByRow.filter((one) => table.required[one] === 0);
+    const observed = notReadByRow.filter((one) => table.required[one] === 1);
+    return [...readByRow, ...optional, ...observed].slice(0, TRIES_MAX);
   }
 
   /** Whether `candidate` writes a value that `row` observes. */
@@ -192,22 +200,25 @@ export class Replay {
     const cells = [...this.#cellsOf(row, TERM_GUARD), ...this.#cellsOf(row, TERM_UNLESS)];
     const from = this.#table.rangeFrom[row] ?? -1;
     const to = from === -1 ? -1 : (this.#table.rangeTo[row] ?? 0);
-    for (let cell = from; cell < to; cell++) if (this.#unplaced.has(cell)) cells.push(cell);
+    for (let cell = from; cell < to; cell++) if (this.#unplacedWrites.has(cell)) cells.push(cell);
     return cells;
   }
 
-  /** Places the reads that are valid before the row at `at`, which was called at `nextCall`. */
+  /**
+   * Places the reads without a position that are valid before the next positioned row. `at` is that
+   * row's index, and `nextCall` is its call time.
+   */
   #placeReads(at: number, nextCall: number): boolean {
-    this.#queueReads(this.#endsAfter[at] ?? Infinity);
-    if (this.#waiting.length === 0) return true;
+    this.#queueReads(this.#earliestEndFrom[at] ?? Infinity);
+    if (this.#waitingReads.length === 0) return true;
     const table = this.#table;
     const deferred: number[] = [];
     let earliestDeferredEnd = Infinity;
-    for (const read of this.#waiting) {
+    for (const read of this.#waitingReads) {
       const end = table.end[read] ?? 0;
       if (end < this.#latestCall) return false;
       const canBeNext = earliestDeferredEnd >= (table.call[read] ?? 0);
-      // Insert writes for a read only at its last opportunity.
+      // Writes are inserted to make a read valid only when the read cannot be deferred any longer.
       const isLastChance = end < Math.max(this.#latestCall, nextCall);
       const shouldPlace =
         canBeNext && (isLastChance || this.#stateAfter(this.#state, [read]) !== null);
@@ -215,17 +226,17 @@ export class Replay {
       deferred.push(read);
       earliestDeferredEnd = Math.min(earliestDeferredEnd, end);
     }
-    this.#waiting = deferred;
+    this.#waitingReads = deferred;
     return true;
   }
 
-  /** Queues the reads that were called no later than `endsAfter`. */
-  #queueReads(endsAfter: number): void {
+  /** Queues the reads that were called no later than `latestAllowedCall`. */
+  #queueReads(latestAllowedCall: number): void {
     const { reads } = this.#rows;
     for (; this.#nextRead < reads.length; this.#nextRead++) {
       const read = reads[this.#nextRead] ?? 0;
-      if ((this.#table.call[read] ?? 0) > endsAfter) break;
-      this.#waiting.push(read);
+      if ((this.#table.call[read] ?? 0) > latestAllowedCall) break;
+      this.#waitingReads.push(read);
     }
   }
 }

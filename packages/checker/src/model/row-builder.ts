@@ -29,7 +29,10 @@ interface Match {
   readonly revision: number;
 }
 
-/** Turns operations into rows of the table. */
+/**
+ * Turns operations into rows of the operation table. A row is a list of terms, each a condition on
+ * one cell (key) or a write to it; see terms.ts.
+ */
 export class RowBuilder {
   readonly #table: OperationTable;
   readonly #groups: KeyGroups;
@@ -104,8 +107,8 @@ export class RowBuilder {
   }
 
   #recordRevision(row: number, revision: number | undefined): void {
-    const known = Math.max(this.#table.revision[row] ?? NO_REVISION, this.#rank(revision));
-    this.#table.revision[row] = known;
+    const highestRank = Math.max(this.#table.revision[row] ?? NO_REVISION, this.#rank(revision));
+    this.#table.revision[row] = highestRank;
   }
 
   #addWrite(row: number, key: HistoryBytes, operation: Operation, answer: WriteAnswer): void {
@@ -200,27 +203,28 @@ export class RowBuilder {
     { guards, effects }: BranchTerms,
   ): void {
     const cell = this.#groups.cellOf(step.key);
-    const before = effects.get(cell);
+    const earlierWrite = effects.get(cell);
     if (step.kind === "get") {
       if (reply === undefined || !("value" in reply)) return;
       const [value, rank] = this.#encodeRead(cell, reply);
       // A get observes the writes of earlier steps.
-      if (before === undefined) guards.add(cell, value, rank);
-      else if (before[0] !== value) guards.add(cell, IMPOSSIBLE, NO_REVISION);
+      if (earlierWrite === undefined) guards.add(cell, value, rank);
+      else if (earlierWrite[0] !== value) guards.add(cell, IMPOSSIBLE, NO_REVISION);
       return;
     }
     const answer = (reply ?? {}) as WriteAnswer;
     const existed = answer.created === undefined ? answer.deleted : !answer.created;
     if (existed !== undefined) {
-      if (before === undefined) guards.add(cell, existed ? PRESENT : ABSENT, NO_REVISION);
-      else if ((before[0] !== ABSENT) !== existed) guards.add(cell, IMPOSSIBLE, NO_REVISION);
+      if (earlierWrite === undefined) guards.add(cell, existed ? PRESENT : ABSENT, NO_REVISION);
+      else if ((earlierWrite[0] !== ABSENT) !== existed) guards.add(cell, IMPOSSIBLE, NO_REVISION);
     }
     const value = step.kind === "put" ? this.internValue(cell, step.value) : ABSENT;
     effects.set(cell, [value, this.#rank(revision ?? answer.revision)]);
   }
 
   /**
-   * Either branch may have run, or neither, so add one optional row for each branch that writes.
+   * Adds a transaction whose outcome is unknown. Either branch may have run, or neither, so each
+   * branch that writes gets an optional row.
    */
   #addUnknownTransaction(op: TransactionOperation, source: number, call: number): void {
     const rows: number[] = [];
@@ -242,7 +246,7 @@ export class RowBuilder {
     const table = this.#table;
     const cells = this.#groups.cellsOf(op.from, op.to);
     const last = entries.at(-1);
-    let newest: number | undefined;
+    let newestRevision: number | undefined;
     for (const entry of entries) {
       const cell = this.#groups.cellOf(entry.key);
       table.addTerm(
@@ -251,18 +255,21 @@ export class RowBuilder {
         this.internValue(cell, entry.value),
         this.#rank(entry.revision),
       );
-      if (entry.revision !== undefined) newest = Math.max(newest ?? 0, entry.revision);
+      if (entry.revision !== undefined) {
+        newestRevision = Math.max(newestRevision ?? 0, entry.revision);
+      }
     }
-    this.#recordRevision(row, newest);
+    this.#recordRevision(row, newestRevision);
     if (!isValidRangeAnswer(op, entries)) {
       const cell = this.#groups.cellOf(last?.key ?? "");
       table.addTerm(TERM_GUARD, cell, IMPOSSIBLE, NO_REVISION);
       return;
     }
     if (cells === null) return;
-    const isFull = op.limit !== undefined && entries.length >= op.limit && last !== undefined;
+    const hasReachedLimit =
+      op.limit !== undefined && entries.length >= op.limit && last !== undefined;
     table.rangeFrom[row] = cells.from;
-    table.rangeTo[row] = isFull ? this.#groups.cellOf(last.key) + 1 : cells.to;
+    table.rangeTo[row] = hasReachedLimit ? this.#groups.cellOf(last.key) + 1 : cells.to;
   }
 }
 
@@ -283,8 +290,8 @@ class TermList {
 function isValidRangeAnswer(op: RangeOperation, entries: RangeAnswer["entries"]): boolean {
   if (op.limit !== undefined && entries.length > op.limit) return false;
   return entries.every((entry, at) => {
-    const before = entries[at - 1];
-    if (before !== undefined && compareBytes(before.key, entry.key) >= 0) return false;
+    const previous = entries[at - 1];
+    if (previous !== undefined && compareBytes(previous.key, entry.key) >= 0) return false;
     if (compareBytes(entry.key, op.from) < 0) return false;
     return op.to === null || compareBytes(entry.key, op.to) < 0;
   });

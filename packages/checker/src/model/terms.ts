@@ -4,7 +4,7 @@
  * {@link TERM_UNLESS}, {@link TERM_EFFECT}.
  */
 
-/** The cell must match. */
+/** A precondition: the cell must match the term's value and revision. */
 export const TERM_GUARD = 0;
 /** A failed condition: at least one of the row's terms of this kind must not match. */
 export const TERM_UNLESS = 1;
@@ -24,8 +24,9 @@ export const IMPOSSIBLE = -4;
 export const NO_REVISION = -1;
 
 /**
- * Encodes a revision known only to be above `bound` as `-1 - bound`; exact revisions are 0 and up.
- * An absent cell has only a bound, from the key's earlier revisions.
+ * Encodes a revision that is only known to be greater than `bound`. The result is negative, which
+ * distinguishes it from an exact revision. An absent key always has such a lower bound, taken from
+ * its earlier revisions.
  */
 export function aboveRevision(bound: number): number {
   return -1 - bound;
@@ -53,9 +54,12 @@ export class OperationTable {
   readOnly: Uint8Array = new Uint8Array(1024);
   /** The log position, or -1 if there is none. */
   position: Float64Array = new Float64Array(1024);
-  /** The rank of the revision that a write produced or a read observed, or -1 if there is none. */
+  /**
+   * The revision that a write produced or a read observed, or -1 if there is none. If the history's
+   * revisions exceed 32 bits, their ranks are stored instead.
+   */
   revision: Int32Array = new Int32Array(1024);
-  /** First term; the row's terms end where the next row's begin. */
+  /** The index of the row's first term. Its terms end where the next row's begin. */
   firstTerm: Int32Array = new Int32Array(1025);
   /**
    * The cells that a range read covers, or -1 for other rows. The read is valid only if it has a
@@ -63,7 +67,10 @@ export class OperationTable {
    */
   rangeFrom: Int32Array = new Int32Array(1024);
   rangeTo: Int32Array = new Int32Array(1024);
-  /** The other branch of an indeterminate transaction, or -1. At most one of the two is placed. */
+  /**
+   * A transaction with an unknown outcome can have one row per branch. This is the row of the other
+   * branch, or -1. At most one of the two can appear in the linearization order.
+   */
   otherBranch: Int32Array = new Int32Array(1024);
 
   termKind: Uint8Array = new Uint8Array(2048);
@@ -71,7 +78,7 @@ export class OperationTable {
   termValue: Int32Array = new Int32Array(2048);
   termRevision: Int32Array = new Int32Array(2048);
 
-  /** Begins a row; its terms follow. */
+  /** Starts a new row. Later calls of `addTerm` add to it. */
   addRow(source: number, call: number, end: number): number {
     if (this.rows === this.source.length) this.#growRows();
     const row = this.rows++;
@@ -165,14 +172,14 @@ export class OperationTable {
 
   #matchesRange(row: number, values: Int32Array, base: number): boolean {
     const to = (this.rangeTo[row] ?? 0) - base;
-    let found = 0;
+    let existingKeys = 0;
     for (let cell = (this.rangeFrom[row] ?? 0) - base; cell < to; cell++) {
       const current = values[cell] ?? 0;
       if (current === ANYTHING) values[cell] = ABSENT;
-      else if (current !== ABSENT) found++;
+      else if (current !== ABSENT) existingKeys++;
     }
     const end = this.firstTerm[row + 1] ?? 0;
-    return found === end - (this.firstTerm[row] ?? 0);
+    return existingKeys === end - (this.firstTerm[row] ?? 0);
   }
 
   #write(term: number, values: Int32Array, revisions: Int32Array, base: number): boolean {

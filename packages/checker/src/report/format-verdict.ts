@@ -42,11 +42,11 @@ export function formatVerdict(verdict: Verdict): string {
 
 function formatViolation(verdict: Violation): string {
   const { window, writers, culprit } = verdict;
-  const what = verdict.problem === "notLinearizable" ? "not linearizable" : verdict.problem;
+  const problemText = verdict.problem === "notLinearizable" ? "not linearizable" : verdict.problem;
   const legend =
     "· wrote a value that is read here; the violation holds wherever this write is ordered";
   return [
-    `${what}: ${describeKeys(verdict.keys)} (shown by ${TIER_NAMES[verdict.tier]})`,
+    `${problemText}: ${describeKeys(verdict.keys)} (shown by ${TIER_NAMES[verdict.tier]})`,
     verdict.explanation,
     "",
     ...drawWindow(window, culprit, writers),
@@ -56,8 +56,8 @@ function formatViolation(verdict: Violation): string {
 
 function describeKeys(keys: Violation["keys"]): string {
   const shown = keys.slice(0, KEYS_SHOWN).map((key) => describeBytes(key));
-  const left = keys.length - shown.length;
-  const more = left === 0 ? "" : ` and ${left} more`;
+  const omittedCount = keys.length - shown.length;
+  const more = omittedCount === 0 ? "" : ` and ${omittedCount} more`;
   return `${keys.length === 1 ? "key" : "keys"} ${shown.join(", ")}${more}`;
 }
 
@@ -99,9 +99,10 @@ interface Line {
 
 /**
  * Draws operations as a table, each with a bar from its call to its return. Overlapping operations
- * may have happened in either order. `✗` marks the culprit, and `·` marks the `writers`, which are
- * shown for what they wrote. Bars preserve the order of calls and returns but are not to scale, and
- * end in `▸` if the operation never returned. Times are in µs since the first call.
+ * may have happened in either order. `✗` marks the culprit, the operation that cannot be ordered.
+ * `·` marks the `writers`, which wrote values that the operations read. Bars preserve the order of
+ * calls and returns but are not to scale, and end in `▸` if the operation never returned. Times are
+ * in µs since the first call.
  */
 function drawWindow(
   operations: readonly Operation[],
@@ -115,8 +116,8 @@ function drawWindow(
   for (const operation of writers.slice(0, LINES_MAX)) lines.push({ operation, mark: "  ·" });
   lines.sort((a, b) => a.operation.call - b.operation.call);
   const drawn = drawLines(lines);
-  const left = operations.length + writers.length - lines.length;
-  return left === 0 ? drawn : [...drawn, `  and ${left} more operations`];
+  const omittedCount = operations.length + writers.length - lines.length;
+  return omittedCount === 0 ? drawn : [...drawn, `  and ${omittedCount} more operations`];
 }
 
 function rowLabel(at: number): string {

@@ -8,7 +8,10 @@ const OPEN_MAX = 62;
 /** Maximum number of partial linearizations kept at a time. */
 const CANDIDATES_MAX = 400_000;
 
-/** A partial linearization: a state, and a two-word bit set of the open rows already placed. */
+/**
+ * A partial linearization: the ID of the state that it leads to, and the open rows that it already
+ * includes, as a bit set split into `low` and `high`.
+ */
 interface Candidate {
   readonly state: number;
   readonly low: number;
@@ -29,44 +32,46 @@ export class JustInTimeSearch {
   #candidates: Candidate[] = [{ state: 0, low: 0, high: 0 }];
   #eventIndex = 0;
   /**
-   * For each of the {@link OPEN_MAX} bits, its row's place (index in `problem.rows`), or -1 if the
-   * bit is free.
+   * Each open row is assigned one bit of the candidates' bit sets. This maps the bit to the row's
+   * index in `problem.rows`, or to -1 if the bit is free.
    */
-  readonly #open: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
-  readonly #bitOf: Int32Array;
-  /** By value: the number of rows not yet called that must observe it, or may write it. */
+  readonly #openRowByBit: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
+  readonly #bitByRow: Int32Array;
+  /** For each value, how many of the rows not yet called must read it, and how many may write it. */
   readonly #futureReaders: Int32Array;
   readonly #futureWriters: Int32Array;
-  /** By value: the total number of rows that write it. */
+  /** For each value, the total number of rows that write it. */
   readonly #writers: Int32Array;
   /**
    * The candidates still to be expanded at the current return event, kept so that the search can
    * resume.
    */
   #pending: Candidate[] | null = null;
-  #reached: Candidate[] = [];
+  #survivingCandidates: Candidate[] = [];
   #seen = new Set<string>();
 
   constructor(problem: PlacementProblem) {
     this.problem = problem;
     this.states = new StateSpace(problem);
-    this.#bitOf = new Int32Array(problem.rows.length).fill(-1);
+    this.#bitByRow = new Int32Array(problem.rows.length).fill(-1);
     const { firstValue, endValue } = problem.partition;
     this.#futureReaders = new Int32Array(endValue - firstValue);
     this.#futureWriters = new Int32Array(endValue - firstValue);
-    for (let place = 0; place < problem.rows.length; place++) this.#updateFutureCounts(place, 1);
+    for (let rowIndex = 0; rowIndex < problem.rows.length; rowIndex++) {
+      this.#updateFutureCounts(rowIndex, 1);
+    }
     this.#writers = this.#futureWriters.slice();
   }
 
   run(stepsMax: number): SearchOutcome {
-    const until = this.steps + stepsMax;
+    const stepLimit = this.steps + stepsMax;
     const { events } = this.problem;
     while (this.#eventIndex < events.length) {
       const event = events[this.#eventIndex] ?? 0;
       if (event >= 0) {
         if (!this.#openRow(event)) return "noRoom";
       } else {
-        const outcome = this.#handleReturn(~event, until);
+        const outcome = this.#handleReturn(~event, stepLimit);
         if (outcome !== "order") return outcome;
       }
       this.#eventIndex++;
@@ -74,68 +79,75 @@ export class JustInTimeSearch {
     return "order";
   }
 
-  #openRow(place: number): boolean {
-    const bit = this.#open.indexOf(-1);
+  #openRow(rowIndex: number): boolean {
+    const bit = this.#openRowByBit.indexOf(-1);
     if (bit === -1) return false;
-    this.#open[bit] = place;
-    this.#bitOf[place] = bit;
-    this.#updateFutureCounts(place, -1);
+    this.#openRowByBit[bit] = rowIndex;
+    this.#bitByRow[rowIndex] = bit;
+    this.#updateFutureCounts(rowIndex, -1);
     return true;
   }
 
   /** Keeps the candidates that can include a row, now that it has returned. */
-  #handleReturn(place: number, until: number): SearchOutcome {
-    const bit = this.#bitOf[place] ?? 0;
+  #handleReturn(rowIndex: number, stepLimit: number): SearchOutcome {
+    const bit = this.#bitByRow[rowIndex] ?? 0;
     if (this.#pending === null) {
       this.#pending = this.#candidates;
-      this.#reached = [];
+      this.#survivingCandidates = [];
       this.#seen = new Set();
     }
     const pending = this.#pending;
     for (let candidate = pending.pop(); candidate !== undefined; candidate = pending.pop()) {
       if (hasBit(candidate, bit)) {
-        this.#reached.push(candidate);
+        this.#survivingCandidates.push(candidate);
         continue;
       }
       if (!this.#expand(candidate, pending)) return "noRoom";
-      if (this.steps >= until) return "more";
+      if (this.steps >= stepLimit) return "more";
     }
-    if (this.#reached.length === 0) {
+    if (this.#survivingCandidates.length === 0) {
       this.furthest = this.#eventIndex;
       return "none";
     }
-    this.#candidates = distinct(this.#reached.map((candidate) => withoutBit(candidate, bit)));
+    this.#candidates = distinct(
+      this.#survivingCandidates.map((candidate) => withoutBit(candidate, bit)),
+    );
     this.#pending = null;
-    this.#open[bit] = -1;
+    this.#openRowByBit[bit] = -1;
     return "order";
   }
 
-  /** Adds the candidates that are one row longer. */
+  /**
+   * Extends the candidate by one open row in each valid way, and adds the results to `pending`.
+   * Returns false at the memory limit.
+   */
   #expand(candidate: Candidate, pending: Candidate[]): boolean {
     for (let bit = 0; bit < OPEN_MAX; bit++) {
-      const place = this.#open[bit] ?? -1;
-      if (place === -1 || hasBit(candidate, bit) || !this.#mayPlace(candidate, place)) continue;
-      const state = this.#stepTo(candidate, place);
+      const rowIndex = this.#openRowByBit[bit] ?? -1;
+      if (rowIndex === -1 || hasBit(candidate, bit) || !this.#mayPlace(candidate, rowIndex)) {
+        continue;
+      }
+      const state = this.#stepTo(candidate, rowIndex);
       if (state === POOL_FULL) return false;
       if (state === NO_STATE) continue;
       const longer = withBit(candidate, bit, state);
       if (!this.#isSeen(longer)) pending.push(longer);
       // A read that is valid now is placed now, so no alternative needs exploring.
       const { rows, table } = this.problem;
-      if (state === candidate.state && table.readOnly[rows[place] ?? 0] === 1) return true;
+      if (state === candidate.state && table.readOnly[rows[rowIndex] ?? 0] === 1) return true;
       if (this.#seen.size > CANDIDATES_MAX) return false;
     }
     return true;
   }
 
-  #stepTo(candidate: Candidate, place: number): number {
+  #stepTo(candidate: Candidate, rowIndex: number): number {
     this.steps++;
-    const row = this.problem.rows[place] ?? 0;
+    const row = this.problem.rows[rowIndex] ?? 0;
     const state = this.states.step(candidate.state, row);
     if (state === POOL_FULL || state === NO_STATE) return state;
     if (!this.#keepsNeededValues(candidate.state, row)) return NO_STATE;
     // An optional row that changes nothing can be left out.
-    return state === candidate.state && this.problem.required[place] === 0 ? NO_STATE : state;
+    return state === candidate.state && this.problem.required[rowIndex] === 0 ? NO_STATE : state;
   }
 
   #isSeen({ state, low, high }: Candidate): boolean {
@@ -145,47 +157,49 @@ export class JustInTimeSearch {
     return false;
   }
 
-  #mayPlace(candidate: Candidate, place: number): boolean {
+  #mayPlace(candidate: Candidate, rowIndex: number): boolean {
     const { required, after, otherBranch } = this.problem;
-    if (required[place] === 1) return true;
-    const first = after[place] ?? -1;
-    const other = otherBranch[place] ?? -1;
-    if (first !== -1 && !this.#isPlaced(candidate, first)) return false;
-    return other === -1 || !this.#isPlaced(candidate, other);
+    if (required[rowIndex] === 1) return true;
+    const predecessor = after[rowIndex] ?? -1;
+    const otherBranchIndex = otherBranch[rowIndex] ?? -1;
+    if (predecessor !== -1 && !this.#isPlaced(candidate, predecessor)) return false;
+    return otherBranchIndex === -1 || !this.#isPlaced(candidate, otherBranchIndex);
   }
 
-  #isPlaced(candidate: Candidate, place: number): boolean {
-    const bit = this.#bitOf[place] ?? -1;
+  #isPlaced(candidate: Candidate, rowIndex: number): boolean {
+    const bit = this.#bitByRow[rowIndex] ?? -1;
     return bit !== -1 && hasBit(candidate, bit);
   }
 
+  /** False if the row overwrites a value that a later row must read and no row can write again. */
   #keepsNeededValues(state: number, row: number): boolean {
     const { table, partition } = this.problem;
     const end = table.firstTerm[row + 1] ?? 0;
     for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
       if (table.termKind[term] !== TERM_EFFECT) continue;
-      const held = this.states.valueAt(state, table.termCell[term] ?? 0);
-      if (held < 0 || held === table.termValue[term]) continue;
-      const at = held - partition.firstValue;
-      const isWanted = (this.#futureReaders[at] ?? 0) > 0;
-      // If the value has only one writer, that writer is already placed, since the state holds the
-      // value.
-      const isLast = (this.#futureWriters[at] ?? 0) === 0 && (this.#writers[at] ?? 0) <= 1;
-      if (isWanted && isLast) return false;
+      const currentValue = this.states.valueAt(state, table.termCell[term] ?? 0);
+      if (currentValue < 0 || currentValue === table.termValue[term]) continue;
+      const at = currentValue - partition.firstValue;
+      const isReadLater = (this.#futureReaders[at] ?? 0) > 0;
+      // The state holds this value, so if only one row writes it, that row is already placed and
+      // cannot write it again.
+      const cannotBeRewritten =
+        (this.#futureWriters[at] ?? 0) === 0 && (this.#writers[at] ?? 0) <= 1;
+      if (isReadLater && cannotBeRewritten) return false;
     }
     return true;
   }
 
-  #updateFutureCounts(place: number, by: number): void {
+  #updateFutureCounts(rowIndex: number, by: number): void {
     const { rows, required, table, partition } = this.problem;
-    const row = rows[place] ?? 0;
+    const row = rows[rowIndex] ?? 0;
     const end = table.firstTerm[row + 1] ?? 0;
     for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
       const at = (table.termValue[term] ?? -1) - partition.firstValue;
       if ((table.termValue[term] ?? -1) < 0) continue;
       const kind = table.termKind[term];
       if (kind === TERM_EFFECT) this.#futureWriters[at] = (this.#futureWriters[at] ?? 0) + by;
-      else if (kind === TERM_GUARD && required[place] === 1) {
+      else if (kind === TERM_GUARD && required[rowIndex] === 1) {
         this.#futureReaders[at] = (this.#futureReaders[at] ?? 0) + by;
       }
     }

@@ -2,9 +2,10 @@
 export const MEMO_SLOTS_MAX: number = 2 ** 24;
 
 /**
- * The combinations of linearized operations (rows) and resulting state that a search has already
- * tried, stored as 53-bit hashes (Zobrist hashing: one random word per row). A collision makes the
- * search skip valid orders, so a failed search must be confirmed with {@link ExactMemo}.
+ * Remembers the configurations that a search has already tried. A configuration is a set of
+ * linearized operations (rows) and the resulting state. It is stored as a 53-bit hash (Zobrist
+ * hashing: one random word per row). A collision makes the search skip valid orders, so a failed
+ * search must be confirmed with {@link ExactMemo}.
  */
 export class HashMemo {
   readonly #slotsMax: number;
@@ -24,7 +25,7 @@ export class HashMemo {
   add(state: number, high: number, low: number): boolean {
     const mixed = Math.imul(state + 1, 0x9e3779b1);
     const upper = (high ^ Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b)) >>> 11;
-    // Never 0, which marks a free slot.
+    // The key must never be 0, which marks a free slot.
     const lower = (low ^ mixed ^ (mixed >>> 13)) >>> 0;
     const key = Math.max(1, upper * 4_294_967_296 + lower);
     if (!this.#insert(this.#slots, key)) return false;
@@ -63,9 +64,12 @@ export class ExactMemo {
     return this.#entries.size >= EXACT_ENTRIES_MAX;
   }
 
-  /** Adds an entry, or returns false if it was present. `placed` must identify the set of rows. */
-  add(state: number, placed: string): boolean {
-    const entry = `${state} ${placed}`;
+  /**
+   * Adds an entry, or returns false if it was present. `rowSetKey` must uniquely identify the set
+   * of linearized rows.
+   */
+  add(state: number, rowSetKey: string): boolean {
+    const entry = `${state} ${rowSetKey}`;
     if (this.#entries.has(entry)) return false;
     this.#entries.add(entry);
     return true;

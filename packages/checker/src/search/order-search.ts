@@ -32,24 +32,24 @@ export class OrderSearch {
    */
   furthest = -1;
   readonly #looksAhead: boolean;
-  readonly #exact: ExactMemo | null;
-  readonly #hashed: HashMemo;
+  readonly #exactMemo: ExactMemo | null;
+  readonly #hashMemo: HashMemo;
   readonly #demand: ValueDemand;
   readonly #zobristHigh: Int32Array;
   readonly #zobristLow: Int32Array;
-  /** A doubly linked list of the remaining events. The head's index follows the last event's. */
+  /** A doubly linked list of the remaining events. Its sentinel head has the index `events.length`. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
-  /** By place (index in `problem.rows`): the indexes of the row's call and return events. */
+  /** For each row of `problem.rows`, the indexes of its call event and its return event. */
   readonly #callAt: Int32Array;
   readonly #returnAt: Int32Array;
   readonly #isPlaced: Uint8Array;
-  readonly #stackPlace: Int32Array;
+  readonly #stackRowIndex: Int32Array;
   readonly #stackState: Int32Array;
   readonly #stackForced: Uint8Array;
-  /** By depth: the greatest place on the stack up to that depth. */
-  readonly #stackLast: Int32Array;
+  /** Element i is the greatest row index among stack entries 0 to i. */
+  readonly #stackMaxRowIndex: Int32Array;
   #depth = 0;
   #state = 0;
   #eventIndex: number;
@@ -72,8 +72,8 @@ export class OrderSearch {
     this.problem = problem;
     this.#looksAhead = looksAhead;
     this.states = new StateSpace(problem);
-    this.#exact = memo === "exact" ? new ExactMemo() : null;
-    this.#hashed = new HashMemo(memo === "exact" ? MEMO_SLOTS_MAX : memo);
+    this.#exactMemo = memo === "exact" ? new ExactMemo() : null;
+    this.#hashMemo = new HashMemo(memo === "exact" ? MEMO_SLOTS_MAX : memo);
     this.#demand = new ValueDemand(problem);
     const { rows, events, required } = problem;
     const size = rows.length;
@@ -93,19 +93,19 @@ export class OrderSearch {
       else this.#returnAt[~event] = at;
     });
     this.#isPlaced = new Uint8Array(size);
-    this.#stackPlace = new Int32Array(size);
+    this.#stackRowIndex = new Int32Array(size);
     this.#stackState = new Int32Array(size);
     this.#stackForced = new Uint8Array(size);
-    this.#stackLast = new Int32Array(size);
+    this.#stackMaxRowIndex = new Int32Array(size);
     this.#requiredLeft = required.reduce((sum, one) => sum + one, 0);
     this.#eventIndex = this.#next[this.#head] ?? 0;
   }
 
   /** Continues for at most `stepsMax` steps. */
   run(stepsMax: number): SearchOutcome {
-    const until = this.steps + stepsMax;
+    const stepLimit = this.steps + stepsMax;
     while (this.#requiredLeft > 0) {
-      if (this.steps >= until) return "more";
+      if (this.steps >= stepLimit) return "more";
       this.steps++;
       const event =
         this.#eventIndex === this.#head ? -1 : (this.problem.events[this.#eventIndex] ?? -1);
@@ -117,11 +117,14 @@ export class OrderSearch {
     return "order";
   }
 
-  /** Places or skips the row called at the current event. Returns false at the memory limit. */
-  #advance(place: number): boolean {
-    const state = this.#stepTo(place);
-    if (state === POOL_FULL || (this.#exact ?? this.#hashed).isFull) return false;
-    if (state !== NO_STATE && this.#tryPlace(place, state)) {
+  /**
+   * Handles a call event: appends its row to the order if that is valid, and otherwise skips it.
+   * Returns false at the memory limit.
+   */
+  #advance(rowIndex: number): boolean {
+    const state = this.#stepTo(rowIndex);
+    if (state === POOL_FULL || (this.#exactMemo ?? this.#hashMemo).isFull) return false;
+    if (state !== NO_STATE && this.#tryPlace(rowIndex, state)) {
       this.#eventIndex = this.#next[this.#head] ?? 0;
     } else {
       this.#eventIndex = this.#next[this.#eventIndex] ?? 0;
@@ -131,7 +134,7 @@ export class OrderSearch {
 
   /** The rows of the longest order that was found, and the state after it. */
   best(): { readonly rows: readonly number[]; readonly state: number } {
-    const rows = Array.from(this.#best, (place) => this.problem.rows[place] ?? 0);
+    const rows = Array.from(this.#best, (rowIndex) => this.problem.rows[rowIndex] ?? 0);
     return { rows, state: this.#bestState };
   }
 
@@ -141,36 +144,42 @@ export class OrderSearch {
     return event === undefined ? -1 : ~event;
   }
 
-  #stepTo(place: number): number {
+  #stepTo(rowIndex: number): number {
     const { rows, required } = this.problem;
-    if (required[place] === 0 && !this.#mayPlace(place)) return NO_STATE;
-    const state = this.states.step(this.#state, rows[place] ?? 0);
+    if (required[rowIndex] === 0 && !this.#mayPlace(rowIndex)) return NO_STATE;
+    const state = this.states.step(this.#state, rows[rowIndex] ?? 0);
     // An optional row that changes nothing can be left out.
-    return state === this.#state && required[place] === 0 ? NO_STATE : state;
+    return state === this.#state && required[rowIndex] === 0 ? NO_STATE : state;
   }
 
   /** Whether an optional row is worth trying. */
-  #mayPlace(place: number): boolean {
+  #mayPlace(rowIndex: number): boolean {
     const { rows, after, otherBranch, startsAnywhere } = this.problem;
-    if (startsAnywhere && this.#writesOnlyUnknownCells(rows[place] ?? 0)) return false;
-    const first = after[place] ?? -1;
-    const other = otherBranch[place] ?? -1;
-    if (first !== -1 && this.#isPlaced[first] === 0) return false;
-    if (other !== -1 && this.#isPlaced[other] === 1) return false;
-    return !this.#isRedundantOverwrite(place);
+    if (startsAnywhere && this.#writesOnlyUnknownCells(rows[rowIndex] ?? 0)) return false;
+    const predecessor = after[rowIndex] ?? -1;
+    const otherBranchIndex = otherBranch[rowIndex] ?? -1;
+    if (predecessor !== -1 && this.#isPlaced[predecessor] === 0) return false;
+    if (otherBranchIndex !== -1 && this.#isPlaced[otherBranchIndex] === 1) return false;
+    return !this.#isRedundantOverwrite(rowIndex);
   }
 
-  /** Overwriting one unobserved value of unknown revision with another gains nothing. */
-  #isRedundantOverwrite(place: number): boolean {
+  /**
+   * Whether the row would only replace one value that nobody reads with another, while the key's
+   * revision is unknown. Such a write cannot make any other row valid.
+   */
+  #isRedundantOverwrite(rowIndex: number): boolean {
     const { rows, table, partition, isSpare, isSeen } = this.problem;
-    if (isSpare[place] === 0) return false;
-    const cell = table.termCell[table.firstTerm[rows[place] ?? 0] ?? 0] ?? 0;
+    if (isSpare[rowIndex] === 0) return false;
+    const cell = table.termCell[table.firstTerm[rows[rowIndex] ?? 0] ?? 0] ?? 0;
     const current = this.states.valueAt(this.#state, cell);
     if (current < 0 || isSeen[current - partition.firstValue] === 1) return false;
     return this.states.revisionAt(this.#state, cell) < 0;
   }
 
-  /** Whether a row writes only to cells that may hold anything, which cannot help another row. */
+  /**
+   * Whether the row writes only to cells (keys) whose value is still unknown. An unknown value
+   * already matches any read, so such a write cannot help another row.
+   */
   #writesOnlyUnknownCells(row: number): boolean {
     const { table } = this.problem;
     const end = table.firstTerm[row + 1] ?? 0;
@@ -181,30 +190,30 @@ export class OrderSearch {
     return true;
   }
 
-  #tryPlace(place: number, state: number): boolean {
+  #tryPlace(rowIndex: number, state: number): boolean {
     const { rows, required, table } = this.problem;
-    const row = rows[place] ?? 0;
-    const isRequired = required[place] === 1;
-    // A read that is valid now can be placed now without loss, so it is never backtracked on its
-    // own.
+    const row = rows[rowIndex] ?? 0;
+    const isRequired = required[rowIndex] === 1;
+    // Placing a valid read immediately never rules out a solution, so backtracking tries no
+    // alternative to it.
     const isForced = isRequired && table.readOnly[row] === 1 && state === this.#state;
     this.#demand.remove(row, isRequired);
     if (!isForced) {
-      this.#toggleHash(place);
-      if (!this.#keepsNeededValues(row) || !this.#isNew(place, state)) {
-        this.#toggleHash(place);
+      this.#toggleHash(rowIndex);
+      if (!this.#keepsNeededValues(row) || !this.#isNew(rowIndex, state)) {
+        this.#toggleHash(rowIndex);
         this.#demand.restore(row, isRequired);
         return false;
       }
-      this.#toggleHash(place);
+      this.#toggleHash(rowIndex);
     }
-    this.#toggleHash(place);
-    this.#unlink(place);
-    this.#isPlaced[place] = 1;
-    this.#stackPlace[this.#depth] = place;
+    this.#toggleHash(rowIndex);
+    this.#unlink(rowIndex);
+    this.#isPlaced[rowIndex] = 1;
+    this.#stackRowIndex[this.#depth] = rowIndex;
     this.#stackState[this.#depth] = this.#state;
     this.#stackForced[this.#depth] = isForced ? 1 : 0;
-    this.#stackLast[this.#depth] = Math.max(place, this.#lastPlaced());
+    this.#stackMaxRowIndex[this.#depth] = Math.max(rowIndex, this.#maxPlacedIndex());
     this.#depth++;
     this.#state = state;
     if (isRequired) this.#requiredLeft--;
@@ -227,37 +236,41 @@ export class OrderSearch {
     return true;
   }
 
-  #isNew(place: number, state: number): boolean {
-    if (this.#exact === null) return this.#hashed.add(state, this.#hashHigh, this.#hashLow);
-    return this.#exact.add(state, this.#describePlaced(place));
+  #isNew(rowIndex: number, state: number): boolean {
+    if (this.#exactMemo === null) return this.#hashMemo.add(state, this.#hashHigh, this.#hashLow);
+    return this.#exactMemo.add(state, this.#placedRowsKey(rowIndex));
   }
 
-  /** Identifies the placed set by its last row and the earlier unplaced rows, which are few. */
-  #describePlaced(place: number): string {
+  /**
+   * Builds a memo key for the set of placed rows: the greatest placed index, followed by the lower
+   * indexes that are not placed. There are few of those, so the key is short.
+   */
+  #placedRowsKey(rowIndex: number): string {
     const { events } = this.problem;
-    const last = Math.max(place, this.#lastPlaced());
+    const last = Math.max(rowIndex, this.#maxPlacedIndex());
     let text = `${last}`;
     for (let at = this.#next[this.#head] ?? 0; at !== this.#head; at = this.#next[at] ?? 0) {
       const event = events[at] ?? 0;
       if (event > last) break;
-      if (event >= 0 && event !== place) text += `,${event}`;
+      if (event >= 0 && event !== rowIndex) text += `,${event}`;
     }
     return text;
   }
 
-  #lastPlaced(): number {
-    return this.#depth === 0 ? -1 : (this.#stackLast[this.#depth - 1] ?? -1);
+  #maxPlacedIndex(): number {
+    return this.#depth === 0 ? -1 : (this.#stackMaxRowIndex[this.#depth - 1] ?? -1);
   }
 
   #recordDeadEnd(at: number): void {
     if (at !== this.#head && at > this.furthest) this.furthest = at;
-    const reach = at === this.#head ? this.problem.events.length : at;
-    if (reach < this.#bestFurthest) return;
-    if (reach === this.#bestFurthest && this.#depth <= this.#best.length) return;
-    // In a large problem, copying each new best order would cost more than the search.
+    const reachedEvent = at === this.#head ? this.problem.events.length : at;
+    if (reachedEvent < this.#bestFurthest) return;
+    if (reachedEvent === this.#bestFurthest && this.#depth <= this.#best.length) return;
+    // Large problems do not record the best order, because copying it would cost more than the
+    // search.
     if (this.problem.rows.length > 4096) return;
-    this.#bestFurthest = reach;
-    this.#best = this.#stackPlace.slice(0, this.#depth);
+    this.#bestFurthest = reachedEvent;
+    this.#best = this.#stackRowIndex.slice(0, this.#depth);
     this.#bestState = this.#state;
   }
 
@@ -265,36 +278,36 @@ export class OrderSearch {
   #backtrack(): boolean {
     while (this.#depth > 0) {
       this.#depth--;
-      const place = this.#stackPlace[this.#depth] ?? 0;
-      const isRequired = this.problem.required[place] === 1;
+      const rowIndex = this.#stackRowIndex[this.#depth] ?? 0;
+      const isRequired = this.problem.required[rowIndex] === 1;
       this.#state = this.#stackState[this.#depth] ?? 0;
-      this.#toggleHash(place);
-      this.#isPlaced[place] = 0;
-      this.#demand.restore(this.problem.rows[place] ?? 0, isRequired);
+      this.#toggleHash(rowIndex);
+      this.#isPlaced[rowIndex] = 0;
+      this.#demand.restore(this.problem.rows[rowIndex] ?? 0, isRequired);
       if (isRequired) this.#requiredLeft++;
-      this.#relink(place);
+      this.#relink(rowIndex);
       if (this.#stackForced[this.#depth] === 1) continue;
-      this.#eventIndex = this.#next[this.#callAt[place] ?? 0] ?? 0;
+      this.#eventIndex = this.#next[this.#callAt[rowIndex] ?? 0] ?? 0;
       return true;
     }
     return false;
   }
 
-  #toggleHash(place: number): void {
-    this.#hashHigh ^= this.#zobristHigh[place] ?? 0;
-    this.#hashLow ^= this.#zobristLow[place] ?? 0;
+  #toggleHash(rowIndex: number): void {
+    this.#hashHigh ^= this.#zobristHigh[rowIndex] ?? 0;
+    this.#hashLow ^= this.#zobristLow[rowIndex] ?? 0;
   }
 
-  #unlink(place: number): void {
-    this.#drop(this.#callAt[place] ?? 0);
-    const at = this.#returnAt[place] ?? -1;
+  #unlink(rowIndex: number): void {
+    this.#drop(this.#callAt[rowIndex] ?? 0);
+    const at = this.#returnAt[rowIndex] ?? -1;
     if (at !== -1) this.#drop(at);
   }
 
-  #relink(place: number): void {
-    const at = this.#returnAt[place] ?? -1;
+  #relink(rowIndex: number): void {
+    const at = this.#returnAt[rowIndex] ?? -1;
     if (at !== -1) this.#putBack(at);
-    this.#putBack(this.#callAt[place] ?? 0);
+    this.#putBack(this.#callAt[rowIndex] ?? 0);
   }
 
   #drop(at: number): void {

@@ -18,18 +18,21 @@ export interface PlacementProblem {
   readonly compiled: CompiledHistory;
   readonly table: OperationTable;
   readonly partition: Partition;
-  /**
-   * The rows, sorted by call. A row's index in this list is its "place", which indexes the arrays
-   * below.
-   */
+  /** The rows, sorted by call time. The per-row arrays below use the same indexes as this list. */
   readonly rows: Int32Array;
   /** 1 if the row must take effect before its end time; 0 if it may be left out of the order. */
   readonly required: Uint8Array;
-  /** The place of a mutually exclusive row, or -1. */
+  /**
+   * For a transaction with an unknown outcome, the index of the row for its other branch, or -1. At
+   * most one of the two rows can be in the order.
+   */
   readonly otherBranch: Int32Array;
-  /** The place of an equivalent row that must be placed first, or -1. */
+  /** The index of an equivalent write that must be ordered before this row, or -1. */
   readonly after: Int32Array;
-  /** 1 if the row's value is never observed, so that it only overwrites the previous one. */
+  /**
+   * 1 if the row is an optional write whose value is never read. Its only possible use is to
+   * overwrite the previous value.
+   */
   readonly isSpare: Uint8Array;
   /**
    * For each value in the partition (group of keys): 1 if some row's read or condition depends on
@@ -37,8 +40,8 @@ export interface PlacementProblem {
    */
   readonly isSeen: Uint8Array;
   /**
-   * Calls and returns in the order of time, calls first where they coincide: `place` for a call,
-   * `~place` for a return. Only required rows return.
+   * Calls and returns, sorted by time, with calls first on a tie. A call is stored as `rowIndex`,
+   * and a return as `~rowIndex`. Only required rows have a return.
    */
   readonly events: Int32Array;
   /** Whether the keys may start with any contents, rather than the history's initial state. */
@@ -64,7 +67,7 @@ export function partitionProblem(
   return createProblem(compiled, partition, chosen, false);
 }
 
-/** `chosen` must be sorted by call, which is the order of the rows. */
+/** Builds a search problem from the `chosen` rows, which must be sorted by call time. */
 export function createProblem(
   compiled: CompiledHistory,
   partition: Partition,
@@ -113,18 +116,19 @@ function pairBranches(table: OperationTable, rows: Int32Array): Int32Array {
   const otherBranches = new Int32Array(rows.length).fill(-1);
   // The rows for a transaction's two branches are adjacent, because they come from the same
   // operation and so have the same call time.
-  for (let place = 1; place < rows.length; place++) {
-    if (table.otherBranch[rows[place] ?? 0] === rows[place - 1]) {
-      otherBranches[place] = place - 1;
-      otherBranches[place - 1] = place;
+  for (let rowIndex = 1; rowIndex < rows.length; rowIndex++) {
+    if (table.otherBranch[rows[rowIndex] ?? 0] === rows[rowIndex - 1]) {
+      otherBranches[rowIndex] = rowIndex - 1;
+      otherBranches[rowIndex - 1] = rowIndex;
     }
   }
   return otherBranches;
 }
 
 /**
- * Chains equivalent optional, unconditional writes so that they are tried in one fixed order.
- * Writes are equivalent if they write the same value, or values that no row observes.
+ * Links each optional, unconditional write to the previous equivalent one, so that the search tries
+ * them in one order instead of every permutation. Writes to a key are equivalent if they write the
+ * same value, or values that no row observes.
  */
 function chainEquivalentWrites(
   table: OperationTable,
@@ -134,18 +138,18 @@ function chainEquivalentWrites(
 ): { readonly after: Int32Array; readonly isSpare: Uint8Array } {
   const after = new Int32Array(rows.length).fill(-1);
   const isSpare = new Uint8Array(rows.length);
-  const last = new Map<string, number>();
-  rows.forEach((row, place) => {
+  const lastRowByEffect = new Map<string, number>();
+  rows.forEach((row, rowIndex) => {
     const term = table.firstTerm[row] ?? 0;
     const isSingle = (table.firstTerm[row + 1] ?? 0) === term + 1;
-    if (required[place] === 1 || !isSingle || table.termKind[term] !== TERM_EFFECT) return;
+    if (required[rowIndex] === 1 || !isSingle || table.termKind[term] !== TERM_EFFECT) return;
     const value = table.termValue[term] ?? ABSENT;
     const isUnseen = value >= 0 && isSeen[value - firstValue] === 0;
-    if (isUnseen && table.termRevision[term] === NO_REVISION) isSpare[place] = 1;
-    const what = isSpare[place] === 1 ? "spare" : `${value} ${table.termRevision[term]}`;
-    const effect = `${table.termCell[term]} ${what}`;
-    after[place] = last.get(effect) ?? -1;
-    last.set(effect, place);
+    if (isUnseen && table.termRevision[term] === NO_REVISION) isSpare[rowIndex] = 1;
+    const valueKey = isSpare[rowIndex] === 1 ? "spare" : `${value} ${table.termRevision[term]}`;
+    const effect = `${table.termCell[term]} ${valueKey}`;
+    after[rowIndex] = lastRowByEffect.get(effect) ?? -1;
+    lastRowByEffect.set(effect, rowIndex);
   });
   return { after, isSpare };
 }
@@ -168,21 +172,23 @@ function seenValues(
 }
 
 function buildEvents(table: OperationTable, rows: Int32Array, required: Uint8Array): Int32Array {
-  const ends: number[] = [];
-  for (let place = 0; place < rows.length; place++) if (required[place] === 1) ends.push(place);
-  const endOf = (place: number): number => table.end[rows[place] ?? 0] ?? Infinity;
-  ends.sort((a, b) => endOf(a) - endOf(b));
-  const events = new Int32Array(rows.length + ends.length);
+  const rowsByEndTime: number[] = [];
+  for (let rowIndex = 0; rowIndex < rows.length; rowIndex++) {
+    if (required[rowIndex] === 1) rowsByEndTime.push(rowIndex);
+  }
+  const endOf = (rowIndex: number): number => table.end[rows[rowIndex] ?? 0] ?? Infinity;
+  rowsByEndTime.sort((a, b) => endOf(a) - endOf(b));
+  const events = new Int32Array(rows.length + rowsByEndTime.length);
   let at = 0;
-  let place = 0;
-  for (const returning of ends) {
+  let rowIndex = 0;
+  for (const returning of rowsByEndTime) {
     const end = endOf(returning);
-    while (place < rows.length && (table.call[rows[place] ?? 0] ?? 0) <= end) {
-      events[at++] = place++;
+    while (rowIndex < rows.length && (table.call[rows[rowIndex] ?? 0] ?? 0) <= end) {
+      events[at++] = rowIndex++;
     }
     events[at++] = ~returning;
   }
-  while (place < rows.length) events[at++] = place++;
+  while (rowIndex < rows.length) events[at++] = rowIndex++;
   return events;
 }
 
@@ -203,7 +209,7 @@ export class ValueDemand {
     this.#firstValue = partition.firstValue;
     this.#readers = new Int32Array(partition.endValue - partition.firstValue);
     this.#writers = new Int32Array(partition.endValue - partition.firstValue);
-    rows.forEach((row, place) => this.#count(row, required[place] === 1, 1));
+    rows.forEach((row, rowIndex) => this.#count(row, required[rowIndex] === 1, 1));
   }
 
   /** Call when a row is placed. */

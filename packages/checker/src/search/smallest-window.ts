@@ -6,7 +6,7 @@ import { createProblem } from "./placement-problem.ts";
 import type { OperationTable } from "../model/terms.ts";
 import { ABSENT, PRESENT, TERM_EFFECT, TERM_UNLESS } from "../model/terms.ts";
 
-/** The smallest contradiction that was found. */
+/** The smallest set of contradicting operations that was found. */
 export interface Window {
   /** The rows (completed operations) that have no valid order, sorted by call time. */
   readonly rows: readonly number[];
@@ -24,15 +24,17 @@ const STEPS_FIRST_SEARCH = 5_000_000;
 const STEPS_TOTAL = 15_000_000;
 const SEARCHES_MAX = 2_000;
 /**
- * How many rows are searched for a contradiction before a suspect, the row at which replaying the
- * recorded order failed.
+ * A suspect is the row at which replaying the recorded order failed. At most this many rows before
+ * it are searched for a contradiction.
  */
 const SUSPECT_ROWS_MAX = 4_096;
 const STEPS_PER_SUSPECT = 20_000;
 
 /**
- * Where to look for a contradiction: the time up to which a valid order exists, rows known to have
- * no order, or a row that may be near a contradiction.
+ * Where to look for a contradiction.
+ * - `furthest`: a valid order exists up to this time.
+ * - `rows`: these rows are known to have no valid order.
+ * - `suspect`: this row may be near a contradiction.
  */
 export type WindowHint =
   | { readonly furthest: number }
@@ -40,11 +42,11 @@ export type WindowHint =
   | { readonly suspect: number };
 
 /**
- * Shrinks a set of rows without a valid order to a small subset that also has none, using only the
- * exact search. Each reduction only relaxes the problem: rows that ended before the window are
- * replaced by an arbitrary start state, reads are dropped, and writes become optional. So a window
- * without an order proves that the whole history has none. Returns null if the search finds an
- * order or runs out of steps.
+ * Shrinks a set of rows that has no valid order to a small subset (a window) that also has none. It
+ * uses only the exact search, which has no hash collisions. Each reduction only relaxes the
+ * problem: rows that ended before the window are replaced by an arbitrary start state, reads are
+ * dropped, and writes become optional. So a window without an order proves that the whole history
+ * has none. Returns null if the search finds an order or runs out of steps.
  */
 export function smallestWindow(
   compiled: CompiledHistory,
@@ -67,9 +69,9 @@ class Shrinker {
   }
 
   run(hint: WindowHint): Window | null {
-    const found = this.#find(hint);
-    if (found === null) return null;
-    return this.#finish(this.#dropOneByOne(this.#dropHalves(found)));
+    const contradictingRows = this.#find(hint);
+    if (contradictingRows === null) return null;
+    return this.#finish(this.#dropOneByOne(this.#dropHalves(contradictingRows)));
   }
 
   #find(hint: WindowHint): readonly ChosenRow[] | null {
@@ -77,7 +79,10 @@ class Shrinker {
     return "suspect" in hint ? this.#fromSuspect(hint.suspect) : this.#fromPrefix(hint.furthest);
   }
 
-  /** Tries the rows shortly before the suspect's end, from an arbitrary start state. */
+  /**
+   * Looks for a contradiction among the last rows called before the suspect ended, allowing any
+   * start state.
+   */
   #fromSuspect(suspect: number): readonly ChosenRow[] | null {
     const prefix = this.#rowsUntil(this.#compiled.table.end[suspect] ?? 0);
     const shortest = this.#shortestSuffix(prefix, SUSPECT_ROWS_MAX, STEPS_PER_SUSPECT);
@@ -98,7 +103,10 @@ class Shrinker {
     return this.#fromPrefix(-1);
   }
 
-  /** Finds the shortest prefix of the history without an order, then its shortest such suffix. */
+  /**
+   * Finds the shortest prefix of the history that has no valid order, then drops rows from its
+   * start as long as the contradiction remains.
+   */
   #fromPrefix(furthest: number): readonly ChosenRow[] | null {
     const ends = this.#endsFrom(furthest);
     let low = 0;
@@ -144,8 +152,8 @@ class Shrinker {
   }
 
   /**
-   * An indeterminate operation is never required here: the read that proves it happened may be
-   * dropped.
+   * Whether the row's operation succeeded. Only such rows are required here. An operation with an
+   * unknown outcome stays optional, because shrinking may drop the read that proves it happened.
    */
   #isCompleted(row: number): boolean {
     const { operations, table } = this.#compiled;
@@ -201,12 +209,12 @@ class Shrinker {
   /** The rows without those in `dropped`, or null if they would then have an order. */
   #without(rows: readonly ChosenRow[], dropped: ReadonlySet<number>): readonly ChosenRow[] | null {
     const { table } = this.#compiled;
-    const fewer: ChosenRow[] = [];
+    const remaining: ChosenRow[] = [];
     for (const { row, required } of rows) {
-      if (!dropped.has(row)) fewer.push({ row, required });
-      else if (table.readOnly[row] === 0) fewer.push({ row, required: false });
+      if (!dropped.has(row)) remaining.push({ row, required });
+      else if (table.readOnly[row] === 0) remaining.push({ row, required: false });
     }
-    return this.#hasNoOrder(fewer, this.#startsAnywhere) ? this.#relevantRows(fewer) : null;
+    return this.#hasNoOrder(remaining, this.#startsAnywhere) ? this.#relevantRows(remaining) : null;
   }
 
   #hasNoOrder(

@@ -9,60 +9,67 @@ const POOL_MAX: number = 2 ** 26;
 export const NO_STATE = -1;
 export const POOL_FULL = -2;
 
-/** Interns the states that a search visits, identifying each by a number. */
+/**
+ * Interns the states that a search visits, giving each a numeric ID. A state is the value and
+ * revision of every key being checked.
+ */
 export class StateSpace {
   readonly #table: OperationTable;
-  readonly #base: number;
-  readonly #width: number;
+  readonly #firstCell: number;
+  readonly #keyCount: number;
   #pool: Int32Array;
-  #states = 0;
-  /** A hash table with open addressing. A slot holds a state's number plus one, or 0 if it is free. */
+  #stateCount = 0;
+  /** A hash table with open addressing. A slot holds a state's ID plus one, or 0 if it is free. */
   #slots = new Int32Array(64);
+  /**
+   * `#values` and `#revisions` hold the working copy of the state that is being changed or looked
+   * up.
+   */
   readonly #values: Int32Array;
   readonly #revisions: Int32Array;
 
   constructor(problem: PlacementProblem) {
     this.#table = problem.table;
-    this.#base = problem.partition.firstCell;
+    this.#firstCell = problem.partition.firstCell;
     const { values, revisions } = initialState(problem);
-    this.#width = values.length;
+    this.#keyCount = values.length;
     this.#values = values;
     this.#revisions = revisions;
-    this.#pool = new Int32Array(this.#width * 2 * 16);
+    this.#pool = new Int32Array(this.#keyCount * 2 * 16);
     this.#intern();
   }
 
   /**
-   * The number of the state after applying a row (an operation). Returns `state` itself if the row
-   * changes nothing.
+   * Applies a row (an operation) to `state`, and returns the ID of the resulting state. Returns
+   * `state` itself if the row changes nothing.
    */
   step(state: number, row: number): number {
     this.#load(state);
-    if (!this.#table.apply(row, this.#values, this.#revisions, this.#base)) return NO_STATE;
-    return this.#isState(state) ? state : this.#intern();
+    if (!this.#table.apply(row, this.#values, this.#revisions, this.#firstCell)) return NO_STATE;
+    return this.#equalsWorkingCopy(state) ? state : this.#intern();
   }
 
   valueAt(state: number, cell: number): number {
-    return this.#pool[state * this.#width * 2 + (cell - this.#base)] ?? 0;
+    return this.#pool[state * this.#keyCount * 2 + (cell - this.#firstCell)] ?? 0;
   }
 
   revisionAt(state: number, cell: number): number {
-    return this.#pool[(state * 2 + 1) * this.#width + (cell - this.#base)] ?? 0;
+    return this.#pool[(state * 2 + 1) * this.#keyCount + (cell - this.#firstCell)] ?? 0;
   }
 
   #load(state: number): void {
-    const from = state * this.#width * 2;
-    for (let cell = 0; cell < this.#width; cell++) {
+    const from = state * this.#keyCount * 2;
+    for (let cell = 0; cell < this.#keyCount; cell++) {
       this.#values[cell] = this.#pool[from + cell] ?? 0;
-      this.#revisions[cell] = this.#pool[from + this.#width + cell] ?? 0;
+      this.#revisions[cell] = this.#pool[from + this.#keyCount + cell] ?? 0;
     }
   }
 
-  #isState(state: number): boolean {
-    const from = state * this.#width * 2;
-    for (let cell = 0; cell < this.#width; cell++) {
+  #equalsWorkingCopy(state: number): boolean {
+    const from = state * this.#keyCount * 2;
+    for (let cell = 0; cell < this.#keyCount; cell++) {
       if (this.#pool[from + cell] !== this.#values[cell]) return false;
-      if (this.#pool[from + this.#width + cell] !== this.#revisions[cell]) return false;
+      if (this.#pool[from + this.#keyCount + cell] !== this.#revisions[cell]) return false;
     }
     return true;
   }
@@ -71,13 +78,13 @@ export class StateSpace {
     const mask = this.#slots.length - 1;
     let slot = this.#hash() & mask;
     for (;;) {
-      const known = (this.#slots[slot] ?? 0) - 1;
-      if (known === -1) break;
-      if (this.#isState(known)) return known;
+      const existingId = (this.#slots[slot] ?? 0) - 1;
+      if (existingId === -1) break;
+      if (this.#equalsWorkingCopy(existingId)) return existingId;
       slot = (slot + 1) & mask;
     }
-    const size = this.#width * 2;
-    const from = this.#states * size;
+    const size = this.#keyCount * 2;
+    const from = this.#stateCount * size;
     if (from + size > POOL_MAX) return POOL_FULL;
     if (from + size > this.#pool.length) {
       const bigger = new Int32Array(this.#pool.length * 2);
@@ -85,15 +92,15 @@ export class StateSpace {
       this.#pool = bigger;
     }
     this.#pool.set(this.#values, from);
-    this.#pool.set(this.#revisions, from + this.#width);
-    this.#slots[slot] = ++this.#states;
-    if (this.#states * 2 > this.#slots.length) this.#rehash();
-    return this.#states - 1;
+    this.#pool.set(this.#revisions, from + this.#keyCount);
+    this.#slots[slot] = ++this.#stateCount;
+    if (this.#stateCount * 2 > this.#slots.length) this.#rehash();
+    return this.#stateCount - 1;
   }
 
   #hash(): number {
     let hash = 0;
-    for (let cell = 0; cell < this.#width; cell++) {
+    for (let cell = 0; cell < this.#keyCount; cell++) {
       hash = Math.imul(hash ^ (this.#values[cell] ?? 0), 0x9e3779b1);
       hash = Math.imul((hash >>> 15) ^ hash ^ (this.#revisions[cell] ?? 0), 0x85ebca6b);
     }
@@ -103,7 +110,7 @@ export class StateSpace {
   #rehash(): void {
     this.#slots = new Int32Array(this.#slots.length * 2);
     const mask = this.#slots.length - 1;
-    for (let state = 0; state < this.#states; state++) {
+    for (let state = 0; state < this.#stateCount; state++) {
       this.#load(state);
       let slot = this.#hash() & mask;
       while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;

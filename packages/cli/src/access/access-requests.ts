@@ -22,7 +22,10 @@ export function readAccess(context: CommandContext): Promise<AccessInfo> {
   return sendRequest(context, { isWrite: false }, (client) => client.auth.info());
 }
 
-/** Applies `changes` together. Resolves with the new revision of the users and roles. */
+/**
+ * Applies `changes` atomically. Resolves with the new access revision, the version number of the
+ * cluster's users and roles.
+ */
 export function requestChanges(
   context: CommandContext,
   changes: readonly AuthChange[],

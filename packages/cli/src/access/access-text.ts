@@ -35,8 +35,8 @@ export function permissionText(permission: KeyPermission): string {
 function rangeText({ key, rangeEnd }: KeyRange): string {
   if (rangeEnd.length === 0) return `the key ${describeKey(key)}`;
   if (isZero(rangeEnd)) return isZero(key) ? "every key" : `keys from ${describeKey(key)} on`;
-  const next = Uint8Array.from(key, (byte, at) => (at === key.length - 1 ? byte + 1 : byte));
-  if (Buffer.compare(next, rangeEnd) === 0) return `keys that begin with ${describeKey(key)}`;
+  const prefixEnd = Uint8Array.from(key, (byte, at) => (at === key.length - 1 ? byte + 1 : byte));
+  if (Buffer.compare(prefixEnd, rangeEnd) === 0) return `keys that begin with ${describeKey(key)}`;
   return `keys from ${describeKey(key)} up to ${describeKey(rangeEnd)}`;
 }
 
@@ -82,14 +82,17 @@ export function userJson(user: UserInfo): Record<string, JsonValue> {
   };
 }
 
-/** The user's records that each describe one certificate, as opposed to a period of issue. */
+/**
+ * The user's individually recorded certificates. Leaves out the special records that a restore adds
+ * to cover a whole period (see `unrecordedPeriods`).
+ */
 export function recordedCertificates({ certificates }: UserInfo): UserCertificate[] {
   return certificates.filter((record) => periodOfRecord(record) === null);
 }
 
 /**
- * The periods between a backup and its restore. The restore lost the records of certificates issued
- * then, so those certificates are accepted without a record.
+ * The periods between a backup and its restore. The records of certificates issued in such a period
+ * were lost, so the cluster accepts those certificates without a record.
  */
 export function unrecordedPeriods({ certificates }: UserInfo): IssuePeriod[] {
   return certificates.flatMap((record) => periodOfRecord(record) ?? []);

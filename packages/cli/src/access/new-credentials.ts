@@ -61,7 +61,10 @@ export async function prepareCredentials(
   return { record: issued.record, write };
 }
 
-/** Only the same user's older credentials are replaced. Any other file may be the only copy of a key. */
+/**
+ * Decides whether to create or replace the file. An existing file is replaced only if it holds the
+ * same user's older credentials, because any other file might be the only copy of a key.
+ */
 function chooseWriteMode(path: string, user: string, clusterId: string): "create" | "replace" {
   try {
     accessSync(dirname(path), constants.W_OK);
@@ -110,9 +113,11 @@ function memberStatuses(context: CommandContext, target: Target): Promise<NodeSt
  * credentials would trust only this key's CA, and so would reject that member.
  */
 function requireSameSigner(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
-  const others = statuses.filter(({ security }) => (security?.signer ?? signer.id) !== signer.id);
-  if (others.length === 0) return;
-  const names = [...new Set(others.map(({ nodeId }) => nodeId))].sort().join(", ");
+  const mismatchedMembers = statuses.filter(
+    ({ security }) => (security?.signer ?? signer.id) !== signer.id,
+  );
+  if (mismatchedMembers.length === 0) return;
+  const names = [...new Set(mismatchedMembers.map(({ nodeId }) => nodeId))].sort().join(", ");
   throw new CommandError("failed", `this cluster key differs from the one on ${names}`, {
     why: ["after a rotation, every host and this machine need the new file first"],
     try: ["quorate key status"],

@@ -13,10 +13,10 @@ import { compareEntries, requireSameBytes, TargetError, throwLostFile } from "./
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Files are written under this prefix in the target's root, and get their final name once they are
- * synced.
+ * A file is first written in the target's root under a temporary name with this prefix. It gets its
+ * final name once it is synced.
  */
-const PARTIAL = ".quorate-partial-";
+const PARTIAL_PREFIX = ".quorate-partial-";
 
 /**
  * A partial file that is unchanged for this long is deleted as the leftover of a crash. If it is
@@ -108,7 +108,7 @@ export class DirectoryTarget implements ArchiveTarget {
       if (!this.#hasWritten) await makeFolder(this.#root);
       this.#hasWritten = true;
       await this.#removeLeftovers();
-      const partial = join(this.#root, PARTIAL + randomBytes(8).toString("hex"));
+      const partial = join(this.#root, PARTIAL_PREFIX + randomBytes(8).toString("hex"));
       try {
         await using file = await fs.open(partial, "wx", PRIVATE_MODE);
         await fs.writeFile(file, chunks, { signal: this.#signal });
@@ -131,7 +131,7 @@ export class DirectoryTarget implements ArchiveTarget {
     if (performance.now() - this.#sweptAtMs < LEFTOVER_AGE_MS) return;
     this.#sweptAtMs = performance.now();
     for (const name of await fs.readdir(this.#root)) {
-      if (!name.startsWith(PARTIAL)) continue;
+      if (!name.startsWith(PARTIAL_PREFIX)) continue;
       const path = join(this.#root, name);
       const stats = await fs.stat(path).catch(this.#ignoreAbsence);
       if (stats === null || Date.now() - stats.mtimeMs < LEFTOVER_AGE_MS) continue;
@@ -200,9 +200,11 @@ async function linkIfAbsent(partial: string, path: string): Promise<boolean> {
  * not block the archiver.
  */
 async function makeFolder(folder: string): Promise<void> {
-  const first = await fs.mkdir(folder, { recursive: true, mode: 0o700 });
-  if (first === undefined) return;
-  for (let at = folder; at !== dirname(first); at = dirname(at)) await syncFolder(dirname(at));
+  const firstCreated = await fs.mkdir(folder, { recursive: true, mode: 0o700 });
+  if (firstCreated === undefined) return;
+  for (let at = folder; at !== dirname(firstCreated); at = dirname(at)) {
+    await syncFolder(dirname(at));
+  }
 }
 
 async function removeIfEmpty(folder: string): Promise<boolean> {

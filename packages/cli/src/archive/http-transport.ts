@@ -14,7 +14,10 @@ export interface HttpReply {
   readonly body: Buffer;
 }
 
-/** TLS reports no progress within one write, so a body is written in pieces. */
+/**
+ * A request body is written in pieces of this size, because TLS reports no progress within one
+ * write.
+ */
 const PIECE_BYTES = 64 * 1024;
 /**
  * Written bytes may still be in the buffers of the kernel or of a proxy, where their progress
@@ -23,7 +26,10 @@ const PIECE_BYTES = 64 * 1024;
  */
 const BUFFERED_BYTES_PER_MS = 16;
 
-/** Requests to one server. Unlike `fetch`, it can tell a slow transfer from a stalled one. */
+/**
+ * Sends HTTP requests to one server. Unlike `fetch`, it can tell a slow transfer from a stalled
+ * one.
+ */
 export class HttpTransport {
   /** Describes the server and its proxy for error messages. It contains no password. */
   readonly route: string;
@@ -35,7 +41,8 @@ export class HttpTransport {
     this.route = server.origin + (proxy === null ? "" : ` (through the proxy ${proxy.origin})`);
     this.#protocol = server.protocol === "https:" ? https : http;
     const proxyEnv = { HTTP_PROXY: proxy?.href, HTTPS_PROXY: proxy?.href };
-    // This timeout closes only unused connections, and tunnels that the proxy does not open.
+    // The agent's timeout applies only to idle connections and to opening a proxy tunnel. Requests
+    // have their own timer.
     this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: idleMs, proxyEnv });
     this.#idleMs = idleMs;
   }
@@ -73,7 +80,7 @@ export class HttpTransport {
         restartIdleTimer(0);
       });
       incoming.on("end", () => {
-        // A refusal can arrive while the body is still being sent.
+        // The server may reject a request before its body is fully sent. Stop sending in that case.
         if (!outgoing.writableFinished) outgoing.destroy();
         const status = incoming.statusCode ?? 0;
         resolve({ status, headers: incoming.headers, body: Buffer.concat(chunks) });

@@ -27,7 +27,7 @@ const ADDRESS_PATTERNS = [
   /^[^/]*\.amazonaws\.com\b/iu,
   // s3.example.com/bucket
   /^(?:[\w-]+\.){2,}[a-z]{2,}\/./iu,
-  // A script has put a directory before the address.
+  // A URL that was joined to a directory by mistake, such as /backups/s3://bucket
   /\/s3:\/\//iu,
 ];
 

@@ -9,7 +9,7 @@ import type { S3Settings } from "./s3-settings.ts";
 import { elementsIn, textIn } from "./s3-xml.ts";
 import { TargetError } from "./target.ts";
 
-// The library's declarations use these names, which only the DOM's types have.
+// The signing library's type declarations need these two DOM types, so they are declared here.
 declare global {
   type HeadersInit = NonNullable<RequestInit["headers"]>;
   type BodyInit = NonNullable<RequestInit["body"]>;
@@ -17,7 +17,7 @@ declare global {
 
 export interface S3Request {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** Relative to the prefix: the object, or the folder of a listing. */
+  /** The object's name, or the folder to list, relative to the archive's prefix. */
   readonly name: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -25,8 +25,8 @@ export interface S3Request {
   /** Statuses besides 2xx that the caller handles. */
   readonly accepts?: readonly number[];
   /**
-   * The XML root element that a successful reply must have. S3 can follow a status of 200 with an
-   * error or with broken XML.
+   * The XML root element that a successful reply must have. The status alone is not enough: S3 can
+   * send status 200 with an error or broken XML as the body.
    */
   readonly root?: string;
 }
@@ -86,7 +86,10 @@ export class S3Requests {
     this.#transport = new HttpTransport(new URL(settings.bucketUrl), settings.proxy, timing.idleMs);
   }
 
-  /** The request must be safe to repeat. @throws TargetError */
+  /**
+   * Sends a request and retries transient failures, so the request must be idempotent.
+   * @throws TargetError
+   */
   async send(request: S3Request): Promise<HttpReply> {
     for (let attempt = 0; ; attempt += 1) {
       this.#signal?.throwIfAborted();
@@ -101,9 +104,9 @@ export class S3Requests {
   }
 
   /**
-   * False if the server has never replied, since its address is probably wrong. A part of a
-   * multipart upload is retried even with `failsFast`, because giving up would waste all earlier
-   * parts.
+   * Whether to continue after the first quick retries. False if the server has never replied, since
+   * its address is probably wrong. Also false with `failsFast`, except for a part of a multipart
+   * upload, where giving up would waste all earlier parts.
    */
   #shouldKeepRetrying({ query = {} }: S3Request): boolean {
     return this.#hasReplied && (!this.#failsFast || "partNumber" in query);
@@ -161,7 +164,7 @@ export class S3Requests {
       datetime: new Date(atMs).toISOString().replaceAll(/[:-]|\.\d+/gu, ""),
       headers: {
         ...request.headers,
-        // The library would leave the body unsigned.
+        // Supply the body's hash, because the signing library otherwise leaves the body unsigned.
         "x-amz-content-sha256": digest("sha256").digest("hex"),
         // A bucket with Object Lock requires Content-MD5 on uploads.
         ...(method === "PUT" ? { "content-md5": digest("md5").digest("base64") } : {}),
@@ -190,7 +193,8 @@ export class S3Requests {
     if (status === PROXY_AUTHENTICATION_REQUIRED) return this.#proxyError(request, status);
     const xml = body.toString("utf8", 0, 4096);
     const code = textIn(xml, "Code") ?? "";
-    // A bare 404 may come from a proxy, and says nothing about the object.
+    // Require S3's NoSuchKey code: a 404 without it may come from a proxy, and does not show that
+    // the object is missing.
     if (status === 404 && code === "NoSuchKey" && request.query === undefined) {
       return new TargetError("missing", `${this.location}/${request.name} does not exist`);
     }

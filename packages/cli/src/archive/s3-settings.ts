@@ -74,7 +74,8 @@ export function readS3Settings(text: string, environment: Environment): S3Settin
 
 function amazonUrl(bucket: string, region: string): string {
   const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  // Amazon's wildcard certificate does not cover a name with dots.
+  // A bucket name with dots goes in the path, because Amazon's wildcard certificate would not cover
+  // it as a subdomain.
   return /^[a-z\d-]+$/u.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
 }
 

@@ -12,7 +12,10 @@ import {
   throwLostFile,
 } from "./target.ts";
 
-/** Large objects move in parts of this size. S3 takes up to 10,000 parts of at least 5 MiB. */
+/**
+ * Large objects are transferred in parts of this size. S3 accepts up to 10,000 parts of at least 5
+ * MiB.
+ */
 const PART_BYTES = 8 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 
@@ -82,7 +85,8 @@ export class S3Target implements ArchiveTarget {
         root: "CompleteMultipartUploadResult",
       });
     } catch (error) {
-      // Abandoned parts are billed. If this fails too, only a lifecycle rule removes them.
+      // Abort the upload, because S3 bills for abandoned parts. If the abort fails too, only a
+      // lifecycle rule on the bucket removes them.
       await this.#requests.send({ method: "DELETE", name, query }).catch(() => null);
       throw error;
     }
@@ -102,7 +106,7 @@ export class S3Target implements ArchiveTarget {
         method: "GET",
         name,
         headers: { range: `bytes=${offset}-${offset + PART_BYTES - 1}` },
-        // An empty object has no first byte.
+        // For an empty object, even the first range is not satisfiable. That is not an error.
         accepts: offset === 0 ? [RANGE_NOT_SATISFIABLE] : [],
       });
       if (status === RANGE_NOT_SATISFIABLE || body.length === 0) return;
@@ -136,7 +140,7 @@ export class S3Target implements ArchiveTarget {
         add(textIn(one, "Key"), Number(textIn(one, "Size")));
       }
       for (const one of elementsIn(xml, "CommonPrefixes")) add(textIn(one, "Prefix"), 0);
-      // A page may be short or even empty before the end.
+      // Only IsTruncated marks the end of the listing: earlier pages may be short or even empty.
       if (textIn(xml, "IsTruncated") !== "true") break;
       const next = textIn(xml, "NextContinuationToken") ?? "";
       if (next === "" || next === token) {
@@ -144,7 +148,7 @@ export class S3Target implements ArchiveTarget {
       }
       token = next;
     }
-    // Not every server sorts its pages as Amazon does.
+    // Sort here, because not every server returns entries in Amazon's order.
     yield* [...entries.values()].toSorted(compareEntries);
   }
 
@@ -154,7 +158,10 @@ export class S3Target implements ArchiveTarget {
     });
   }
 
-  /** Returns the parts' XML elements. */
+  /**
+   * Uploads the file in parts. Returns one `<Part>` XML element for each, for the request that
+   * completes the upload.
+   */
   async #uploadParts(
     name: string,
     upload: { uploadId: string },

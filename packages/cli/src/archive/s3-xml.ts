@@ -23,7 +23,7 @@ export function textIn(xml: string, name: string): string | null {
   return raw?.replaceAll(/&(#x[\da-f]{1,5}|#\d{1,6}|[a-z]+);/giu, unescapeEntity) ?? null;
 }
 
-function unescapeEntity(whole: string, entity: string): string {
-  if (!entity.startsWith("#")) return ENTITIES[entity] ?? whole;
+function unescapeEntity(match: string, entity: string): string {
+  if (!entity.startsWith("#")) return ENTITIES[entity] ?? match;
   return String.fromCodePoint(Number(`0${entity.slice(1)}`));
 }

@@ -39,8 +39,9 @@ export interface ArchiveTarget {
    */
   stream(name: string): AsyncIterable<Uint8Array>;
   /**
-   * Lists a folder (`""` is the target itself) in S3's order: by bytes, with a slash after each
-   * folder's name. It holds the whole listing to sort it. A folder that does not exist is empty.
+   * Lists a folder; `""` means the target's root. Entries are sorted as S3 sorts them: bytewise, as
+   * if folder names ended with a slash. The whole listing is held in memory for sorting. A folder
+   * that does not exist is listed as empty.
    */
   list(folder: string): AsyncIterable<TargetEntry>;
   /** Succeeds also if the object does not exist. */
@@ -99,8 +100,8 @@ export async function requireSameBytes(
   name: string,
   bytes: Uint8Array,
 ): Promise<void> {
-  const found = await getIfExists(target, name);
-  if (found !== null && Buffer.compare(found, bytes) === 0) return;
+  const existingBytes = await getIfExists(target, name);
+  if (existingBytes !== null && Buffer.compare(existingBytes, bytes) === 0) return;
   throw new TargetError("exists", `${target.location}/${name} already exists`);
 }
 

@@ -32,16 +32,16 @@ const CLIENT_TIMEOUT_MS = 30_000;
 const SETTLE_TIMEOUT_MS = 60_000;
 
 /**
- * Fails a node repeatedly. For each round, adds to `gaps` the time from the fault to the reply to
- * the next write.
+ * Fails a node repeatedly. Each round measures how long after the fault the next write completes,
+ * and records that in `outageDurations`.
  */
 export async function measureFailover(
   context: CommandContext,
   cluster: LocalCluster,
   plan: FailoverPlan,
-  gaps: Latencies,
+  outageDurations: Latencies,
 ): Promise<void> {
-  while (gaps.count < plan.rounds) {
+  while (outageDurations.count < plan.rounds) {
     const { leader, nodes } = await waitUntilStable(cluster, plan.signal);
     const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
     if (victim === undefined) continue;
@@ -62,7 +62,7 @@ export async function measureFailover(
       if (undo === null) continue;
       try {
         await client.put(plan.key, "after");
-        gaps.add(performance.now() - beganMs);
+        outageDurations.add(performance.now() - beganMs);
       } finally {
         await undo();
       }
@@ -147,7 +147,10 @@ interface FailedNode {
   readonly kind: FailoverSignal;
 }
 
-/** Also runs after Ctrl-C, so that this command never leaves a node down. */
+/**
+ * Resumes or restarts the failed node. This also runs after Ctrl-C, so that the command never
+ * leaves a node down.
+ */
 async function restoreNode(
   context: CommandContext,
   cluster: LocalCluster,

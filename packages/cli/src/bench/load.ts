@@ -106,8 +106,8 @@ export class ClientPool {
   constructor(endpoints: readonly string[], { connections, timeoutMs, isSpread }: PoolOptions) {
     this.#clients = Array.from({ length: connections }, (_, at) => {
       const first = isSpread ? at % endpoints.length : 0;
-      const own = isSpread ? endpoints.slice(first, first + 1) : [...endpoints];
-      return connect({ endpoints: own, timeoutMs, clientName: "quorate-bench" });
+      const clientEndpoints = isSpread ? endpoints.slice(first, first + 1) : [...endpoints];
+      return connect({ endpoints: clientEndpoints, timeoutMs, clientName: "quorate-bench" });
     });
   }
 

@@ -21,14 +21,14 @@ export async function loadWatches(pool: ClientPool, plan: WatchPlan): Promise<Wa
   );
   await Promise.all(watches.map((watch) => watch.opened));
   const consumers = watches.map(async (watch) => {
-    let left = total;
+    let remainingEvents = total;
     for await (const { events } of watch) {
       for (const { kv } of events) {
-        const number = Number(Buffer.from(kv.value).toString("latin1"));
-        deliveries.add(performance.now() - (beganMs.get(number) ?? Number.NaN));
-        left -= 1;
+        const putNumber = Number(Buffer.from(kv.value).toString("latin1"));
+        deliveries.add(performance.now() - (beganMs.get(putNumber) ?? Number.NaN));
+        remainingEvents -= 1;
       }
-      if (left === 0) return;
+      if (remainingEvents === 0) return;
     }
   });
   const result = await new Load(plan).run((number) => {

@@ -71,8 +71,8 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
       try: [`quorate key status ${quoteForShell(path)}`],
     });
   }
-  // The CA file is written first, so that an interrupted command can be repeated. It is overwritten
-  // in place to keep its mode.
+  // The CA file is written before the key, so that an interrupted command can be repeated. The CA
+  // file is overwritten in place to keep its permissions.
   const caPath = caPathOf(path);
   if (existsSync(caPath)) {
     withFileErrors(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));

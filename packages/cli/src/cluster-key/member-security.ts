@@ -18,9 +18,9 @@ import { suggestionLines } from "../shell/pasted-steps.ts";
 export interface MemberSecurity {
   /** The member's id, or its endpoint if no node supplied the member list. */
   readonly id: NodeId;
-  /** Null if it did not answer. */
+  /** Null if the member did not report its certificate. */
   readonly security: SecurityStatus | null;
-  /** Why it did not answer. */
+  /** Why `security` is null. */
   readonly problem: string | null;
 }
 
@@ -106,16 +106,17 @@ export function affectedUsers(
   { signer, previous }: ClusterKey,
   nowMs: number,
 ): AffectedUsers {
-  const has = ({ certificates }: UserInfo, id: string | undefined): boolean =>
+  const hasCertificateFrom = ({ certificates }: UserInfo, id: string | undefined): boolean =>
     certificates.some(({ issuer, expiresAtMs }) => issuer === id && expiresAtMs > nowMs);
   // If a restore lost a certificate's record, its CA is unknown, so assume the previous CA.
   const hasOld = (user: UserInfo): boolean =>
-    has(user, previous?.id) || (!user.hasPassword && unrecordedPeriods(user).length > 0);
+    hasCertificateFrom(user, previous?.id) ||
+    (!user.hasPassword && unrecordedPeriods(user).length > 0);
   const names = (matches: (user: UserInfo) => boolean): string[] =>
     previous === null ? [] : users.filter(matches).map(({ name }) => name);
   return {
-    onlyOld: names((user) => hasOld(user) && !has(user, signer.id)),
-    alsoOld: names((user) => hasOld(user) && has(user, signer.id)),
+    onlyOld: names((user) => hasOld(user) && !hasCertificateFrom(user, signer.id)),
+    alsoOld: names((user) => hasOld(user) && hasCertificateFrom(user, signer.id)),
     withPassword: names((user) => user.hasPassword),
   };
 }
@@ -132,7 +133,7 @@ export function describeUsers({ onlyOld, alsoOld, withPassword }: AffectedUsers)
   );
 }
 
-export function copyStep({ path }: KeyFile, to: string): string {
+export function copyKeyInstruction({ path }: KeyFile, to: string): string {
   return `Copy ${path} to ${to}. A node reads it within seconds; under systemd, restart the nodes one at a time.`;
 }
 

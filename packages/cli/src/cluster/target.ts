@@ -1,6 +1,6 @@
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 
-/** The nodes that a command talks to, and which rule chose them. */
+/** The nodes that a command talks to, and where their addresses came from. */
 export interface Target {
   readonly endpoints: readonly string[];
   /**

@@ -5,16 +5,18 @@ export function commandNamed(parent: Command, name = ""): Command | undefined {
 }
 
 /**
- * The commands of which `word` is a longer or a shorter form, such as `dash` for `dashboard`, or
- * `partition` for `part`. Commander itself suggests commands only for typing errors.
+ * The commands whose name `word` abbreviates or extends: `dash` matches the command `dashboard`,
+ * and `partition` matches the command `part`. Commander's own suggestions cover only typos.
  */
 export function similarCommands(parent: Command, word: string): string[] {
   const typed = word.toLowerCase();
-  const begins = (whole: string, part: string): boolean =>
-    part.length > 2 && whole.startsWith(part);
+  const hasPrefix = (text: string, prefix: string): boolean =>
+    prefix.length > 2 && text.startsWith(prefix);
   return parent
     .createHelp()
     .visibleCommands(parent)
     .map((command) => command.name())
-    .filter((name) => begins(typed, name) || name.split("-").some((part) => begins(part, typed)));
+    .filter(
+      (name) => hasPrefix(typed, name) || name.split("-").some((part) => hasPrefix(part, typed)),
+    );
 }

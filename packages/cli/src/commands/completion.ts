@@ -39,7 +39,10 @@ function nodeIdsOf(stateRoot: string, clusterName: string): string[] {
   }
 }
 
-/** Bash splits `--name=ux` into three words, and replaces only the last one. */
+/**
+ * Removes the "=" words that Bash produces by splitting `--name=value` into three words. A trailing
+ * "=" becomes an empty word, which is the value to complete.
+ */
 function wordsFrom(shell: Shell, words: readonly string[]): readonly string[] {
   if (shell !== "bash") return words;
   return words.flatMap((word, at) => {

@@ -132,9 +132,9 @@ export function readGlobalOptions(program: Command, environment: Environment): G
 }
 
 /**
- * Parses `--credentials` or `--config`. An empty value, from an unset shell variable, must not fall
- * back to other credentials. A file's contents in place of its path are rejected, because suggested
- * commands repeat the flag and would print the secret.
+ * Parses `--credentials` or `--config`, and rejects two mistakes. An empty value, as from an unset
+ * shell variable, must not silently select other credentials. A file's contents in place of its
+ * path would leak the secret, because suggested commands repeat the flag.
  */
 function fileArgument(text: string): string {
   if (text.trim() !== "" && !/^\s*\{|-----BEGIN /u.test(text)) return text;

@@ -67,23 +67,24 @@ function printerFor(processContext: ProcessContext, options: GlobalOptions, hint
 
 /** Converts a commander parse error into a `CommandError`. */
 function usageError(error: CommanderError, program: Command): CommandError {
-  const [first = "", ...rest] = error.message.replace(/^error: /u, "").split("\n");
+  const [firstLine = "", ...rest] = error.message.replace(/^error: /u, "").split("\n");
   const suggestions = rest
     .flatMap(
       (line) => /Did you mean (?:one of )?(?<names>.+)\?/u.exec(line)?.groups?.["names"] ?? [],
     )
     .flatMap((names) => names.split(", "));
-  const unknown = /^unknown command '(.+)'$/u.exec(first)?.[1];
+  const unknownCommand = /^unknown command '(.+)'$/u.exec(firstLine)?.[1];
   const command = commandNamed(program, program.args[0]);
   const helpCommand =
     command === undefined ? "quorate help --all" : `quorate ${command.name()} --help`;
-  const similar = unknown === undefined ? [] : similarCommands(command ?? program, unknown);
+  const similar =
+    unknownCommand === undefined ? [] : similarCommands(command ?? program, unknownCommand);
   const remedies = [
-    ...etcdctlEquivalents(first, command?.name()),
+    ...etcdctlEquivalents(firstLine, command?.name()),
     ...[...similar, ...suggestions].map((name) => describeSuggestion(name, command?.name())),
     helpCommand,
   ];
-  return new CommandError("usage", first, { try: [...new Set(remedies)], cause: error });
+  return new CommandError("usage", firstLine, { try: [...new Set(remedies)], cause: error });
 }
 
 function describeSuggestion(name: string, command: string | undefined): string {
@@ -92,33 +93,39 @@ function describeSuggestion(name: string, command: string | undefined): string {
 
 function toCommandError(error: unknown, program: Command): CommandError {
   if (error instanceof CommandError) return error;
-  // A cleanup failed too, usually as a result of the first error.
+  // A SuppressedError means that cleanup failed after an earlier error. Report the earlier error,
+  // which is usually the cause.
   if (error instanceof SuppressedError) return toCommandError(error.suppressed, program);
   if (error instanceof CommanderError) return usageError(error, program);
   const denied = error instanceof RequestError ? explainDenial(error, null) : null;
   if (denied !== null) return denied;
-  const what = error instanceof Error ? error.message : String(error);
-  return new CommandError("failed", what, { cause: error });
+  const message = error instanceof Error ? error.message : String(error);
+  return new CommandError("failed", message, { cause: error });
 }
 
 /** Global flags whose value may be the name of a command. */
-const NAMING_FLAGS = ["--name", "--user", "--credentials", "--config"];
+const FLAGS_TAKING_A_NAME = ["--name", "--user", "--credentials", "--config"];
 
 /**
  * For the `record` command, `-o` may name either the output file or the format. Rewrites `-o FILE`
  * to `--file FILE`.
  */
 function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
-  const isValue = (at: number): boolean => NAMING_FLAGS.includes(args[at - 1] ?? "");
-  const command = args.findIndex((word, at) => isCommand(word) && !isValue(at));
-  if (args[command] !== "record") return [...args];
-  return args.flatMap((word, at) => {
-    const joined = /^(?:-o|--output=|--output$)(.*)$/su.exec(word)?.[1];
-    const value = joined === "" ? args[at + 1] : joined;
-    if (at < command || joined === undefined || OUTPUT_FORMATS.some((format) => format === value)) {
+  const isFlagValue = (index: number): boolean =>
+    FLAGS_TAKING_A_NAME.includes(args[index - 1] ?? "");
+  const commandIndex = args.findIndex((word, index) => isCommand(word) && !isFlagValue(index));
+  if (args[commandIndex] !== "record") return [...args];
+  return args.flatMap((word, index) => {
+    const inlineValue = /^(?:-o|--output=|--output$)(.*)$/su.exec(word)?.[1];
+    const value = inlineValue === "" ? args[index + 1] : inlineValue;
+    if (
+      index < commandIndex ||
+      inlineValue === undefined ||
+      OUTPUT_FORMATS.some((format) => format === value)
+    ) {
       return word;
     }
-    return joined === "" ? "--file" : ["--file", joined];
+    return inlineValue === "" ? "--file" : ["--file", inlineValue];
   });
 }
 
@@ -132,7 +139,7 @@ export async function runCommandLine(
   const program = new Command("quorate");
   const isCommand = (name: string): boolean => program.commands.some((c) => c.name() === name);
   const hints = new Hints(processContext.commandPrefix, isCommand);
-  const line: CommandLine = {
+  const commandLine: CommandLine = {
     program,
     args,
     processContext,
@@ -159,7 +166,7 @@ export async function runCommandLine(
     .helpCommand(false)
     .configureHelp(helpFormat());
   addGlobalOptions(program);
-  await addCommands(line, args);
+  await addCommands(commandLine, args);
   try {
     await program.parseAsync(withRecordFile(args, isCommand), { from: "user" });
     return exitCode;
@@ -216,8 +223,8 @@ function reportFailure(error: unknown, context: FailureContext): number {
 /** Suggests the equivalent of an unknown command or flag, if it is one of etcdctl's. */
 function etcdctlEquivalents(message: string, command = ""): string[] {
   const { word = "" } = /^unknown (?:command|option) '(?<word>[^'=]+)/u.exec(message)?.groups ?? {};
-  return Object.entries(EQUIVALENTS).flatMap(([known, same]) =>
-    known === word || known === `${command} ${word}` ? [same] : [],
+  return Object.entries(EQUIVALENTS).flatMap(([etcdctlName, equivalent]) =>
+    etcdctlName === word || etcdctlName === `${command} ${word}` ? [equivalent] : [],
   );
 }
 

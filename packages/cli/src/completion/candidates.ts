@@ -11,7 +11,7 @@ export interface Candidate {
 /** `files` leaves the completion of file names to the shell. */
 export type Completion = readonly Candidate[] | "files";
 
-/** The names on this machine that can be completed. */
+/** Supplies the names of local clusters and their nodes, as completion candidates. */
 export interface KnownNames {
   readonly clusterNames: () => readonly string[];
   /** The node ids of one local cluster, or of all of them for null. */
@@ -25,6 +25,7 @@ interface ParseState {
   readonly argumentCount: number;
   /** The option whose value comes next. */
   readonly pending: Option | null;
+  /** True after `--`: later words are arguments, even if they begin with a dash. */
   readonly onlyArguments: boolean;
   readonly clusterName: string | null;
 }
@@ -47,14 +48,14 @@ export function complete(
   if (state.onlyArguments || !current.startsWith("-")) {
     return startingWith(current, argumentsAt(program, state, known));
   }
-  const equals = current.indexOf("=");
-  if (equals === -1) return startingWith(current, flagCandidates(program, state.command));
-  const flag = current.slice(0, equals);
+  const equalsIndex = current.indexOf("=");
+  if (equalsIndex === -1) return startingWith(current, flagCandidates(program, state.command));
+  const flag = current.slice(0, equalsIndex);
   const option = findOption(program, state.command, flag);
   const values = option === null ? [] : optionValues(option, known, state);
   if (values === "files") return values;
-  const whole = values.map((value) => ({ ...value, word: `${flag}=${value.word}` }));
-  return startingWith(current, whole);
+  const valuesWithFlag = values.map((value) => ({ ...value, word: `${flag}=${value.word}` }));
+  return startingWith(current, valuesWithFlag);
 }
 
 function parseWords(program: Command, words: readonly string[]): ParseState {
@@ -84,8 +85,10 @@ function advance(program: Command, state: ParseState, word: string): ParseState 
     const option = findOption(program, command, flag);
     return { ...state, pending: option?.required === true ? option : null };
   }
-  const inner = command.commands.find((c) => c.name() === word || c.aliases().includes(word));
-  if (inner !== undefined && state.argumentCount === 0) return { ...state, command: inner };
+  const subcommand = command.commands.find((c) => c.name() === word || c.aliases().includes(word));
+  if (subcommand !== undefined && state.argumentCount === 0) {
+    return { ...state, command: subcommand };
+  }
   return { ...state, argumentCount: state.argumentCount + 1 };
 }
 
@@ -116,7 +119,7 @@ function subcommandCandidates(command: Command): Candidate[] {
   return command
     .createHelp()
     .visibleCommands(command)
-    .map((inner) => ({ word: inner.name(), description: inner.summary() }));
+    .map((subcommand) => ({ word: subcommand.name(), description: subcommand.summary() }));
 }
 
 function argumentValues(
@@ -139,12 +142,15 @@ function argumentValues(
     case "file":
       return "files";
     default:
-      return plain(argument.argChoices ?? []);
+      return toCandidates(argument.argChoices ?? []);
   }
 }
 
 function nodeCandidates(ids: readonly string[], selectors: readonly string[]): Candidate[] {
-  return [...plain(ids), ...selectors.map((word) => ({ word, description: "node selector" }))];
+  return [
+    ...toCandidates(ids),
+    ...selectors.map((word) => ({ word, description: "node selector" })),
+  ];
 }
 
 function optionValues(option: Option, known: KnownNames, { clusterName }: ParseState): Completion {
@@ -152,24 +158,24 @@ function optionValues(option: Option, known: KnownNames, { clusterName }: ParseS
     case "--peer":
       return nodeCandidates(known.nodeIds(clusterName), SELECTORS);
     case "--name":
-      return plain(known.clusterNames());
+      return toCandidates(known.clusterNames());
     case "--write-out":
     case "--output":
-      return plain(OUTPUT_FORMATS);
+      return toCandidates(OUTPUT_FORMATS);
     case "--faults":
-      return plain(FAULTS);
+      return toCandidates(FAULTS);
     case "--signal":
-      return plain(SIGNALS);
+      return toCandidates(SIGNALS);
     case "--dir":
     case "--file":
     case "--history":
       return "files";
     default:
-      return plain(option.argChoices ?? []);
+      return toCandidates(option.argChoices ?? []);
   }
 }
 
-function plain(words: readonly string[]): Candidate[] {
+function toCandidates(words: readonly string[]): Candidate[] {
   return words.map((word) => ({ word, description: "" }));
 }
 

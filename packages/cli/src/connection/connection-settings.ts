@@ -27,7 +27,7 @@ const commandStorage = new AsyncLocalStorage<CommandState>();
  * The most recent command's state: the fallback for callbacks that run outside a command's async
  * context, such as terminal input handlers.
  */
-let latest: CommandState = { settings: PLAINTEXT };
+let latestState: CommandState = { settings: PLAINTEXT };
 
 /** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
 export async function withOwnConnections<T>(
@@ -35,11 +35,11 @@ export async function withOwnConnections<T>(
   warn?: CommandState["warn"],
 ): Promise<T> {
   const state = { settings: PLAINTEXT, warn };
-  latest = state;
+  latestState = state;
   try {
     return await commandStorage.run(state, command);
   } finally {
-    if (latest === state) latest = { settings: PLAINTEXT };
+    if (latestState === state) latestState = { settings: PLAINTEXT };
   }
 }
 
@@ -48,11 +48,11 @@ export async function withOwnConnections<T>(
  * its target cluster.
  */
 export function connectWith(settings: ConnectionSettings): void {
-  (commandStorage.getStore() ?? latest).settings = settings;
+  (commandStorage.getStore() ?? latestState).settings = settings;
 }
 
 export function connectionSettings(): ConnectionSettings {
-  return (commandStorage.getStore() ?? latest).settings;
+  return (commandStorage.getStore() ?? latestState).settings;
 }
 
 /**
@@ -60,15 +60,21 @@ export function connectionSettings(): ConnectionSettings {
  * settings or by a node's handshake.
  */
 export function markClusterSlow(): void {
-  (commandStorage.getStore() ?? latest).isSlow = true;
+  (commandStorage.getStore() ?? latestState).isSlow = true;
 }
 
-/** A default time to wait for Raft: `usualMs`, or longer once the cluster is known to be slow. */
+/**
+ * Scales a default timeout: returns `usualMs`, or a longer time once the cluster is known to run in
+ * slow mode.
+ */
 export function scaleIfSlow(usualMs: number): number {
-  return pacedMs(usualMs, (commandStorage.getStore() ?? latest).isSlow);
+  return pacedMs(usualMs, (commandStorage.getStore() ?? latestState).isSlow);
 }
 
-/** The timeout that the user gave, or else a default that grows if a node turns out to be slow. */
+/**
+ * The timeout that the user gave, or else a default that is extended if the cluster turns out to
+ * run in slow mode.
+ */
 export function resolveTimeout(givenMs: number | null, usualMs: number): Timeout {
   if (givenMs !== null) return { timeoutMs: givenMs };
   return { timeoutMs: usualMs, extraMs: () => scaleIfSlow(usualMs) - usualMs };
@@ -79,7 +85,7 @@ export function resolveTimeout(givenMs: number | null, usualMs: number): Timeout
  * clients and status queries it uses.
  */
 export function warnOfMixedClusters(message: string): void {
-  const state = commandStorage.getStore() ?? latest;
+  const state = commandStorage.getStore() ?? latestState;
   state.warn?.(message);
   state.warn = undefined;
 }

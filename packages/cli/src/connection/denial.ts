@@ -6,11 +6,12 @@ import { ConnectionError } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The prefix of suggested commands that must be run as the admin. Hint rewriting normally adds the
- * caller's own credentials to a suggestion, but skips one that has a flag before the command name.
+ * The prefix of suggested commands that must be run as the admin. The CLI normally inserts the
+ * caller's own credentials into each suggested command. It leaves these unchanged, because they
+ * already have a flag before the command name.
  */
 const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
-export const NEW_CREDENTIALS: string = `${AS_ADMIN} user credentials USER --out FILE`;
+export const NEW_CREDENTIALS_COMMAND: string = `${AS_ADMIN} user credentials USER --out FILE`;
 
 interface Explanation {
   readonly what: string;
@@ -18,14 +19,14 @@ interface Explanation {
   readonly try: readonly string[];
 }
 
-function tlsErrorIn(error: unknown): ConnectionError | null {
+function findTlsError(error: unknown): ConnectionError | null {
   if (error instanceof ConnectionError && error.tlsFailure !== null) return error;
-  return error instanceof Error ? tlsErrorIn(error.cause) : null;
+  return error instanceof Error ? findTlsError(error.cause) : null;
 }
 
-function deniedUserIn(error: unknown): string | undefined {
+function findDeniedUser(error: unknown): string | undefined {
   if (error instanceof AnswerError) return isAccessName(error.user ?? "") ? error.user : undefined;
-  return error instanceof Error ? deniedUserIn(error.cause) : undefined;
+  return error instanceof Error ? findDeniedUser(error.cause) : undefined;
 }
 
 function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): Explanation {
@@ -54,7 +55,7 @@ function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): E
       return {
         what: "the nodes do not accept this certificate",
         why: [...why, refusal?.remedy ?? ""],
-        try: [NEW_CREDENTIALS],
+        try: [NEW_CREDENTIALS_COMMAND],
       };
     default:
       return { what: "the nodes cannot be verified", why, try: [refusal?.remedy ?? ""] };
@@ -62,10 +63,10 @@ function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): E
 }
 
 function explain(error: RequestError): Explanation {
-  const tls = tlsErrorIn(error);
+  const tls = findTlsError(error);
   if (tls !== null) return explainTls(tls);
   if (error.code === "permissionDenied") {
-    const user = deniedUserIn(error) ?? "USER";
+    const user = findDeniedUser(error) ?? "USER";
     return {
       what: error.message,
       why: [],
@@ -75,13 +76,13 @@ function explain(error: RequestError): Explanation {
       ],
     };
   }
-  const isLogin = error.cause instanceof ConnectionError;
+  const isLoginFailure = error.cause instanceof ConnectionError;
   return {
     what: error.message,
     why: [],
-    try: isLogin
+    try: isLoginFailure
       ? ["check the user name and the password", `${AS_ADMIN} user passwd USER`]
-      : ["add --user NAME, or use credentials with a certificate", NEW_CREDENTIALS],
+      : ["add --user NAME, or use credentials with a certificate", NEW_CREDENTIALS_COMMAND],
   };
 }
 
@@ -92,10 +93,12 @@ export function explainDenial(
 ): CommandError | null {
   if (denialCode(error) === null) return null;
   const { what, why, try: remedies } = explain(error);
-  const isUnknown = error.outcome === "unknown";
-  return new CommandError(isUnknown ? "outcomeUnknown" : "denied", what, {
+  const isOutcomeUnknown = error.outcome === "unknown";
+  return new CommandError(isOutcomeUnknown ? "outcomeUnknown" : "denied", what, {
     why: [
-      ...(isUnknown ? ["an earlier attempt may have been applied: read before you retry"] : []),
+      ...(isOutcomeUnknown
+        ? ["an earlier attempt may have been applied: read before you retry"]
+        : []),
       ...why,
       ...(target === null ? [] : [`credentials: ${target.credentialsRule ?? "none were given"}`]),
     ],

@@ -10,8 +10,8 @@ export interface ProgressLimits {
 export type ProgressState = "wait" | "stalled" | "expired";
 
 /**
- * The most that the interval between two checks counts towards a stall. A longer gap means that
- * this process was itself paused or starved, and may have missed progress.
+ * Each check adds at most this much to the time without progress. A longer gap between checks means
+ * that this process was itself paused or starved of CPU, and may have missed progress.
  */
 const CHECK_INTERVAL_MAX_MS = 1_500;
 
@@ -20,7 +20,7 @@ export class ProgressTimeout {
   readonly #limits: ProgressLimits;
   readonly #nowMs: () => number;
   readonly #beganMs: number;
-  #checkedMs: number;
+  #lastCheckMs: number;
   #stalledMs = 0;
   #fingerprint: string | null = null;
 
@@ -28,16 +28,17 @@ export class ProgressTimeout {
     this.#limits = limits;
     this.#nowMs = nowMs;
     this.#beganMs = nowMs();
-    this.#checkedMs = this.#beganMs;
+    this.#lastCheckMs = this.#beganMs;
   }
 
   /**
-   * Decides whether to keep waiting. A `fingerprint` that differs from the last one means progress.
+   * Decides whether to keep waiting. `fingerprint` summarizes the operation's current state: any
+   * change since the last call counts as progress.
    */
   check(fingerprint: string): ProgressState {
     const nowMs = this.#nowMs();
-    this.#stalledMs += Math.min(nowMs - this.#checkedMs, CHECK_INTERVAL_MAX_MS);
-    this.#checkedMs = nowMs;
+    this.#stalledMs += Math.min(nowMs - this.#lastCheckMs, CHECK_INTERVAL_MAX_MS);
+    this.#lastCheckMs = nowMs;
     if (fingerprint !== this.#fingerprint) this.#stalledMs = 0;
     this.#fingerprint = fingerprint;
     const { stallMs, totalMs } = this.#limits;

@@ -1,6 +1,6 @@
 /*
- * The cluster's current addresses, which may differ from those that the dashboard started with.
- * Pure.
+ * Pure functions that work out the cluster's current addresses, which may differ from those that
+ * the dashboard started with.
  */
 import { leaderStatus, statusOf, relayEndpoint } from "../cluster/health/node-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
@@ -18,15 +18,18 @@ export function workingEndpoints({ report }: ClusterState): string[] {
  * more, and another cluster may reuse them. An endpoint that the user gave is kept, because it may
  * be a load balancer.
  */
-export function abandonedAddresses(state: ClusterState, given: readonly string[]): string[] {
+export function abandonedAddresses(
+  state: ClusterState,
+  userEndpoints: readonly string[],
+): string[] {
   const { links, local, report } = state;
   if (leaderStatus(report) === null) return [];
-  const all = [...links.values()];
-  const live = all.filter(({ verdict: linkState }) => linkState === "live");
-  const known = [...live, ...local, ...live.flatMap(({ status }) => status?.members ?? [])];
-  const kept = new Set([
-    ...known.map(({ address }) => address),
-    ...(local.length > 0 ? [] : given),
+  const allLinks = [...links.values()];
+  const live = allLinks.filter(({ verdict: linkState }) => linkState === "live");
+  const knownNodes = [...live, ...local, ...live.flatMap(({ status }) => status?.members ?? [])];
+  const keptAddresses = new Set([
+    ...knownNodes.map(({ address }) => address),
+    ...(local.length > 0 ? [] : userEndpoints),
   ]);
-  return [...links.keys()].filter((address) => !kept.has(address));
+  return [...links.keys()].filter((address) => !keptAddresses.has(address));
 }

@@ -1,26 +1,33 @@
-/* Behind a load balancer, the dashboard sees only what one node can reach. Pure. */
+/*
+ * Pure functions for a dashboard that connects through a load balancer. It then talks to a single
+ * node, and sees only the members that this node can reach.
+ */
 import { describeRelayFailure, mayBeBalancer } from "../cluster/observation/balanced-endpoint.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import type { LinkProblem, NodeLink } from "./node-link.ts";
 
 /** The link to the load balancer. Null if any member has been reached at its own address. */
 export function balancerLink({ links, local }: ClusterState): NodeLink | null {
-  const streamed = [...links.values()].filter(
+  const unrelayedLinks = [...links.values()].filter(
     ({ status, via }) => status !== null && via === undefined,
   );
-  const isBalanced = streamed.every(
+  const isBehindBalancer = unrelayedLinks.every(
     ({ address, status }) =>
       status !== null && address !== status.address && mayBeBalancer(address, status),
   );
-  if (local.length > 0 || !isBalanced) return null;
-  return streamed.find(({ verdict: linkState }) => linkState === "live") ?? streamed[0] ?? null;
+  if (local.length > 0 || !isBehindBalancer) return null;
+  return (
+    unrelayedLinks.find(({ verdict: linkState }) => linkState === "live") ??
+    unrelayedLinks[0] ??
+    null
+  );
 }
 
 /**
  * Adjusts a connection failure to what it actually proves about the node. Behind a balancer, a
  * failure never proves that the node is down.
  */
-export function knownProblem(
+export function adjustProblemForBalancer(
   state: ClusterState,
   link: NodeLink,
   problem: LinkProblem,

@@ -11,8 +11,11 @@ import type { TrafficSample } from "./traffic.ts";
  * Everything that the dashboard knows about the cluster. All times are milliseconds on one clock.
  */
 export interface ClusterState {
+  /** The dashboard's connections to the nodes, by address. */
   readonly links: ReadonlyMap<string, NodeLink>;
+  /** The nodes whose processes were started on this machine. */
   readonly local: readonly LocalNode[];
+  /** When those processes were last polled. */
   readonly localAtMs: number;
   /** When the clock last advanced. */
   readonly clockMs: number;
@@ -27,11 +30,11 @@ export interface ClusterState {
   /** When a leader was last seen; initially the dashboard's start time. */
   readonly leaderSeenMs: number;
   /**
-   * The time since which a quorum of nodes has been replying without any of them knowing a leader;
-   * null otherwise.
+   * When the current election began: since then, a quorum of nodes has been replying and none of
+   * them has known a leader. Null if no such election is under way.
    */
   readonly electingSinceMs: number | null;
-  /** The nodes that the current partition has left without a majority at any time. */
+  /** The nodes that have been on a minority side at any time during the current partition. */
   readonly cutOff: readonly NodeId[];
   /**
    * Increases whenever the dashboard discards what it knew, because the cluster may have been

@@ -46,16 +46,17 @@ export function evaluateHealth(
     return { ...next, electingSinceMs };
   }
   const text = `has had no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
-  const noted = withNote(next, atMs, { subject: null, severity: "warning", text });
-  return { ...noted, isNoLeaderReported: true };
+  const stateWithNote = withNote(next, atMs, { subject: null, severity: "warning", text });
+  return { ...stateWithNote, isNoLeaderReported: true };
 }
 
 /**
- * Whether the input can change the health report. Most inputs are events and ticks, which cannot.
+ * Whether this state change can affect the health report. Most changes come from node events and
+ * clock ticks, which cannot.
  */
 function affectsHealth(before: ClusterState, { links, local }: ClusterState): boolean {
-  // While a local node is stopped or paused, every input matters: any message from that node shows
-  // that it is running again.
+  // While a local node is believed to be stopped or paused, always re-evaluate: any message from
+  // that node shows that it is running again.
   if (local !== before.local || local.some(({ state }) => state !== "running")) return true;
   if (links === before.links) return false;
   const isUnchanged = (link: NodeLink): boolean => {
@@ -89,7 +90,8 @@ function countConnectingVoters(
 }
 
 /**
- * Nodes report their cut links one at a time, so only the start and end of a partition are noted.
+ * Adds a line to the event feed when a partition starts or ends. Changes in between get no line,
+ * because nodes report their cut links one at a time.
  */
 function trackPartition(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   if (state.report === before.report) return state;
@@ -101,8 +103,8 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
   if (isCut === isPartitioned(before)) return { ...state, cutOff };
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
-  // The status that shows the end of a partition arrives after the events that the healing causes.
-  // Mark this line as their cause, so that the feed puts it first.
+  // When a partition heals, the resulting node events arrive before the status that shows the
+  // healing. Mark this line as the cause of those events, so that the feed puts it first.
   const establishes = before.cutOff.map(OBSERVED.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
@@ -114,14 +116,14 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
  */
 function isPartitioned(state: ClusterState): boolean {
   const { members, cuts } = state.report;
-  const last = members.length === 0 ? (balancerLink(state)?.status ?? null) : null;
-  return (last === null ? cuts : cutsIn([last])).length > 0;
+  const lastStatus = members.length === 0 ? (balancerLink(state)?.status ?? null) : null;
+  return (lastStatus === null ? cuts : cutsIn([lastStatus])).length > 0;
 }
 
 function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   const { report, connectingVoters, hadQuorum } = state;
-  const { together, quorum, clusterId } = report;
-  const hasQuorum = together >= quorum;
+  const { together: connectedVoters, quorum, clusterId } = report;
+  const hasQuorum = connectedVoters >= quorum;
   // While a node is still connecting, the count of reachable voters is not final.
   if (!hasAnyStatus(state) || connectingVoters > 0 || hasQuorum === hadQuorum) return state;
   // At startup, do not report a missing quorum if a node knows a leader: the dashboard's first
@@ -139,19 +141,19 @@ function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): C
 }
 
 function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
-  const { size, together, quorum, up } = state.report;
+  const { size, together: connectedVoters, quorum, up } = state.report;
   if (balancerLink(state) !== null) {
-    const seen = `${together} of ${size} voters, ${quorum} needed`;
+    const voterCounts = `${connectedVoters} of ${size} voters, ${quorum} needed`;
     return hasQuorum
-      ? { subject: null, severity: "good", text: `has a quorum: ${seen}` }
+      ? { subject: null, severity: "good", text: `has a quorum: ${voterCounts}` }
       : {
           subject: null,
           severity: "warning",
-          text: `has no quorum that the dashboard can reach: ${seen}`,
+          text: `has no quorum that the dashboard can reach: ${voterCounts}`,
         };
   }
-  const where = together < up ? "voters on one side" : "voters up";
-  const counts = `${together} of ${size} ${where}, ${quorum} needed`;
+  const countLabel = connectedVoters < up ? "voters on one side" : "voters up";
+  const counts = `${connectedVoters} of ${size} ${countLabel}, ${quorum} needed`;
   const loss = state.hadQuorum === null ? "has no quorum" : "lost its quorum";
   return {
     subject: null,

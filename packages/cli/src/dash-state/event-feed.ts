@@ -12,8 +12,8 @@ const FEED_MAX = 500;
 /** Commits and repeated events within this time are merged into one line. */
 const MERGE_WINDOW_MS = 1_000;
 
-/** Older events are omitted, because a line shows only the time of day. */
-const PAST_MAX_MS = 12 * 3_600_000;
+/** Events older than this are omitted, because a line shows only the time of day, not the date. */
+const PAST_EVENT_MAX_AGE_MS = 12 * 3_600_000;
 
 /** The subject shown for events about the whole cluster. */
 export const CLUSTER_SUBJECT = "cluster";
@@ -77,8 +77,9 @@ export function appendNodeEvents(
 }
 
 /**
- * Inserts a node's events from before the dashboard connected. The nodes' clocks order only the
- * events that causality does not. Commits are omitted, because the table shows them.
+ * Inserts a node's events from before the dashboard connected. Events are ordered by cause and
+ * effect, and by the nodes' timestamps where they are unrelated. Commits are omitted, because the
+ * node table shows them.
  */
 export function insertPastEvents(
   feed: readonly FeedLine[],
@@ -87,16 +88,19 @@ export function insertPastEvents(
   nowMs: number,
 ): readonly FeedLine[] {
   const isShown = ({ kind, wallMs }: NodeEvent): boolean =>
-    kind !== "committed" && nowMs - wallMs < PAST_MAX_MS;
+    kind !== "committed" && nowMs - wallMs < PAST_EVENT_MAX_AGE_MS;
   // Even if the node's clock is behind or was set back, its events stay in their own order.
   let atMs = feed.findLast(({ origin }) => origin?.node === reporter.node)?.atMs ?? -Infinity;
   const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
     atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
     return appendLine(lines, { ...createLine(reporter, event, nowMs), atMs });
   }, []);
-  const first = newestNumber(feed) + 1;
-  const all = [...feed, ...past.map((line, at) => ({ ...line, number: first + at }))];
-  return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs)).slice(-FEED_MAX);
+  const firstNumber = newestNumber(feed) + 1;
+  const allLines = [
+    ...feed,
+    ...past.map((line, index) => ({ ...line, number: firstNumber + index })),
+  ];
+  return inCausalOrder(allLines.toSorted((a, b) => a.atMs - b.atMs)).slice(-FEED_MAX);
 }
 
 /**
@@ -109,12 +113,15 @@ export function appendNote(
   atMs: number,
   origin: Origin | null = null,
 ): readonly FeedLine[] {
-  const fresh = { atMs, receivedMs: atMs, times: 1, committed: null, kind: null };
-  const extended = appendLine(feed, { ...fresh, subject, severity, text, origin });
+  const defaults = { atMs, receivedMs: atMs, times: 1, committed: null, kind: null };
+  const extended = appendLine(feed, { ...defaults, subject, severity, text, origin });
   return origin === null ? extended : inCausalOrder(extended);
 }
 
-/** Inserts a note at the earlier time `sinceMs`, but after its subject's lines other than commits. */
+/**
+ * Inserts a note that is backdated to `sinceMs`. It is never placed before an existing line about
+ * the same subject, except for commit lines.
+ */
 export function insertNote(
   feed: readonly FeedLine[],
   note: FeedNote,
@@ -124,17 +131,17 @@ export function insertNote(
   const lastMs =
     feed.findLast(({ subject, committed }) => subject === note.subject && committed === null)
       ?.atMs ?? -Infinity;
-  const fresh = { receivedMs: atMs, times: 1, committed: null, kind: null, origin };
-  const all = push(feed, { ...note, ...fresh, atMs: Math.max(lastMs, sinceMs) });
-  return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs));
+  const defaults = { receivedMs: atMs, times: 1, committed: null, kind: null, origin };
+  const allLines = push(feed, { ...note, ...defaults, atMs: Math.max(lastMs, sinceMs) });
+  return inCausalOrder(allLines.toSorted((a, b) => a.atMs - b.atMs));
 }
 
 function createLine(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
   const { severity, text } = event;
   const kind = decodeEventName(event);
   const origin = { ...reporter, ...causalLinks(reporter.node, event) };
-  const fresh = { atMs, receivedMs: atMs, times: 1, committed: null };
-  return { ...fresh, subject: reporter.node, severity, text, kind, origin };
+  const defaults = { atMs, receivedMs: atMs, times: 1, committed: null };
+  return { ...defaults, subject: reporter.node, severity, text, kind, origin };
 }
 
 /**
@@ -142,7 +149,7 @@ function createLine(reporter: Reporter, event: NodeEvent, atMs: number): NewLine
  * different event in between, so "lost, regained, lost" stays three lines.
  */
 function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
-  const at = findRecent(
+  const index = findRecent(
     feed,
     line.atMs,
     ({ subject, text, kind, severity, committed }) =>
@@ -150,9 +157,9 @@ function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine
       committed === null &&
       (text === line.text || kind !== line.kind || severity !== line.severity),
   );
-  const found = feed[at];
-  return found?.text === line.text
-    ? feed.with(at, { ...found, times: found.times + 1 })
+  const recentLine = feed[index];
+  return recentLine?.text === line.text
+    ? feed.with(index, { ...recentLine, times: recentLine.times + 1 })
     : push(feed, line);
 }
 
@@ -165,21 +172,21 @@ function appendCommitted(
   range: { readonly from: number; readonly to: number },
   line: NewLine,
 ): readonly FeedLine[] {
-  const known = feed.findLast(({ committed }) => committed !== null)?.committed ?? null;
-  if (known !== null && range.to <= known.to) return feed;
-  const at = findRecent(
+  const lastRange = feed.findLast(({ committed }) => committed !== null)?.committed ?? null;
+  if (lastRange !== null && range.to <= lastRange.to) return feed;
+  const index = findRecent(
     feed,
     line.atMs,
     ({ kind }) => kind === "committed" || kind === "electionWon" || kind === "leaderChanged",
   );
-  const found = feed[at];
-  const open = found?.committed ?? null;
-  if (found !== undefined && open !== null) {
-    // A node that is behind repeats what another one reported, so the line keeps its start.
-    const committed = { from: open.from, to: range.to };
-    return feed.with(at, { ...found, committed, text: committedText(committed) });
+  const recentLine = feed[index];
+  const mergeableRange = recentLine?.committed ?? null;
+  if (recentLine !== undefined && mergeableRange !== null) {
+    // Extend only the end of the range: a lagging node reports indexes that the feed already shows.
+    const committed = { from: mergeableRange.from, to: range.to };
+    return feed.with(index, { ...recentLine, committed, text: committedText(committed) });
   }
-  const from = known === null ? range.from : Math.max(range.from, known.to + 1);
+  const from = lastRange === null ? range.from : Math.max(range.from, lastRange.to + 1);
   const committed = { from, to: range.to };
   return push(feed, { ...line, subject: null, text: committedText(committed), committed });
 }
@@ -203,17 +210,17 @@ function findRecent(
   atMs: number,
   matches: (line: FeedLine) => boolean,
 ): number {
-  for (let at = feed.length - 1; at >= 0; at -= 1) {
-    const line = feed[at];
+  for (let index = feed.length - 1; index >= 0; index -= 1) {
+    const line = feed[index];
     if (line === undefined || !canStillMerge(line, atMs)) return -1;
-    if (matches(line)) return at;
+    if (matches(line)) return index;
   }
   return -1;
 }
 
 /** The number of the line that was added last, wherever it stands; 0 for an empty feed. */
 export function newestNumber(feed: readonly FeedLine[]): number {
-  return feed.reduce((most, { number }) => Math.max(most, number), 0);
+  return feed.reduce((highest, { number }) => Math.max(highest, number), 0);
 }
 
 /**
@@ -228,8 +235,10 @@ export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): n
 
 function push(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
   const number = newestNumber(feed) + 1;
-  const oldCommit = feed.findIndex(({ committed }, at) => committed !== null && at < FEED_MAX - 10);
-  const kept = feed.length < FEED_MAX ? feed : feed.toSpliced(Math.max(0, oldCommit), 1);
+  const oldCommitPosition = feed.findIndex(
+    ({ committed }, index) => committed !== null && index < FEED_MAX - 10,
+  );
+  const kept = feed.length < FEED_MAX ? feed : feed.toSpliced(Math.max(0, oldCommitPosition), 1);
   return [...kept, { ...line, number }];
 }
 

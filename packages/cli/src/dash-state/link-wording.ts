@@ -7,7 +7,7 @@ import type { NodeLink } from "./node-link.ts";
 type Links = ReadonlyMap<string, NodeLink>;
 
 /** Describes how contact with a node was lost, and which peer last heard from it. */
-export function lossText(links: Links, link: NodeLink, atMs: number): string {
+export function describeLostContact(links: Links, link: NodeLink, atMs: number): string {
   switch (link.verdict) {
     case "refused":
       return "is down (connection refused)";
@@ -25,35 +25,39 @@ export function lossText(links: Links, link: NodeLink, atMs: number): string {
   }
 }
 
-/** Names the live node that last heard from the lost one: "n3 last heard from it 4.1 s ago". */
+/**
+ * Names the live node that most recently heard from the unreachable node of `link`: "n3 last heard
+ * from it 4.1 s ago".
+ */
 export function describeLastContact(links: Links, link: NodeLink, atMs: number): string | null {
-  let best: { readonly id: NodeId; readonly agoMs: number } | null = null;
+  let mostRecent: { readonly id: NodeId; readonly agoMs: number } | null = null;
   for (const other of links.values()) {
     const peer = other.status?.peers.find((candidate) => candidate.id === link.nodeId);
     const contactMs = peer?.lastContactMs ?? null;
     if (other.verdict !== "live" || other.nodeId === null || contactMs === null) continue;
     const agoMs = contactMs + (atMs - (other.lastMessageMs ?? atMs));
-    best = best === null || agoMs < best.agoMs ? { id: other.nodeId, agoMs } : best;
+    mostRecent =
+      mostRecent === null || agoMs < mostRecent.agoMs ? { id: other.nodeId, agoMs } : mostRecent;
   }
-  return best === null
+  return mostRecent === null
     ? null
-    : `${best.id} last heard from it ${(best.agoMs / 1000).toFixed(1)} s ago`;
+    : `${mostRecent.id} last heard from it ${(mostRecent.agoMs / 1000).toFixed(1)} s ago`;
 }
 
 /** Describes how long a node was away, and how far behind it is. */
-export function returnText(
+export function describeReconnect(
   state: ClusterState,
   link: NodeLink,
   gap: { readonly lostAtMs: number; readonly restarted: boolean; readonly atMs: number },
 ): string {
   if (!gap.restarted && balancerLink(state) !== null) return "is reachable again";
   const seconds = Math.max(1, Math.round((gap.atMs - gap.lostAtMs) / 1000));
-  const behind = Math.max(0, highestIndex(state.links) - (link.status?.lastLogIndex ?? 0));
+  const behind = Math.max(0, highestCommitIndex(state.links) - (link.status?.lastLogIndex ?? 0));
   const lag = behind === 0 ? "" : `; ${behind} ${behind === 1 ? "entry" : "entries"} behind`;
   return `is back after ${seconds} s${gap.restarted ? " (restarted)" : ""}${lag}`;
 }
 
-function highestIndex(links: Links): number {
+function highestCommitIndex(links: Links): number {
   let highest = 0;
   for (const { status } of links.values()) {
     highest = Math.max(highest, status?.commitIndex ?? 0);

@@ -1,13 +1,19 @@
 import type { ClusterState } from "./cluster-state.ts";
 import { newestNumber } from "./event-feed.ts";
 
-/** The dashboard's cluster state at one time. Moments share the objects that did not change. */
+/**
+ * A "moment": a snapshot of the dashboard's cluster state at one time. Successive moments share the
+ * objects that did not change.
+ */
 export interface ClusterMoment {
   readonly atMs: number;
   readonly cluster: ClusterState;
 }
 
-/** Interval between moments when the only change is that the logs grow. */
+/**
+ * If nothing changes except that the nodes' logs grow, at most one moment is stored per this
+ * interval.
+ */
 const GROWTH_INTERVAL_MS = 1000;
 
 /**
@@ -59,9 +65,10 @@ export class RewindBuffer {
   /** The moment `steps` after `from` (before it, if negative), clamped to those that are kept. */
   step(from: ClusterMoment, steps: number): ClusterMoment {
     const position = this.indexAt(from.atMs);
-    const isBetween = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
-    const wanted = position + steps + (isBetween ? 1 : 0);
-    const found = this.#moments[Math.max(0, Math.min(wanted, this.#moments.length - 1))] ?? from;
+    const stepsBackFromGap = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
+    const targetPosition = position + steps + (stepsBackFromGap ? 1 : 0);
+    const found =
+      this.#moments[Math.max(0, Math.min(targetPosition, this.#moments.length - 1))] ?? from;
     return steps > 0 && found.atMs < from.atMs ? from : found;
   }
 
@@ -74,8 +81,8 @@ export class RewindBuffer {
     );
     return (
       (direction > 0
-        ? changes.find((one) => one.atMs > atMs)
-        : changes.findLast((one) => one.atMs < atMs)) ?? null
+        ? changes.find((moment) => moment.atMs > atMs)
+        : changes.findLast((moment) => moment.atMs < atMs)) ?? null
     );
   }
 }
@@ -92,10 +99,12 @@ function hasChanged(
   ) {
     return true;
   }
-  return atMs - beforeMs >= GROWTH_INTERVAL_MS && logEnds(cluster) !== logEnds(before);
+  return (
+    atMs - beforeMs >= GROWTH_INTERVAL_MS && logFingerprint(cluster) !== logFingerprint(before)
+  );
 }
 
-function logEnds({ report }: ClusterState): string {
+function logFingerprint({ report }: ClusterState): string {
   return report.nodes
     .map(({ lastLogIndex, commitIndex }) => `${lastLogIndex} ${commitIndex}`)
     .join();

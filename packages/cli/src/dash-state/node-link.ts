@@ -18,7 +18,7 @@ export interface LinkProblem {
   readonly text: string;
 }
 
-/** A followed address, and what was last received from it. */
+/** The dashboard's connection to one node address, and what was last received from it. */
 export interface NodeLink {
   readonly address: string;
   /** Null until a member list names the address or the node replies. */

@@ -11,35 +11,42 @@ export interface ObservedState {
   readonly localAtMs: number;
 }
 
-/** The input of the health report: one observation per followed address or local process. */
+/**
+ * Builds the input of the health report: one observation for each node address that the dashboard
+ * subscribes to, and for each other local process.
+ */
 export function observationsOf(state: ObservedState): NodeObservation[] {
   const { links, local, localAtMs } = state;
-  const followed = shownLinks(state).map((link) => {
+  const linkObservations = shownLinks(state).map((link) => {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
     const hasNewMessage = link.verdict === "live" && (link.lastMessageMs ?? 0) > localAtMs;
-    const known = node === undefined ? null : processOf(node, hasNewMessage);
-    const queried = { id, address: link.address, local: known };
+    const localProcess = node === undefined ? null : toKnownProcess(node, hasNewMessage);
+    const queried = { id, address: link.address, local: localProcess };
     return observeNode(queried, answerFromLink(link), node?.starting ?? null);
   });
-  const others = local.filter(({ address }) => !links.has(address));
+  const localWithoutLink = local.filter(({ address }) => !links.has(address));
   return [
-    ...followed,
-    ...others.map((node) =>
-      observeNode({ ...node, local: processOf(node, false) }, NO_REPLY_YET, node.starting ?? null),
+    ...linkObservations,
+    ...localWithoutLink.map((node) =>
+      observeNode(
+        { ...node, local: toKnownProcess(node, false) },
+        NO_REPLY_YET,
+        node.starting ?? null,
+      ),
     ),
   ];
 }
 
 /** The links, except those to former members that neither reply nor have a local process. */
 export function shownLinks({ links, local }: ObservedState): NodeLink[] {
-  const all = [...links.values()];
-  return all.filter(
+  const allLinks = [...links.values()];
+  return allLinks.filter(
     (link) =>
       link.verdict === "live" ||
       local.some(({ address, state }) => address === link.address && state !== "stopped") ||
-      !isFormerMember(link, all),
+      !isFormerMember(link, allLinks),
   );
 }
 
@@ -47,8 +54,8 @@ export function shownLinks({ links, local }: ObservedState): NodeLink[] {
  * Whether the node has left the cluster. Uses the last known statuses, so that a former member
  * stays hidden while the cluster is down.
  */
-function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
-  const statuses = all
+function isFormerMember(link: NodeLink, allLinks: readonly NodeLink[]): boolean {
+  const statuses = allLinks
     .flatMap(({ status }) => (status === null || status.members.length === 0 ? [] : [status]))
     .filter(({ clusterId }) => clusterId === (link.status?.clusterId ?? clusterId))
     .toSorted((a, b) =>
@@ -67,10 +74,13 @@ function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
 
 const NO_REPLY_YET: NodeAnswer = { kind: "unreachable", detail: "no reply yet" };
 
-function processOf({ state, pid, run, dataLost }: LocalNode, hasNewMessage: boolean): KnownProcess {
-  const known = state === "stopped" ? "down" : state;
+function toKnownProcess(
+  { state, pid, run, dataLost }: LocalNode,
+  hasNewMessage: boolean,
+): KnownProcess {
+  const polledState = state === "stopped" ? "down" : state;
   return {
-    state: hasNewMessage ? "running" : known,
+    state: hasNewMessage ? "running" : polledState,
     pid,
     run: run ?? null,
     dataLost: dataLost ?? false,

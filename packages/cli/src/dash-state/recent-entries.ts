@@ -1,6 +1,6 @@
 /*
- * A cache of the contents of the newest log entries, since node statuses report only their terms.
- * Pure.
+ * An immutable cache of the contents of the newest log entries. The dashboard needs it because a
+ * node's status reports only each entry's term.
  */
 import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
 import { reportedTermAt } from "../cluster/health/node-health.ts";
@@ -11,7 +11,7 @@ import { reportedTermAt } from "../cluster/health/node-health.ts";
  */
 export type RecentEntries = ReadonlyMap<LogIndex, DescribedEntry>;
 
-/** As many as a wide screen shows. */
+/** The cache holds as many entries as a wide screen can show. */
 const ENTRIES_MAX = 200;
 
 const BOOKKEEPING: ReadonlySet<string> = new Set([
@@ -31,17 +31,20 @@ export function isBookkeeping({ kind }: Pick<DescribedEntry, "kind">): boolean {
   return BOOKKEEPING.has(kind);
 }
 
-/** `added` is the end of the leader's log, so it replaces everything from its first index on. */
-export function withEntries(known: RecentEntries, added: readonly DescribedEntry[]): RecentEntries {
-  const kept = [...known.values()].filter(({ index }) => index < (added[0]?.index ?? Infinity));
+/**
+ * Adds entries to the cache. `added` is the tail of the leader's log, so it replaces all cached
+ * entries from its first index on.
+ */
+export function withEntries(cache: RecentEntries, added: readonly DescribedEntry[]): RecentEntries {
+  const kept = [...cache.values()].filter(({ index }) => index < (added[0]?.index ?? Infinity));
   return new Map([...kept, ...added].slice(-ENTRIES_MAX).map((entry) => [entry.index, entry]));
 }
 
-/** How many entries at the end of this node's log are not known yet. */
-export function unknownEntries(known: RecentEntries, status: NodeStatus): number {
+/** How many entries at the end of this node's log are not in the cache yet. */
+export function countUncachedEntries(cache: RecentEntries, status: NodeStatus): number {
   const { firstLogIndex, lastLogIndex } = status;
   const first = Math.max(firstLogIndex, lastLogIndex - ENTRIES_MAX + 1);
   let index = lastLogIndex;
-  while (index >= first && known.get(index)?.term !== reportedTermAt(status, index)) index -= 1;
+  while (index >= first && cache.get(index)?.term !== reportedTermAt(status, index)) index -= 1;
   return lastLogIndex - index;
 }

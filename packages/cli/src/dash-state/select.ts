@@ -99,11 +99,11 @@ export interface ClusterView {
 export function selectView(state: ClusterState, nowMs: number): ClusterView {
   const { report } = state;
   const links = shownLinks(state);
-  const reported = report.leader === null ? null : statusOf(report.leader);
+  const reportedLeader = report.leader === null ? null : statusOf(report.leader);
   const statuses = links.flatMap(({ status }) => status ?? []);
   const withProgress = (status: NodeStatus | null) =>
     status === null ? null : withInferredProgress(status, statuses);
-  const leader = withProgress(reported);
+  const leader = withProgress(reportedLeader);
   return {
     nowMs,
     health: healthOf(state),
@@ -111,10 +111,10 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
     isSettled: links.length > 0 && !isConnecting(links) && state.connectingVoters === 0,
     noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
     rows: report.nodes.map((node) => {
-      const row = rowOf(state, node, reported, nowMs);
+      const row = rowOf(state, node, reportedLeader, nowMs);
       return { ...row, status: withProgress(row.status) };
     }),
-    scale: scaleOf(state, leader),
+    scale: computeLogScale(state, leader),
     timeline: withEarlierStarts(state.timeline, state.feed),
     traffic: {
       writesPerSecond: recentRate(state.samples, "writesPerSecond"),
@@ -139,25 +139,25 @@ function healthOf(state: ClusterState): Health {
     report.health === "unreachable"
       ? (links.length === 0 || isConnecting(links)) && !hasAnyStatus(state)
       : report.health === "noQuorum" &&
-        ((hadQuorum === null && connectingVoters > 0) || isChangingNode(state));
+        ((hadQuorum === null && connectingVoters > 0) || isQuorumLossUnconfirmed(state));
   return isUndetermined ? "connecting" : report.health;
 }
 
 /**
- * Long enough for the dashboard to reconnect from an isolated node to another node behind a load
- * balancer, and to query the members through it.
+ * How long the dashboard may need to switch to another node behind a load balancer, when its
+ * current node is isolated, and to query the members through the new one.
  */
-const CHANGE_NODE_MS = 5000;
+const NODE_SWITCH_GRACE_MS = 5000;
 
 /**
  * Whether an apparent loss of quorum is too recent to trust. Behind a balancer, the dashboard may
  * merely be connected to an isolated node.
  */
-function isChangingNode(state: ClusterState): boolean {
+function isQuorumLossUnconfirmed(state: ClusterState): boolean {
   const { timeline, clockMs, leaderSeenMs } = state;
   return (
     timeline.leaderPeriods.length > 0 &&
-    clockMs - leaderSeenMs < CHANGE_NODE_MS &&
+    clockMs - leaderSeenMs < NODE_SWITCH_GRACE_MS &&
     balancerLink(state) !== null
   );
 }
@@ -214,13 +214,16 @@ function progressOf(peer: PeerStatus | null): NodeRow["progress"] {
 
 function describeOutage(
   state: ClusterState,
-  lost: NodeLink | null,
+  lostLink: NodeLink | null,
   nowMs: number,
 ): Pick<NodeRow, "forMs" | "note"> {
-  if (lost === null) return { forMs: null, note: null };
+  if (lostLink === null) return { forMs: null, note: null };
   // The link may still look live, because polling the local process detects a pause or exit sooner.
-  const lostAtMs = lost.verdict === "live" ? lost.lastMessageMs : lost.lostAtMs;
-  return { forMs: nowMs - (lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
+  const lostAtMs = lostLink.verdict === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
+  return {
+    forMs: nowMs - (lostAtMs ?? lostLink.sinceMs),
+    note: outageNote(state, lostLink, nowMs),
+  };
 }
 
 /**
@@ -233,8 +236,8 @@ function lagOf(
   peer: PeerStatus | null,
 ): number | null {
   if (status === null || leader === null) return null;
-  const known = Math.max(status.lastLogIndex, peer?.matchIndex ?? 0);
-  return Math.max(0, leader.lastLogIndex - known);
+  const nodeLastIndex = Math.max(status.lastLogIndex, peer?.matchIndex ?? 0);
+  return Math.max(0, leader.lastLogIndex - nodeLastIndex);
 }
 
 /** Maps a node's health to its condition in the table. */
@@ -285,7 +288,7 @@ function roleOf({ id, role }: NodeReport, members: ClusterReport["members"]): No
   return role === "follower" && memberRole !== "voter" ? memberRole : (role ?? "follower");
 }
 
-function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | null {
+function outageNote(state: ClusterState, link: NodeLink, nowMs: number): string | null {
   const lastContact =
     link.verdict === "unreachable" ? describeLastContact(state.links, link, nowMs) : null;
   if (lastContact !== null) return lastContact;
@@ -297,7 +300,7 @@ function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | nu
 /** Ten seconds of samples. */
 const RECENT_SAMPLES = 20;
 
-function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
+function computeLogScale(state: ClusterState, leader: NodeStatus | null): LogScale {
   const { samples, timeline } = state;
   const lastIndex = Math.max(0, ...shownLinks(state).map((link) => link.status?.lastLogIndex ?? 0));
   const earlier = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
@@ -315,18 +318,23 @@ function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
  * sampled at different times, so a follower can appear ahead of its leader. Only the leader creates
  * and commits entries of its term, so it must have got at least as far.
  */
-function withInferredProgress(status: NodeStatus, others: readonly NodeStatus[]): NodeStatus {
+function withInferredProgress(status: NodeStatus, allStatuses: readonly NodeStatus[]): NodeStatus {
   const { role, clusterId, currentTerm: term } = status;
   if (role !== "leader") return status;
-  const followers = others.filter((one) => one.lastLogTerm === term && one.clusterId === clusterId);
-  const lastLogIndex = Math.max(status.lastLogIndex, ...followers.map((one) => one.lastLogIndex));
-  const count = lastLogIndex - status.lastLogIndex;
+  const followers = allStatuses.filter(
+    (peer) => peer.lastLogTerm === term && peer.clusterId === clusterId,
+  );
+  const lastLogIndex = Math.max(status.lastLogIndex, ...followers.map((peer) => peer.lastLogIndex));
+  const missingCount = lastLogIndex - status.lastLogIndex;
   const extended = {
     ...status,
     lastLogIndex,
-    ...(count > 0 ? { lastLogTerm: term, logTail: [...status.logTail, { term, count }] } : {}),
+    ...(missingCount > 0
+      ? { lastLogTerm: term, logTail: [...status.logTail, { term, count: missingCount }] }
+      : {}),
   };
-  // A follower may know of commits by an earlier or a later leader that this one has not heard of.
+  // Use only commit indexes from this leader's term: a follower may also know of commits by an
+  // earlier or a later leader, which this leader has not heard of.
   const commits = followers
     .filter(({ currentTerm }) => currentTerm === term)
     .map(({ commitIndex }) => commitIndex)

@@ -9,8 +9,8 @@ import {
 } from "./event-feed.ts";
 import { reportCluster } from "../cluster/health/cluster-report.ts";
 import { OBSERVED } from "../cluster/events/event-causes.ts";
-import { knownProblem } from "./balancer.ts";
-import { lossText, lostEvents, returnText } from "./link-wording.ts";
+import { adjustProblemForBalancer } from "./balancer.ts";
+import { describeLostContact, lostEvents, describeReconnect } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkState, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
@@ -29,7 +29,10 @@ const SILENT_AFTER_MS = 1_500;
  */
 const STALLED_AFTER_MS = 750;
 
-/** What one link reported. */
+/**
+ * An update received on a link (the dashboard's connection to one node), or the end of that
+ * connection.
+ */
 export type LinkReport =
   | NodeUpdate
   | { readonly kind: "ended"; readonly problem: LinkProblem; readonly retryAtMs: number };
@@ -103,10 +106,10 @@ function addLink(
   nodeId: NodeId | null,
   atMs: number,
 ): ClusterState {
-  const known = state.links.get(address);
-  if (known !== undefined) {
-    const renamed = known.nodeId === null && nodeId !== null;
-    return renamed ? withLink(state, { ...known, nodeId }) : state;
+  const existing = state.links.get(address);
+  if (existing !== undefined) {
+    const learnsNodeId = existing.nodeId === null && nodeId !== null;
+    return learnsNodeId ? withLink(state, { ...existing, nodeId }) : state;
   }
   return withLink(state, {
     address,
@@ -133,14 +136,14 @@ function applyReport(
       return endLink(
         state,
         link,
-        { ...report, problem: knownProblem(state, link, report.problem) },
+        { ...report, problem: adjustProblemForBalancer(state, link, report.problem) },
         atMs,
       );
     case "state": {
       const { status, via } = report;
       const current = reportForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
-      const known = { ...(current.links.get(link.address) ?? link), via };
-      return reportRebuild(applyStatus(current, known, status, atMs), status, atMs);
+      const currentLink = { ...(current.links.get(link.address) ?? link), via };
+      return reportRebuild(applyStatus(current, currentLink, status, atMs), status, atMs);
     }
     case "delta":
       return link.status === null
@@ -162,7 +165,8 @@ function applyReport(
 }
 
 /**
- * Records a message from the node. A status makes the link live, as does any message after silence.
+ * Records a message from the node. The link becomes `live` if the message is a status, or if the
+ * link was `silent`.
  */
 function recordContact(
   state: ClusterState,
@@ -187,7 +191,8 @@ function reportReconnect(
   next: NodeLink,
   atMs: number,
 ): ClusterState {
-  // A load balancer's address, or that of a removed node, may lead to another node now.
+  // Report nothing if the address now leads to a different node, as can happen behind a load
+  // balancer or after a node was removed.
   if (before.status?.nodeId !== next.status?.nodeId) return updated;
   const restarted = before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
@@ -196,7 +201,7 @@ function reportReconnect(
   const { lostAtMs } = before;
   const startedMs = atMs - (next.status?.uptimeMs ?? 0);
   const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
-  const text = returnText(updated, next, { lostAtMs, restarted, atMs: backMs });
+  const text = describeReconnect(updated, next, { lostAtMs, restarted, atMs: backMs });
   const line: FeedNote = { subject: next.nodeId, severity: "good", text };
   if (!restarted) return withNote(updated, atMs, line);
   const feed = insertNote(updated.feed, line, reporterOf(next), { sinceMs: backMs, atMs });
@@ -210,11 +215,11 @@ function reportForwarding(
   atMs: number,
 ): ClusterState {
   if (via === undefined || link.via !== undefined) return state;
-  const isStreamed = [...state.links.values()].some(
+  const hasDirectLink = [...state.links.values()].some(
     (other) =>
       other.verdict === "live" && other.via === undefined && other.nodeId === status.nodeId,
   );
-  if (isStreamed) return state;
+  if (hasDirectLink) return state;
   const text = `no direct connection: no events or log; state through ${via}`;
   return withNote(state, atMs, { subject: status.nodeId, severity: "warning", text });
 }
@@ -236,8 +241,8 @@ function endLink(
   { problem, retryAtMs }: { readonly problem: LinkProblem; readonly retryAtMs: number },
   atMs: number,
 ): ClusterState {
-  // A dropped connection is inconclusive: the next attempt distinguishes a dead process from a
-  // network failure.
+  // A dropped connection (`connecting`) is inconclusive, so an unavailable link keeps its state.
+  // The next attempt distinguishes a dead process from a network failure.
   const keepsState = problem.verdict === "connecting" && isUnavailable(link.verdict);
   const linkState = keepsState ? link.verdict : problem.verdict;
   const changed = linkState !== link.verdict;
@@ -274,7 +279,7 @@ function isUnavailable(linkState: LinkState): boolean {
 
 function lossNote(state: ClusterState, link: NodeLink, atMs: number): FeedNote {
   const severity = link.verdict === "silent" ? "warning" : "bad";
-  return { subject: link.nodeId, severity, text: lossText(state.links, link, atMs) };
+  return { subject: link.nodeId, severity, text: describeLostContact(state.links, link, atMs) };
 }
 
 function applyEvents(
@@ -302,7 +307,7 @@ function advanceClock(state: ClusterState, atMs: number): ClusterState {
   const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
   for (const link of wasStalled ? [] : state.links.values()) {
     const lastMessageMs = link.lastMessageMs ?? link.sinceMs;
-    // A status that is polled through another node has a timeout of its own.
+    // Skip links whose status is polled through another node (`via`): the poll has its own timeout.
     if (
       link.verdict === "live" &&
       link.via === undefined &&
@@ -337,20 +342,30 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   // Also compare with the nodes that are down: the new cluster may use other ports and, if it is
   // local, the first node to reply may have a new name.
   const isLocal = state.local.some(({ address }) => address === link.address);
-  const old = [link, ...links.filter(({ verdict: linkState }) => linkState === "refused")]
-    .flatMap((one) => one.status ?? [])
-    .find((one) => one.nodeId === status.nodeId || (isLocal && one.clusterId !== status.clusterId));
-  if (old === undefined || old.incarnation === status.incarnation) return state;
-  const known = links.flatMap((one) => one.status ?? []);
+  const previousStatus = [
+    link,
+    ...links.filter(({ verdict: linkState }) => linkState === "refused"),
+  ]
+    .flatMap((candidate) => candidate.status ?? [])
+    .find(
+      (candidate) =>
+        candidate.nodeId === status.nodeId || (isLocal && candidate.clusterId !== status.clusterId),
+    );
+  if (previousStatus === undefined || previousStatus.incarnation === status.incarnation) {
+    return state;
+  }
+  const knownStatuses = links.flatMap((candidate) => candidate.status ?? []);
   const isRunning = (other: NodeLink): boolean =>
     other.status !== null &&
     other.nodeId !== status.nodeId &&
     (other.verdict === "live" || other.verdict === "silent");
   if (links.some(isRunning)) return state;
-  const voters = old.members.filter(({ voter }) => voter);
+  const voters = previousStatus.members.filter(({ voter }) => voter);
   return {
     ...state,
-    links: new Map(links.map((one) => [one.address, { ...one, status: null, lostAtMs: null }])),
+    links: new Map(
+      links.map((candidate) => [candidate.address, { ...candidate, status: null, lostAtMs: null }]),
+    ),
     // Terms and indexes restart in the new cluster, so new lines must not be causally ordered
     // against old lines, or merged into them.
     feed: state.feed.map((line) => ({ ...line, origin: null, committed: null })),
@@ -359,7 +374,10 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
     timeline: EMPTY_TIMELINE,
     generation: state.generation + 1,
     formerVoters: new Map(
-      voters.map(({ id }) => [id, known.find(({ nodeId }) => nodeId === id)?.incarnation ?? null]),
+      voters.map(({ id }) => [
+        id,
+        knownStatuses.find(({ nodeId }) => nodeId === id)?.incarnation ?? null,
+      ]),
     ),
   };
 }
@@ -375,7 +393,7 @@ function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: num
   if (statuses.some(({ nodeId, incarnation }) => formerVoters.get(nodeId) === incarnation)) {
     return { ...state, formerVoters: null };
   }
-  const renewed = new Set(
+  const votersWithNewData = new Set(
     statuses.map(({ nodeId }) => nodeId).filter((id) => formerVoters.has(id)),
   );
   // A leader with a new data directory also proves the rebuild, because the new cluster may be
@@ -383,7 +401,7 @@ function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: num
   const hasLeader = statuses.some(
     ({ role, nodeId }) => role === "leader" && (formerVoters.get(nodeId) ?? null) !== null,
   );
-  if (2 * renewed.size <= formerVoters.size && !hasLeader) return state;
+  if (2 * votersWithNewData.size <= formerVoters.size && !hasLeader) return state;
   const text = "was rebuilt: earlier events belong to the old cluster";
   const origin = { node: null, clusterId, establishes: [OBSERVED.rebuilt] };
   const feed = appendNote(state.feed, { subject: null, severity: "warning", text }, atMs, origin);

@@ -33,19 +33,20 @@ export function streamClient(endpoints: readonly string[]): QuorateClient {
 }
 
 /**
- * Subscribes to every node of the client's cluster. With `hasPast`, starts with their past events.
+ * Subscribes to every node of the client's cluster. With `includePastEvents`, each stream starts
+ * with the node's past events.
  */
 export function openStreams(
   client: Pick<QuorateClient, "endpoints" | "status" | "subscribe">,
   dispatch: (input: DashInput) => void,
-  hasPast: boolean,
+  includePastEvents: boolean,
   retryMaxMs: number = RETRY_MAX_MS,
 ): ClusterSubscriber {
   const subscriber: ClusterSubscriber = new ClusterSubscriber({
     client,
     endpoints: client.endpoints,
     stateRateMaxHz: STATE_RATE_HZ,
-    eventBacklogMax: hasPast ? EVENT_BACKLOG_MAX : 0,
+    eventBacklogMax: includePastEvents ? EVENT_BACKLOG_MAX : 0,
     onFollow: (address, nodeId) => dispatch({ kind: "watch", address, nodeId }),
     onUpdate: (address, report) => dispatch({ kind: "link", address, report }),
     onDuplicate: (address) => {
@@ -64,10 +65,17 @@ export function openStreams(
   return subscriber;
 }
 
-/** A broken stream is inconclusive: the next attempt shows the node's state. */
-const BROKEN: ReadonlySet<ConnectionErrorKind> = new Set(["reset", "closed", "overflow"]);
+/**
+ * Errors that break an established stream. They say nothing about the node's state; the next
+ * connection attempt shows it.
+ */
+const BROKEN_STREAM_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set([
+  "reset",
+  "closed",
+  "overflow",
+]);
 
-const NO_ROUTE: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
+const NO_ROUTE_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
 
 /** Classifies the error that ended a stream. */
 function classifyStreamError(error: Error): LinkProblem {
@@ -79,9 +87,9 @@ function classifyStreamError(error: Error): LinkProblem {
     case "silent":
       return { verdict: "silent", text: "connected, but not responding" };
     case "unreachable": {
-      const verdict = kind !== null && NO_ROUTE.has(kind) ? "unreachable" : "turnedAway";
-      const isBroken = kind !== null && BROKEN.has(kind);
-      return { verdict: isBroken ? "connecting" : verdict, text: answer.detail };
+      const linkState = kind !== null && NO_ROUTE_ERRORS.has(kind) ? "unreachable" : "turnedAway";
+      const isBroken = kind !== null && BROKEN_STREAM_ERRORS.has(kind);
+      return { verdict: isBroken ? "connecting" : linkState, text: answer.detail };
     }
   }
 }

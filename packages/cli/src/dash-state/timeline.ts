@@ -44,7 +44,8 @@ export function extendTimeline(before: Timeline, report: ClusterReport, atMs: nu
     .map(({ id, role, health, term }) => ({ atMs, id, role: role ?? health, term }))
     .filter(({ id, role, term }) => {
       const last = rolePeriods.findLast((period) => period.id === id);
-      // A node that has never replied may still be connecting.
+      // Do not record "unreachable" as a node's first period: the dashboard may still be connecting
+      // to it.
       return last === undefined ? role !== "unreachable" : last.role !== role || last.term !== term;
     });
   const leaderPeriod = { atMs, id: report.leader?.id ?? null, term: report.leader?.term ?? 0 };
@@ -54,7 +55,7 @@ export function extendTimeline(before: Timeline, report: ClusterReport, atMs: nu
       leaderPeriods,
       (leaderPeriods.at(-1)?.term ?? 0) === leaderPeriod.term ? [] : [leaderPeriod],
     ),
-    termStarts: appendBounded(termStarts, startsAfter(termStarts.at(-1)?.term ?? 0, report)),
+    termStarts: appendBounded(termStarts, termStartsAfter(termStarts.at(-1)?.term ?? 0, report)),
   };
 }
 
@@ -71,8 +72,10 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
  * node's past events if there are any.
  */
 export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
-  const rolePeriods = timeline.rolePeriods.map((period, _, all) => {
-    if (period.term === null || all.find(({ id }) => id === period.id) !== period) return period;
+  const rolePeriods = timeline.rolePeriods.map((period, _, periods) => {
+    if (period.term === null || periods.find(({ id }) => id === period.id) !== period) {
+      return period;
+    }
     const start = feed.findLast(
       ({ subject, kind, atMs }) =>
         subject === period.id && ROLE_EVENTS.has(kind) && atMs <= period.atMs,
@@ -82,7 +85,7 @@ export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[])
   return { ...timeline, rolePeriods };
 }
 
-function startsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {
+function termStartsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {
   const { logTail = [], lastLogIndex = 0, commitIndex = 0 } = leaderStatus(report) ?? {};
   let index = lastLogIndex + 1;
   const starts = logTail.toReversed().map(({ term, count }) => ({ term, index: (index -= count) }));

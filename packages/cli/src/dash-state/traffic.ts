@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 import { roundTripBetween } from "../cluster/health/node-health.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** One bucket of the graphs. */
+/** The time between samples. Each sample is one point in the traffic graphs. */
 const SAMPLE_INTERVAL_MS = 500;
 
 /** How far back the graphs reach. */
@@ -16,13 +16,13 @@ interface ProcessCounters {
   readonly readsServed: number;
 }
 
-/** The cluster's traffic in one bucket. Unknown values are null. */
+/** The cluster's traffic during one sample interval. Unknown values are null. */
 export interface TrafficSample {
   readonly atMs: number;
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
   /**
-   * The leader's latencies. Null while there are no writes, although an idle leader keeps reporting
+   * The leader's latencies. Null while there are no writes, because an idle leader keeps reporting
    * its old values.
    */
   readonly commitP50Ms: number | null;
@@ -39,7 +39,7 @@ export interface TrafficSample {
   readonly counters: ReadonlyMap<string, ProcessCounters>;
 }
 
-/** Appends a new bucket if the last one is old enough. */
+/** Appends a new sample if the last one is old enough. */
 export function addSample(
   samples: readonly TrafficSample[],
   links: Iterable<NodeLink>,
@@ -113,6 +113,8 @@ export function recentRate(
   samples: readonly TrafficSample[],
   rate: "writesPerSecond" | "readsPerSecond",
 ): number | null {
-  const known = samples.slice(-4).flatMap((sample) => sample[rate] ?? []);
-  return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
+  const knownRates = samples.slice(-4).flatMap((sample) => sample[rate] ?? []);
+  return knownRates.length === 0
+    ? null
+    : knownRates.reduce((sum, value) => sum + value, 0) / knownRates.length;
 }

@@ -73,7 +73,10 @@ async function sample(dashboard: Dashboard, { onProgress }: DashOptions): Promis
   );
 }
 
-/** The period for which rates are known. A rate needs two samples with a node's counters. */
+/**
+ * The length of the period for which traffic rates are known. It starts at the first sample that
+ * has a node's counters, since a rate is the difference between two such samples.
+ */
 function sampledMs(samples: readonly TrafficSample[]): number {
   const first = samples.find(({ counters }) => counters.size > 0);
   return first === undefined ? 0 : (samples.at(-1) ?? first).atMs - first.atMs;
@@ -147,7 +150,10 @@ function trimmed(lines: readonly string[]): string[] {
     .map((line) => line.trimEnd());
 }
 
-/** Whether every live node has sent its past events. Each has at least one: its start. */
+/**
+ * Whether every live node has sent its past events. Every node has at least one, which reports its
+ * own start.
+ */
 function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(
     ({ verdict: linkState, via }) => linkState === "live" && via === undefined,

@@ -12,8 +12,8 @@ export function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle
 
 /** Without a locale, as in most containers, UTF-8 is assumed. */
 function isUnicodeLocale(env: DashOptions["env"]): boolean {
-  const set = [env["LC_ALL"], env["LC_CTYPE"], env["LANG"]];
-  const locale = set.find((value) => value !== undefined && value !== "") ?? "";
+  const localeVariables = [env["LC_ALL"], env["LC_CTYPE"], env["LANG"]];
+  const locale = localeVariables.find((value) => value !== undefined && value !== "") ?? "";
   return locale === "" || /utf-?8/iu.test(locale);
 }
 

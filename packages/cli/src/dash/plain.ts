@@ -18,8 +18,8 @@ export interface PlainLogOptions {
  */
 const HOLD_MS = 1_000;
 /**
- * How long a line is held back if an event that caused it is known to be missing. The wait is
- * bounded, because a killed node never reports that event.
+ * How long a line is held back while an event that caused it has not arrived yet. The wait is
+ * bounded, because that event never arrives if its node was killed.
  */
 const HOLD_MAX_MS = 5_000;
 
@@ -31,7 +31,7 @@ export class PlainLog {
   readonly #options: PlainLogOptions;
   /** The numbers of the printed lines that are still in the feed. */
   #written: ReadonlySet<number> = new Set();
-  #summary = "";
+  #lastSummaryKey = "";
   /** Summaries that are held back until the events that led to them have been printed. */
   readonly #heldSummaries: { readonly atMs: number; readonly text: string }[] = [];
 
@@ -69,8 +69,8 @@ export class PlainLog {
     const conditions = view.rows.map((row) => `${row.id} ${row.condition}`).join(" ");
     const { reasons, term, up, size } = view.report;
     const summary = [view.health, term, up, size, conditions, ...reasons].join(" ");
-    if (summary !== this.#summary && view.isSettled) {
-      this.#summary = summary;
+    if (summary !== this.#lastSummaryKey && view.isSettled) {
+      this.#lastSummaryKey = summary;
       const text = `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${sentences(model).join(" ")}`;
       this.#heldSummaries.push({ atMs: view.nowMs, text });
     }

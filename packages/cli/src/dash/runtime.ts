@@ -23,7 +23,8 @@ const WRITE_TIMEOUT_MS = 5_000;
 const CLOCK_INTERVAL_MS = 250;
 
 /**
- * Interval between polls of the local processes. They read files and /proc, and send no requests.
+ * Interval between polls of the local node processes. A poll reads files and /proc, and sends no
+ * requests.
  */
 const LOCAL_INTERVAL_MS = 1_000;
 
@@ -33,15 +34,15 @@ export class DashRuntime {
   readonly #options: DashOptions;
   readonly #includesPastEvents: boolean;
   readonly #episodes: LiveEpisodes;
-  readonly #lookupClient = new LookupClient(() => streamClient(this.#requests.endpoints));
-  readonly #requests: ClusterClient;
+  readonly #lookupClient = new LookupClient(() => streamClient(this.#clusterClient.endpoints));
+  readonly #clusterClient: ClusterClient;
   readonly #traces = new LiveTraces((address) => this.#getClient().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #closed = new AbortController();
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   /**
-   * The client for status streams and single-node requests. These are not tied to one cluster, so
-   * this client is never replaced.
+   * The client for status streams and single-node requests. Unlike `#clusterClient`, it is never
+   * replaced, because such requests keep working after the cluster is recreated.
    */
   #client: QuorateClient | null = null;
   #streams: ClusterSubscriber | null = null;
@@ -56,7 +57,7 @@ export class DashRuntime {
   constructor(options: DashOptions, includesPastEvents: boolean) {
     this.#options = options;
     this.#includesPastEvents = includesPastEvents;
-    this.#requests = new ClusterClient(options.endpoints, () => this.dashboard.cluster);
+    this.#clusterClient = new ClusterClient(options.endpoints, () => this.dashboard.cluster);
     this.#episodes = new LiveEpisodes({
       read: (address, after, timeoutMs) =>
         this.#getClient().inspect(address, { timeoutMs }).trace(after),
@@ -71,7 +72,7 @@ export class DashRuntime {
       expireTimer: (address) => this.#getClient().inspect(address).expireTimer(),
       hasKeys: !options.once && options.stdin.isTTY,
       write: (key, value) => this.#write(key, value),
-      endpoints: () => this.#requests.endpoints,
+      endpoints: () => this.#clusterClient.endpoints,
       nowMs,
       onQuit: (reason) => this.#quit.resolve(reason),
     });
@@ -109,7 +110,7 @@ export class DashRuntime {
     if (this.#includesPastEvents && !this.#options.once) {
       dashboard.onChange(() => entries.observe());
     }
-    const load = new DemoLoad(() => this.#requests.get());
+    const load = new DemoLoad(() => this.#clusterClient.get());
     this.#load = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
     this.#timers.push(
@@ -127,7 +128,7 @@ export class DashRuntime {
     this.#streams?.stop();
     await this.#load?.close();
     await this.#lookupClient.close();
-    await this.#requests.close();
+    await this.#clusterClient.close();
     await this.#client?.close();
     const { commandsEnded } = this.dashboard;
     if (commandsEnded !== null) {
@@ -142,9 +143,9 @@ export class DashRuntime {
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
     if (!this.#traces.isFollowing) {
-      return await writeKey(this.#requests.get(), key, value, this.#closed.signal);
+      return await writeKey(this.#clusterClient.get(), key, value, this.#closed.signal);
     }
-    const endpoints = [...this.#requests.endpoints];
+    const endpoints = [...this.#clusterClient.endpoints];
     await using client = connect({ endpoints, clientName: "quorate-dash", sessions: false });
     return await writeKey(client, key, value, this.#closed.signal);
   }
@@ -198,11 +199,11 @@ export class DashRuntime {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
-    // Use the general client for history, which is read from the newest state. A client never reads
-    // older revisions than it has seen, so the lookup client could then no longer read from a
+    // History is read from the newest state, so it must not use the lookup client. A client never
+    // reads an older revision than it has seen, and the lookup client must stay able to read from a
     // lagging node.
     const client =
-      ui.page === "history" ? this.#requests.get() : this.#lookupClient.clientFor(selected);
+      ui.page === "history" ? this.#clusterClient.get() : this.#lookupClient.clientFor(selected);
     const found = await lookUp(client, ui, selected, lookups);
     const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
     this.#lookup = {
@@ -228,14 +229,14 @@ async function writeKey(
       signal,
     });
     const took = `${milliseconds(performance.now() - startedAt)} ms`;
-    const where = `revision ${revision}, entry ${index} of term ${term}`;
-    return { severity: "good", text: `wrote ${key} (${where}, ${took})` };
+    const logPosition = `revision ${revision}, entry ${index} of term ${term}`;
+    return { severity: "good", text: `wrote ${key} (${logPosition}, ${took})` };
   } catch (error) {
-    return failure(key, error);
+    return writeFailureMessage(key, error);
   }
 }
 
-function failure(key: string, error: unknown): StatusMessage {
+function writeFailureMessage(key: string, error: unknown): StatusMessage {
   const why = error instanceof Error ? error.message : String(error);
   if (error instanceof RequestError && error.outcome === "unknown") {
     const text = `outcome unknown, ${key} may still be written: ${why}`;

@@ -12,31 +12,37 @@ const ARCHIVER_FOLDER = "archiver";
 export const ARCHIVER_PORT = 9380;
 
 const UNIT = "quorate-archiver";
-const CREDENTIALS = "archiver.creds";
-const VARIABLES = "archiver.env";
-/** The folder on a host and in a container. */
+const CREDENTIALS_FILE = "archiver.creds";
+const ENV_FILE = "archiver.env";
+/** Where the archiver's folder is installed, both on a host and in a container. */
 const INSTALLED_FOLDER = `${CONFIG_FOLDER}/${ARCHIVER_FOLDER}`;
 
 const DEFAULTS = ["ARCHIVE_RETENTION=7d", `ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`];
-/** Sets only the variables that have no value yet. */
+/**
+ * A shell command that gives each variable in `DEFAULTS` its default, unless it already has a
+ * value.
+ */
 const SHELL_DEFAULTS = `: ${DEFAULTS.map((pair) => `"\${${pair.replace("=", ":=")}}"`).join(" ")}`;
 
-/** `expand` returns the syntax that expands a variable to a single argument. */
+/**
+ * The archiver's command line. `expand` formats a reference to an environment variable, in systemd
+ * or shell syntax, so that its value becomes a single argument.
+ */
 function archiveCommand(expand: (variable: string) => string, credentials: string): string {
-  return `quorate archive ${expand("ARCHIVE_TARGET")} --retention ${expand("ARCHIVE_RETENTION")} --http-listen ${expand("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS}`;
+  return `quorate archive ${expand("ARCHIVE_TARGET")} --retention ${expand("ARCHIVE_RETENTION")} --http-listen ${expand("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS_FILE}`;
 }
 
 /**
  * The container's script, for `sh -c`. It clears the image's QUORATE_CONFIG, which names a file
  * that only the nodes have.
  */
-const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${VARIABLES}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
+const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${ENV_FILE}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
 
 export const ARCHIVER_GITIGNORE: GeneratedFile = {
   path: `${ARCHIVER_FOLDER}/.gitignore`,
   text: `# Secrets that you add for a continuous backup: see docs/guides/deploying.md.
-${CREDENTIALS}
-${VARIABLES}
+${CREDENTIALS_FILE}
+${ENV_FILE}
 `,
   mustBeCurrent: false,
   belongsToUser: true,
@@ -55,10 +61,10 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 # The archiver gets a private copy at each start. Restart it after renewing the file.
-LoadCredential=${CREDENTIALS}:${INSTALLED_FOLDER}/${CREDENTIALS}
+LoadCredential=${CREDENTIALS_FILE}:${INSTALLED_FOLDER}/${CREDENTIALS_FILE}
 Environment=${DEFAULTS.join(" ")}
 # Has ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
-EnvironmentFile=${INSTALLED_FOLDER}/${VARIABLES}
+EnvironmentFile=${INSTALLED_FOLDER}/${ENV_FILE}
 ExecStart=/usr/bin/env ${archiveCommand((variable) => `\${${variable}}`, "${CREDENTIALS_DIRECTORY}")}
 SyslogIdentifier=${UNIT}
 StateDirectory=${UNIT}

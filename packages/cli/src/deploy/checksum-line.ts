@@ -3,19 +3,23 @@ import { createHash } from "node:crypto";
 import type { GeneratedFile } from "./deployment.ts";
 
 /*
- * A generated file carries the checksum of its own text. Unlike a separate record, that line is
- * replaced atomically with the file, and follows it through copies and version control.
+ * Each generated file has a comment line with the checksum of its own text, which shows whether the
+ * user has edited it. Keeping the checksum in the file means that it is replaced atomically with
+ * the file, and follows it through copies and version control.
  */
 const LABEL = "Checksum of the text that quorate new wrote:";
 const LINE = new RegExp(String.raw`^.*${LABEL} ([\da-f]{16}).*\n?`, "mu");
 
 /** Ignores the checksum line, and the trailing white space that editors add or strip. */
 export function computeChecksum(text: string): string {
-  const plain = text
+  const normalizedLines = text
     .replace(LINE, "")
     .split("\n")
     .map((line) => line.trimEnd());
-  return createHash("sha256").update(plain.join("\n").trimEnd()).digest("hex").slice(0, 16);
+  return createHash("sha256")
+    .update(normalizedLines.join("\n").trimEnd())
+    .digest("hex")
+    .slice(0, 16);
 }
 
 /** The checksum of the generated text that a file started from, whether or not it was edited since. */

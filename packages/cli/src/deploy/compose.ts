@@ -8,8 +8,8 @@ export const VARIABLES_FILE = ".env";
 const MEMORY_LIMIT = "NODE_MEMORY_LIMIT";
 
 /**
- * Compose reads this file automatically. An existing cluster gets no memory limit: the store's
- * quota is derived from the limit, and the store may already be larger.
+ * The `.env` file, which Compose reads automatically. Only a new cluster gets a memory limit: the
+ * store's quota is derived from the limit, and an existing store may already exceed that quota.
  */
 export function variablesFile(isNewCluster: boolean): GeneratedFile {
   const text = `# This file is yours, and so is compose.override.yaml, if you create it.
@@ -30,9 +30,9 @@ export function memoryWarnings(variables: string): string[] {
 }
 
 /**
- * Compose mounts files with their owner and mode, even secrets, so the containers run as the key's
- * `owner` (`UID:GID`). The whole folder is mounted because a mounted file would keep its old
- * contents after a rotation has replaced it.
+ * The Compose file. The containers run as `owner` (`UID:GID`), who owns the cluster key, because
+ * mounted files keep their owner and mode, even as Compose secrets. The whole folder is mounted,
+ * because a single mounted file would keep its old contents after a key rotation replaced it.
  */
 export function composeFile({ clusterId, nodes }: Deployment, owner: string): GeneratedFile {
   const services = nodes.map(

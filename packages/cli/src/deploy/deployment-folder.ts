@@ -23,7 +23,10 @@ export interface WrittenFile {
   readonly path: string;
   /** `replaced`: the previous contents are in `FILE.old`. */
   readonly outcome: "created" | "kept" | "replaced";
-  /** Where the new text is, if the file was kept only because it was edited. */
+  /**
+   * Set if the file is outdated but was kept because the user edited it: the path of `FILE.new`,
+   * which holds the newly generated text.
+   */
   readonly newPath?: string;
 }
 
@@ -37,7 +40,10 @@ export class DeploymentFolder {
   readonly settings: Readonly<Record<string, unknown>> | null;
   readonly #clusterId: string;
 
-  /** Only reads. @throws CommandError if the folder is not this cluster's, or has lost its key. */
+  /**
+   * Reads the folder without changing it.
+   * @throws CommandError if the folder belongs to another cluster, or its key is missing.
+   */
   constructor(path: string, clusterId: string) {
     this.path = path;
     this.#clusterId = clusterId;
@@ -58,15 +64,15 @@ export class DeploymentFolder {
 
   /** The nodes in its configuration file. */
   get nodes(): PlannedNode[] {
-    const listed = this.settings?.["initial-cluster"] ?? {};
+    const initialCluster = this.settings?.["initial-cluster"] ?? {};
     const pairs: unknown[][] =
-      typeof listed === "string"
-        ? (listed.match(/[^,\s]+/gu) ?? []).map((pair) => pair.split("="))
-        : Object.entries(listed);
+      typeof initialCluster === "string"
+        ? (initialCluster.match(/[^,\s]+/gu) ?? []).map((pair) => pair.split("="))
+        : Object.entries(initialCluster);
     return pairs.map(([name, address]) => ({ name: String(name), address: String(address) }));
   }
 
-  /** The `UID:GID` that owns the key, or that will. */
+  /** The `UID:GID` that owns the cluster key, or this process's if there is no key yet. */
   get keyOwner(): string {
     const stats = statSync(join(this.path, KEY_FILE), { throwIfNoEntry: false });
     return `${stats?.uid ?? process.geteuid?.() ?? 0}:${stats?.gid ?? process.getegid?.() ?? 0}`;
@@ -99,19 +105,22 @@ export class DeploymentFolder {
    * Writes the CA certificates of the cluster key, which must exist, unless the CA file already has
    * them all.
    */
-  writeCas(): WrittenFile {
+  writeCaCertificates(): WrittenFile {
     const { ca } = parseClusterKey(this.read(KEY_FILE) ?? "");
     const path = caPathOf(KEY_FILE);
-    const old = this.read(path) ?? "";
-    const missing = ca.filter((one) => !old.includes(one.trim()));
+    const existingText = this.read(path) ?? "";
+    const missing = ca.filter((certificate) => !existingText.includes(certificate.trim()));
     if (missing.length === 0) return { path, outcome: "kept" };
-    return this.#replace(path, `${missing.join("")}${old}`);
+    return this.#replace(path, `${missing.join("")}${existingText}`);
   }
 
-  /** Keeps the user's layout of the file unless a setting changes. */
+  /**
+   * Writes the configuration file only if a setting changes, so that the user's formatting is
+   * otherwise kept.
+   */
   writeSettings(text: string): WrittenFile {
-    const isSame = isDeepStrictEqual(JSON.parse(text), this.settings);
-    return isSame ? { path: CONFIG_FILE, outcome: "kept" } : this.#replace(CONFIG_FILE, text);
+    const isUnchanged = isDeepStrictEqual(JSON.parse(text), this.settings);
+    return isUnchanged ? { path: CONFIG_FILE, outcome: "kept" } : this.#replace(CONFIG_FILE, text);
   }
 
   /**
@@ -119,24 +128,28 @@ export class DeploymentFolder {
    * different generated text, or they override a command-line flag.
    */
   conflictsWith(file: GeneratedFile): boolean {
-    const old = this.read(file.path);
-    if (old === null || file.belongsToUser === true) return false;
-    const isCurrent = [recordedChecksum(old), computeChecksum(old)].includes(
+    const existingText = this.read(file.path);
+    if (existingText === null || file.belongsToUser === true) return false;
+    const isCurrent = [recordedChecksum(existingText), computeChecksum(existingText)].includes(
       computeChecksum(file.text),
     );
-    return (!isCurrent || file.overridesFlags?.(old) === true) && this.#isEdited(file.path, old);
+    return (
+      (!isCurrent || file.overridesFlags?.(existingText) === true) &&
+      this.#isEdited(file.path, existingText)
+    );
   }
 
   /** Writes a missing file and, if `mayReplace`, an outdated one. It never replaces an edited file. */
   write(file: GeneratedFile, mayReplace: boolean): WrittenFile {
     const { path, belongsToUser = false } = file;
-    const old = this.read(path);
+    const existingText = this.read(path);
     const kept = { path, outcome: "kept" } as const;
-    if (old !== null && (belongsToUser || !mayReplace)) return kept;
+    if (existingText !== null && (belongsToUser || !mayReplace)) return kept;
     if (belongsToUser) return this.#replace(path, file.text);
     const [newPath, checksum] = [`${path}.new`, computeChecksum(file.text)];
     const proposedText = this.read(newPath);
-    // The user may be using the `.new` file to merge their edits.
+    // An edited `.new` file is never deleted, and is backed up before it is replaced, because the
+    // user may be merging their changes in it.
     const isProposalEdited =
       proposedText !== null && recordedChecksum(proposedText) !== computeChecksum(proposedText);
     if (this.conflictsWith(file)) {
@@ -148,7 +161,7 @@ export class DeploymentFolder {
     if (proposedText !== null && !isProposalEdited) {
       withFileErrors(join(this.path, newPath), "written", () => rmSync(join(this.path, newPath)));
     }
-    if (old !== null && recordedChecksum(old) === checksum) return kept;
+    if (existingText !== null && recordedChecksum(existingText) === checksum) return kept;
     return this.#replace(path, withChecksum(file));
   }
 
@@ -162,14 +175,14 @@ export class DeploymentFolder {
 
   #replace(name: string, text: string, keepsOld = true): WrittenFile {
     const path = join(this.path, name);
-    const old = this.read(name);
+    const existingText = this.read(name);
     withFileErrors(path, "written", () => {
       mkdirSync(dirname(path), { recursive: true });
-      if (old !== null && keepsOld) replaceFile(`${path}.old`, old);
+      if (existingText !== null && keepsOld) replaceFile(`${path}.old`, existingText);
       replaceFile(path, text);
       chmodSync(path, 0o644);
     });
-    return { path: name, outcome: old === null ? "created" : "replaced" };
+    return { path: name, outcome: existingText === null ? "created" : "replaced" };
   }
 
   #readSettings(): Record<string, unknown> | null {

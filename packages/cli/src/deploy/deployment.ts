@@ -23,7 +23,10 @@ export interface PlannedNode {
 export interface Deployment {
   readonly clusterId: string;
   readonly nodes: readonly PlannedNode[];
-  /** The port of etcd's API, or null for none. Nodes that share a host count up from it. */
+  /**
+   * The port of etcd's API, or null for none. Nodes that share a host use consecutive ports,
+   * starting from this one.
+   */
   readonly etcdPort: number | null;
   /**
    * The nodes whose systemd unit has the node's name in it, as is needed on a shared host. They
@@ -37,12 +40,15 @@ export interface GeneratedFile {
   readonly path: string;
   readonly text: string;
   /**
-   * Whether the file must match the node list and the image for the printed deployment steps to be
-   * safe. If the user has edited a file and its generated text changes, `--update` stops if this is
-   * true, and otherwise only warns.
+   * True if the printed deployment steps are safe only when this file matches the current node list
+   * and image. This matters when `--update` cannot replace the file because the user has edited it:
+   * the command then stops if this is true, and only warns if it is false.
    */
   readonly mustBeCurrent: boolean;
-  /** Whether an edited text overrides a flag of this command. That is a conflict even if `text` is unchanged. */
+  /**
+   * Whether the user's edits to the file override a flag passed to `quorate new`. That is a
+   * conflict even if the generated `text` has not changed.
+   */
   readonly overridesFlags?: (edited: string) => boolean;
   /** Written once for the user to edit: it has no checksum line, and is never replaced or reported. */
   readonly belongsToUser?: boolean;

@@ -10,26 +10,29 @@ const HOST_NAME = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
 const FORMS = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
 
 /**
- * Parses `[NODE=]HOST[:PORT]` arguments. A node without a name keeps the one that its address has in
- * `before`, or else gets the next of n1, n2, …
- *
+ * Parses `[NODE=]HOST[:PORT]` arguments. If an argument has no name, it takes the name of the node
+ * with the same address in `existingNodes`, or else the next of n1, n2, …
  * @throws CommandError `usage`.
  */
 export function parseHosts(
   words: readonly string[],
-  before: readonly PlannedNode[] = [],
+  existingNodes: readonly PlannedNode[] = [],
 ): PlannedNode[] {
-  const given = words.flatMap((word) => word.split(",")).map(parseHost);
-  const taken = new Set([...given, ...before].map(({ name }) => name));
-  // A removed node's name is not handed out again while a higher number is in use.
-  let number = Math.max(0, ...before.map(({ name }) => Number(/^n(\d+)$/u.exec(name)?.[1] ?? 0)));
+  const parsedHosts = words.flatMap((word) => word.split(",")).map(parseHost);
+  const usedNames = new Set([...parsedHosts, ...existingNodes].map(({ name }) => name));
+  // Number new nodes from the highest number in use, so that a gap left by a removed node is not
+  // filled with its old name.
+  let number = Math.max(
+    0,
+    ...existingNodes.map(({ name }) => Number(/^n(\d+)$/u.exec(name)?.[1] ?? 0)),
+  );
   const unusedName = (): string => {
     do number += 1;
-    while (taken.has(`n${number}`));
+    while (usedNames.has(`n${number}`));
     return `n${number}`;
   };
-  const nodes = given.map(({ name, address }) => ({
-    name: name ?? before.find((node) => node.address === address)?.name ?? unusedName(),
+  const nodes = parsedHosts.map(({ name, address }) => ({
+    name: name ?? existingNodes.find((node) => node.address === address)?.name ?? unusedName(),
     address,
   }));
   rejectDuplicates(nodes);
@@ -51,18 +54,18 @@ export function isLoopback(node: PlannedNode): boolean {
 }
 
 function parseHost(word: string): { name: string | null; address: string } {
-  const at = word.indexOf("=");
-  const name = at === -1 ? null : word.slice(0, at);
+  const equalsIndex = word.indexOf("=");
+  const name = equalsIndex === -1 ? null : word.slice(0, equalsIndex);
   if (name !== null && (!isIdentifier(`${name}.abcdef`) || nameOfMember(name) !== name)) {
     throw new CommandError("usage", `"${name}" is not a valid node name`, {
       why: [
         "a name has 1 to 57 characters (A-Z a-z 0-9 . _ -), and starts with a letter or digit",
         "it cannot end in a dot and six hexadecimal digits, which mark a node that joined later",
       ],
-      try: [`n1=${word.slice(at + 1)}`],
+      try: [`n1=${word.slice(equalsIndex + 1)}`],
     });
   }
-  const address = normalizeAddress(word.slice(at + 1));
+  const address = normalizeAddress(word.slice(equalsIndex + 1));
   if (address === null || address.port === 0) {
     throw new CommandError("usage", `"${word}" is not [NODE=]HOST[:PORT]`, { try: FORMS });
   }
@@ -86,8 +89,8 @@ function normalizeAddress(text: string): Address | null {
   if (isIP(host) === 6) {
     // Rejects an IPv6 zone (`%eth0`): it names an interface of one machine, and means nothing on
     // the others.
-    const short = URL.parse(`tcp://[${host}]`)?.hostname.slice(1, -1);
-    return short === undefined ? null : { host: short, port };
+    const canonicalHost = URL.parse(`tcp://[${host}]`)?.hostname.slice(1, -1);
+    return canonicalHost === undefined ? null : { host: canonicalHost, port };
   }
   const isValid = /^[\d.]+$/u.test(host) ? isIP(host) === 4 : HOST_NAME.test(host);
   return isValid ? { host: host.toLowerCase(), port } : null;

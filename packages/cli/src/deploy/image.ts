@@ -54,8 +54,8 @@ ENTRYPOINT ["quorated"]
 };
 
 /**
- * Packs the npm package that this command runs from, so that the image has the same version and its
- * build needs no registry but that of the base image. An existing, different tarball is kept as
+ * Packs the npm package that this command runs from. The image then has the same version, and
+ * building it needs no npm registry. If a different tarball already exists, it is kept as
  * `FILE.old`, because a rollback needs it.
  * @throws CommandError `failed`.
  */

@@ -4,14 +4,16 @@ import { ROLLOUT_FILE } from "./kubernetes.ts";
 export const GUARD_FILE = "guard.yaml";
 
 /**
- * Allows one reduction of `replicas`. Its value is the generation of the StatefulSet that is being
- * reduced, so it cannot allow a later one.
+ * The annotation with which the admission policy lets the StatefulSet scale down once. Its value
+ * must equal the StatefulSet's current generation, so a leftover annotation cannot allow a later
+ * scale-down.
  */
 export const SHRINK_ANNOTATION = "quorate/members-removed-at";
 
 /**
- * Admission policies. They are not in the Kustomize base, which must need no permissions outside
- * its namespace.
+ * Admission policies that reject scaling down, and warn when the pod template changes. They are
+ * cluster-scoped, so they are kept out of the Kustomize base, which must need no permissions
+ * outside its namespace.
  */
 export function guardFile(clusterId: string, namespace: string): GeneratedFile {
   const policy = (purpose: string, resources: string, action: string, rule: string): string => {
@@ -38,7 +40,7 @@ metadata: { name: ${name} }
 spec: { policyName: ${name}, validationActions: [${action}] }
 `;
   };
-  const keepsPods = `    - expression: >-
+  const noScaleDownRule = `    - expression: >-
         object.spec.?replicas.orValue(0) >= oldObject.spec.?replicas.orValue(0) ||
         object.metadata.?annotations[?'${SHRINK_ANNOTATION}'].orValue('') ==
         string(oldObject.metadata.?generation.orValue(0))
@@ -46,10 +48,10 @@ spec: { policyName: ${name}, validationActions: [${action}] }
         Fewer pods could cost the quorum, because their nodes would remain members.
         Run quorate new --update -n COUNT, and follow its steps.
         To stop all pods, delete the StatefulSet, which keeps the volumes.`;
-  const keepsTemplate = `    - expression: object.spec.template == oldObject.spec.template
+  const unchangedTemplateRule = `    - expression: object.spec.template == oldObject.spec.template
       message: Running pods get this change only when ${ROLLOUT_FILE} replaces them.`;
   const text = `# Needs Kubernetes 1.30 and the rights of a cluster administrator.
-${policy("scale", "statefulsets, statefulsets/scale", "Deny", keepsPods)}---
-${policy("rollout", "statefulsets", "Warn", keepsTemplate)}`;
+${policy("scale", "statefulsets, statefulsets/scale", "Deny", noScaleDownRule)}---
+${policy("rollout", "statefulsets", "Warn", unchangedTemplateRule)}`;
   return { path: GUARD_FILE, text, mustBeCurrent: true };
 }

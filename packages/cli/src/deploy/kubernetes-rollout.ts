@@ -5,8 +5,8 @@ import { quoteForShell } from "../shell/shell-word.ts";
 import { IMAGE_FOLDER } from "./image.ts";
 
 /**
- * The rollout script's shell functions. `set -e` has no effect in those that the script's `await`
- * function calls, so they chain their commands with `&&`.
+ * The rollout script's shell functions. The shell ignores `set -e` inside a function that is run by
+ * the script's retry loop, `await`, so such functions chain their commands with `&&`.
  */
 const FUNCTIONS = String.raw`kube() { kubectl -n "$namespace" "$@"; }
 field() { kube get "$1" -o "jsonpath=$2"; }

@@ -33,7 +33,10 @@ export interface KubernetesTarget {
   readonly image: string;
 }
 
-/** The pods of the StatefulSet, at names that resolve in every namespace. @throws CommandError `usage`. */
+/**
+ * Plans the StatefulSet's pods, with host names that resolve from every namespace.
+ * @throws CommandError `usage`.
+ */
 export function planPods(clusterId: string, namespace: string, count: number): PlannedNode[] {
   if (!SET_NAME.test(clusterId)) {
     throw new CommandError("usage", `Kubernetes does not accept the name "${clusterId}"`, {
@@ -64,7 +67,7 @@ export function parseKubernetesTarget(
   return { namespace, image };
 }
 
-/** Whether edited manifests have other values than these flags of `quorate new` ask for. */
+/** Whether the user has edited the manifests so that they contradict these flags of `quorate new`. */
 export function overridesFlags(
   manifests: string,
   flags: Partial<KubernetesTarget & { nodes: number; etcd: boolean; etcdPort: number }>,
@@ -294,20 +297,21 @@ function findListItem(yaml: string, key: string, name: string): string {
 }
 
 /**
- * The user's Kustomize overlay. It takes over the values that were edited in `base`, the folder's
- * earlier manifests. Its other lines are comments, so that they override no later edit of the base.
+ * Generates the user's Kustomize overlay. `base` is the folder's existing manifests: memory and
+ * storage values that the user edited there are copied into the overlay. Patches with default
+ * values are commented out, so that they do not override later edits of the base.
  */
 export function overlayFile(clusterId: string, base: string): GeneratedFile {
   const container = findListItem(base, "containers", "quorate");
   const claim = findListItem(base, "volumeClaimTemplates", "data");
-  const line = (path: string, key: string, defaultValue: string | null): string => {
+  const patchLine = (path: string, key: string, defaultValue: string | null): string => {
     const code = path.startsWith(CLAIM) ? claim : container;
     const found =
       new RegExp(String.raw`\b${key}: *([^\s,}]+)`, "u").exec(code)?.[1] ?? defaultValue;
     return `${found === defaultValue ? "# " : ""}- { op: add, path: ${path}, value: ${found ?? "fast"} }`;
   };
   const memory = (kind: string): string =>
-    line(
+    patchLine(
       `${POD}/containers/0/resources/${kind}/memory`,
       `${kind}:[^]*?memory`,
       POD_DEFAULTS.memory,
@@ -327,8 +331,8 @@ patches:
       ${memory("limits")}
 
       # Storage. Choose it before the first start, because Kubernetes refuses to change it.
-      ${line(`${CLAIM}/storageClassName`, "storageClassName", null)}
-      ${line(`${CLAIM}/resources/requests/storage`, "storage", POD_DEFAULTS.storage)}
+      ${patchLine(`${CLAIM}/storageClassName`, "storageClassName", null)}
+      ${patchLine(`${CLAIM}/resources/requests/storage`, "storage", POD_DEFAULTS.storage)}
 
   # For OpenShift, which assigns the user and the group itself. It covers the nodes and the archiver.
   # - { target: { kind: "StatefulSet|Deployment", name: "${clusterId}(-archiver)?" }, patch: "- { op: remove, path: ${POD}/securityContext/fsGroup }" }

@@ -44,7 +44,7 @@ import {
   hostCommands,
   httpPortOf,
   leftoverUnitWarnings,
-  findNamedUnits,
+  findNodesWithNamedUnits,
   ownEtcdPorts,
   portOf,
   unitFiles,
@@ -83,17 +83,17 @@ export interface Platform {
   readonly start: (running: readonly PlannedNode[]) => string[];
   /** Commands that restart a running node with changed files. None if `start` does that. */
   readonly restart: (node: PlannedNode) => string[];
-  /** The nodes that need `restart` after `start` to take their new address. */
+  /** The nodes whose address has changed, and which need `restart` after `start` to use the new one. */
   readonly moved?: readonly PlannedNode[];
   /** The command that stops a removed node. Absent if `start` does that. */
   readonly stop?: (node: PlannedNode) => string;
   /** The URLs of the etcd API. Empty if that API is disabled. */
   readonly etcdEndpoints: readonly string[];
-  /** Runs the command `quorate` as the admin. */
+  /** The shell command prefix that runs `quorate` with admin credentials. */
   readonly admin: string;
   /**
-   * The commands that wait for a healthy cluster during an update. Set where `admin` may run the
-   * CLI of release 0.2.0, whose wait never ends while the store is nearly full.
+   * The commands that wait for a healthy cluster during an update. Platforms set this if `admin`
+   * might run the CLI of release 0.2.0, which waits forever while the store is nearly full.
    */
   readonly waitInUpdate?: readonly string[];
   /** What the user should know about this folder, once it is written. */
@@ -115,16 +115,23 @@ export function detectPlatform(folder: DeploymentFolder): PlatformName | null {
   return folder.nodes.some(({ address }) => address.includes(".svc")) ? "kubernetes" : "compose";
 }
 
-/** `program` is how the user starts this command. */
+/** The factory for each platform. `program` is how the user invokes the CLI, such as `npx quorate`. */
 export const PLATFORMS: Readonly<
   Record<PlatformName, (request: Request, folder: DeploymentFolder, program: string) => Platform>
 > = { hosts, compose, kubernetes };
 
 function hosts(request: Request, folder: DeploymentFolder, program: string): Platform {
   const read = (path: string): string | null => folder.read(path);
-  const listed = { clusterId: request.clusterId, nodes: folder.nodes, etcdPort: null };
+  const configuredDeployment = {
+    clusterId: request.clusterId,
+    nodes: folder.nodes,
+    etcdPort: null,
+  };
   const nodes = request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes);
-  const before = { ...listed, namedUnits: findNamedUnits(listed, nodes, read) };
+  const before = {
+    ...configuredDeployment,
+    namedUnits: findNodesWithNamedUnits(configuredDeployment, nodes, read),
+  };
   const deployment = { ...before, nodes, etcdPort: chooseEtcdPort(request, folder) };
   rejectUnitChanges(before, deployment);
   const changes = hostChanges(before.nodes, deployment.nodes);
@@ -143,8 +150,8 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
       const { atOnce, rolling, added } = hostChanges(running, deployment.nodes);
       return [
         ...hostCommands(target, atOnce, "restart"),
-        // This is a no-op for a moved node that is running. A stopped one would block the waits for
-        // a healthy cluster.
+        // Also start the moved nodes that will restart one at a time: if one were stopped, the
+        // waits for a healthy cluster would block. For a running node this is a no-op.
         ...hostCommands(target, [...rolling, ...added], "enable --now"),
       ];
     },
@@ -332,15 +339,16 @@ function hostChanges(running: readonly PlannedNode[], nodes: readonly PlannedNod
     running.filter(({ name }) => name === node.name).map((old) => ({ old, node })),
   );
   // A new host name may refer to the same machine as before. A new IP address rarely does.
-  const inPlace = kept.filter(({ old, node }) => {
+  const onSameMachine = kept.filter(({ old, node }) => {
     const [from, to] = [hostOf(old), hostOf(node)];
     return from === to || isIP(from) === 0 || isIP(to) === 0;
   });
-  // The wait for a healthy cluster connects only to the new addresses.
-  const canWait = inPlace.some(({ old, node }) => portOf(old) === portOf(node));
+  // The health check connects only to the new addresses, so it works before the restarts only if
+  // some node keeps its machine and port.
+  const canWaitForHealth = onSameMachine.some(({ old, node }) => portOf(old) === portOf(node));
   const moved = kept.filter(({ old, node }) => old.address !== node.address);
   const rolling = moved.filter(
-    (move) => canWait && inPlace.includes(move) && !isLoopback(move.node),
+    (move) => canWaitForHealth && onSameMachine.includes(move) && !isLoopback(move.node),
   );
   return {
     added: nodes.filter((node) => running.every(({ name }) => name !== node.name)),
@@ -366,26 +374,33 @@ function rejectUnitChanges(before: Deployment, after: Deployment): void {
   if (after.nodes.some(isLoopback)) return;
   for (const old of before.nodes) {
     const unit = unitName(old, before);
-    const same = after.nodes.find(({ name }) => name === old.name);
-    if (same !== undefined && unitName(same, after) !== unit) {
-      throw new CommandError("localConflict", `${old.name} cannot share the host ${hostOf(same)}`, {
-        why: [`it runs as ${unit}.service, which works only for a node that is alone on its host`],
-        try: [
-          "give each node its own host",
-          `remove ${old.name} with one --update, and add both nodes of that host with the next`,
-        ],
-      });
+    const updatedNode = after.nodes.find(({ name }) => name === old.name);
+    if (updatedNode !== undefined && unitName(updatedNode, after) !== unit) {
+      throw new CommandError(
+        "localConflict",
+        `${old.name} cannot share the host ${hostOf(updatedNode)}`,
+        {
+          why: [
+            `it runs as ${unit}.service, which works only for a node that is alone on its host`,
+          ],
+          try: [
+            "give each node its own host",
+            `remove ${old.name} with one --update, and add both nodes of that host with the next`,
+          ],
+        },
+      );
     }
     const successor = after.nodes.find(
-      (node) => node !== same && hostOf(node) === hostOf(old) && unitName(node, after) === unit,
+      (node) =>
+        node !== updatedNode && hostOf(node) === hostOf(old) && unitName(node, after) === unit,
     );
     if (successor === undefined) continue;
     const isAdded = before.nodes.every(({ name }) => name !== successor.name);
-    if (same !== undefined && !isAdded) continue;
+    if (updatedNode !== undefined && !isAdded) continue;
     const what = `${successor.name} would take the unit and the data directory of ${old.name} on ${hostOf(old)}`;
     throw new CommandError("localConflict", what, {
       try: [
-        ...(same === undefined && isAdded
+        ...(updatedNode === undefined && isAdded
           ? [`${old.name}=${successor.address}, to keep the node and change its address`]
           : []),
         `take ${old.name} off that host with one --update, delete its data there, and use the host in the next`,

@@ -27,8 +27,9 @@ const CHECKSUMS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Whether `text` is what 0.2.0, which wrote no checksum line, generated for this folder. Only the
- * expected values are masked, so a changed port or owner counts as an edit.
+ * Whether `text` is exactly what release 0.2.0 generated for this folder. That release wrote no
+ * checksum line, so this masks the cluster-specific values and compares against {@link CHECKSUMS}.
+ * Only the expected values are masked, so a changed port or owner counts as an edit.
  */
 export function isUneditedReleasedFile(
   path: string,
@@ -51,13 +52,14 @@ function variableParts(path: string, text: string, inputs: GeneratorInputs): str
 }
 
 function unitParts(unit: string, text: string, { deployment }: GeneratorInputs): string[] {
-  const own = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
-  // An update keeps the port of etcd's API that it finds in a unit.
+  const unitNode = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
+  // Any etcd API port is accepted as unedited, because an update preserves the unit's port.
   const etcd = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
-  const flags = own === undefined ? "" : ` --name ${own.name} --data-dir /var/lib/${unit}${etcd}`;
+  const flags =
+    unitNode === undefined ? "" : ` --name ${unitNode.name} --data-dir /var/lib/${unit}${etcd}`;
   return [
     `}/quorate.json${flags}\n`,
-    ...(own === undefined ? deployment.nodes : [own]).map(
+    ...(unitNode === undefined ? deployment.nodes : [unitNode]).map(
       (node) => `LISTEN=${httpPortOf(node, deployment)}\n`,
     ),
     `=${unit}\n`,

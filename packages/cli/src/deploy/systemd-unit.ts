@@ -7,19 +7,19 @@ import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
  * runtime directory, because a minimal host cannot resolve a dynamic user's name.
  */
 function prepareData(unit: string): string {
-  const old = `private/${unit}`;
+  const legacyDirectory = `private/${unit}`;
   const steps = [
     "cd /var/lib",
     // A dangling symlink may point to a disk that is not mounted. Only the symlink that systemd
     // created is safe to remove.
-    `for path in private ${old} ${unit}`,
+    `for path in private ${legacyDirectory} ${unit}`,
     "do if [ -e $$path ] || [ ! -L $$path ]; then continue; fi",
-    `if [ "$$(readlink $$path)" = ${old} ]; then rm $$path; continue; fi`,
+    `if [ "$$(readlink $$path)" = ${legacyDirectory} ]; then rm $$path; continue; fi`,
     'echo "error: /var/lib/$$path is a link to a missing directory: mount its disk"; exit 1; done',
     // systemd keeps retrying the start while the operator moves the data, so fail until the last
     // file has left the old directory.
-    `if [ ! ${old} -ef ${unit} ] && ls -A ${old} 2>/dev/null | grep -qvx lost+found`,
-    `then echo "error: the data is still in /var/lib/${old}: move all its files to /var/lib/${unit}, or elsewhere if they are outdated or already copied"; exit 1; fi`,
+    `if [ ! ${legacyDirectory} -ef ${unit} ] && ls -A ${legacyDirectory} 2>/dev/null | grep -qvx lost+found`,
+    `then echo "error: the data is still in /var/lib/${legacyDirectory}: move all its files to /var/lib/${unit}, or elsewhere if they are outdated or already copied"; exit 1; fi`,
     `mkdir -p ${unit}`,
     `chmod 0700 ${unit}`,
     `chown -R --reference=/run/${unit} ${unit}/`,

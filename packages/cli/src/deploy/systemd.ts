@@ -33,7 +33,7 @@ export function unitName(node: PlannedNode, { nodes, namedUnits }: Deployment): 
  * one. A file that release 0.2.0 wrote does not count for a node that is now alone on its host:
  * that release switched such a node to `quorate.service`.
  */
-export function findNamedUnits(
+export function findNodesWithNamedUnits(
   earlier: Deployment,
   nodes: readonly PlannedNode[],
   read: (path: string) => string | null,
@@ -75,14 +75,14 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
     isShared(node) ? isShared(other) : machineOf(other) === machineOf(node),
   );
   const taken = new Set(neighbours.map(portOf));
-  const take = (wanted: number): number => {
+  const allocatePort = (wanted: number): number => {
     let port = wanted > PORT_MAX ? HTTP_PORT : wanted;
     while (taken.has(port)) port = port === PORT_MAX ? HTTP_PORT : port + 1;
     taken.add(port);
     return port;
   };
-  if (isShared(node)) return take(HTTP_PORT);
-  const ports = neighbours.map((other) => take(portOf(other) + HTTP_PORT - DEFAULT_PORT));
+  if (isShared(node)) return allocatePort(HTTP_PORT);
+  const ports = neighbours.map((other) => allocatePort(portOf(other) + HTTP_PORT - DEFAULT_PORT));
   return ports[neighbours.indexOf(node)] ?? HTTP_PORT;
 }
 
@@ -103,10 +103,10 @@ export function ownEtcdPorts(
   const ports = new Map<string, number>();
   if (etcdPort === null) return ports;
   for (const node of nodes.filter((one) => unitName(one, deployment) !== SHARED_UNIT)) {
-    const written = /--etcd-listen (\d+)/u.exec(
+    const portMatch = /--etcd-listen (\d+)/u.exec(
       read(`${unitName(node, deployment)}.service`) ?? "",
     );
-    if (written !== null) ports.set(node.name, Number(written[1]));
+    if (portMatch !== null) ports.set(node.name, Number(portMatch[1]));
   }
   for (const node of nodes.filter(({ name }) => !ports.has(name))) {
     const taken = nodes
@@ -184,12 +184,13 @@ export function hostCommands(
     const units = colocated.map((node) => `${unitName(node, deployment)}.service`);
     const files = [KEY_FILE, CONFIG_FILE, ...units].map(inFolder);
     const target = `root@${host.includes(":") ? `[${host}]` : host}:${CONFIG_FOLDER}/`;
-    const named = verb === "restart" ? units : units.map((unit) => `${CONFIG_FOLDER}/${unit}`);
+    const unitArguments =
+      verb === "restart" ? units : units.map((unit) => `${CONFIG_FOLDER}/${unit}`);
     return [
       `ssh root@${host} mkdir -p ${CONFIG_FOLDER}`,
       `scp -p ${files.join(" ")} ${quoteForShell(target)}`,
       ...(verb === "restart" ? [`ssh root@${host} systemctl daemon-reload`] : []),
-      `ssh root@${host} systemctl ${verb} ${named.join(" ")}`,
+      `ssh root@${host} systemctl ${verb} ${unitArguments.join(" ")}`,
     ];
   });
 }

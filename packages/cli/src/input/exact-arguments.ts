@@ -17,10 +17,12 @@ const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
  */
 export function exactArguments(args: readonly string[], environment: Environment): string[] {
   if (!args.some((argument) => argument.includes(REPLACEMENT))) return [...args];
-  const own = readCommandLine("self", args);
+  const ownArguments = readCommandLine("self", args);
   // If an older Node re-launched this program, the parent process has the original arguments.
   const original =
-    own?.some(hasReplacement) === true ? (readCommandLine(process.ppid, args) ?? own) : own;
+    ownArguments?.some(hasReplacement) === true
+      ? (readCommandLine(process.ppid, args) ?? ownArguments)
+      : ownArguments;
   // npm overwrites its own command line, and passes on only decoded text.
   const hasOriginalBytes =
     original !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
@@ -42,9 +44,11 @@ function readCommandLine(process: number | "self", args: readonly string[]): str
   } catch {
     return null;
   }
-  const last = splitAtNul(line).slice(-args.length);
-  const isSame = last.every((word, at) => word.toString("utf8") === args[at]);
-  return isSame && last.length === args.length ? last.map(textOfBytes) : null;
+  const trailingWords = splitAtNul(line).slice(-args.length);
+  const matchesArgs = trailingWords.every((word, at) => word.toString("utf8") === args[at]);
+  return matchesArgs && trailingWords.length === args.length
+    ? trailingWords.map(textOfBytes)
+    : null;
 }
 
 /** Splits a command line into its NUL-terminated words. */

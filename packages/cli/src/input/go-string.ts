@@ -14,7 +14,7 @@ const ESCAPES: Readonly<Record<string, number>> = {
   "'": 39,
   '"': 34,
 };
-const NAMES: ReadonlyMap<number, string> = new Map(
+const ESCAPE_LETTERS: ReadonlyMap<number, string> = new Map(
   Object.entries(ESCAPES)
     .filter(([name]) => name !== "'")
     .map(([name, code]) => [code, name]),
@@ -70,7 +70,7 @@ function characterAt(buffer: Buffer, at: number): string | null {
 
 function quotedCharacter(character: string): string {
   const code = character.codePointAt(0) ?? 0;
-  const name = NAMES.get(code);
+  const name = ESCAPE_LETTERS.get(code);
   if (name !== undefined) return `\\${name}`;
   if (PRINTABLE.test(character)) return character;
   if (code < 0x80) return `\\x${toHex(code, 2)}`;

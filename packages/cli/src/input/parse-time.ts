@@ -13,7 +13,10 @@ const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
   [/^(?:d|days?)$/u, DAY_MS],
   [/^(?:w|weeks?)$/u, 7 * DAY_MS],
 ];
-/** A comma before three digits could also be a thousands separator, so it does not match. */
+/**
+ * One count and unit in an age, such as `1.5h`. A comma before three digits does not match, because
+ * it could be either a decimal mark or a thousands separator.
+ */
 const AGE_PART = /(\d{1,9}(?:\.\d+|,\d{1,2})?) ?([a-z]+) ?/gu;
 
 const DAY = /(?<day>\d{4}-\d\d-\d\d|today|yesterday)/u.source;
@@ -32,20 +35,20 @@ const TIME = new RegExp(`^(?:${DAY}(?:t| at | |$))?(?:${CLOCK} ?(?<half>[ap]m)? 
  */
 export function parseTime(text: string, nowMs: number = Date.now()): Date {
   rejectMonthUnit(text);
-  const plain = plainSpelling(text).toLowerCase().replaceAll(/\s+/gu, " ").trim();
-  const ageMs = plain.endsWith("ago") ? parseAge(plain.slice(0, -3)) : null;
-  const instants = ageMs === null ? parseInstants(plain, nowMs) : [nowMs - ageMs];
+  const normalized = plainSpelling(text).toLowerCase().replaceAll(/\s+/gu, " ").trim();
+  const ageMs = normalized.endsWith("ago") ? parseAge(normalized.slice(0, -3)) : null;
+  const instants = ageMs === null ? parseInstants(normalized, nowMs) : [nowMs - ageMs];
   if (instants === null || instants.some((instantMs) => instantMs < 0)) {
-    throw invalidTimeError(text, plain);
+    throw invalidTimeError(text, normalized);
   }
-  const [timeMs, secondMs] = instants;
+  const [timeMs, repeatedTimeMs] = instants;
   if (timeMs === undefined) {
     throw new CommandError("usage", `"${text}" does not exist in this machine's time zone`, {
       why: ["the clocks skipped it when daylight saving time began"],
       try: ["add the offset from UTC that you mean, such as +01:00"],
     });
   }
-  if (secondMs !== undefined) {
+  if (repeatedTimeMs !== undefined) {
     throw new CommandError("usage", `"${text}" occurs twice in this machine's time zone`, {
       why: ["the clocks were set back when daylight saving time ended"],
       try: instants.map((instantMs) => formatTime(new Date(instantMs))),
@@ -54,7 +57,7 @@ export function parseTime(text: string, nowMs: number = Date.now()): Date {
   if (timeMs <= nowMs) return new Date(timeMs);
   throw new CommandError("usage", `"${text}" is in the future`, {
     why: [`it is now ${formatTime(new Date(nowMs))} on this machine`],
-    try: /^\d\d?[: ap]/u.test(plain) ? [`"yesterday ${plain}"`] : [],
+    try: /^\d\d?[: ap]/u.test(normalized) ? [`"yesterday ${normalized}"`] : [],
   });
 }
 
@@ -133,13 +136,13 @@ function localOffsetMs(instantMs: number): number {
   return -new Date(instantMs).getTimezoneOffset() * MINUTE_MS;
 }
 
-function invalidTimeError(text: string, plain: string): CommandError {
+function invalidTimeError(text: string, normalized: string): CommandError {
   const message = `"${text}" is not a time`;
-  if (/^\d+$/u.test(plain)) {
-    return new CommandError("usage", message, { try: [`--to-rev ${plain}   (a revision)`] });
+  if (/^\d+$/u.test(normalized)) {
+    return new CommandError("usage", message, { try: [`--to-rev ${normalized}   (a revision)`] });
   }
-  if (parseAge(plain) !== null) {
-    return new CommandError("usage", message, { try: [`"${plain} ago"   (with the quotes)`] });
+  if (parseAge(normalized) !== null) {
+    return new CommandError("usage", message, { try: [`"${normalized} ago"   (with the quotes)`] });
   }
   return new CommandError("usage", message, {
     why: ["a date is YEAR-MONTH-DAY, and a zone is Z, UTC or an offset such as +01:00"],

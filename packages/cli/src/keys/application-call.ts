@@ -26,8 +26,8 @@ export function joinCall(name: string, json: string | undefined): string {
 }
 
 /**
- * Prints an application's reply, and returns the fields that a typed one adds to the JSON document.
- *
+ * Prints an application's reply, unless the output format is JSON. Returns the extra fields for the
+ * JSON output: `result` for a typed application, otherwise none.
  * @throws CommandError if a typed application did not accept the call.
  */
 export async function printReply(
@@ -61,7 +61,7 @@ function toJson(result: unknown): string | undefined {
 }
 
 function replaceForJson(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // `value` has already been through a Buffer's `toJSON`.
+  // Read the original, because `JSON.stringify` has already called `toJSON` on a Buffer in `value`.
   const original = this[key];
   if (original instanceof Uint8Array) return jsonBytes(original);
   if (value instanceof Map) return Object.fromEntries(value);

@@ -1,13 +1,17 @@
 import { denialCode } from "@quorate/client/credentials";
 import type { Printer } from "../output/printer.ts";
 
-/** Explains why a watch is silent while it waits for its credentials or its permission to be restored. */
+/**
+ * Returns an error handler for a watch. If the watch is retrying because its credentials or
+ * permissions were rejected, the handler prints a note, so that the user knows why no events
+ * arrive.
+ */
 export function denialNotice(printer: Printer): (error: Error) => void {
-  let shown: string | null = null;
+  let lastShownCode: string | null = null;
   return (error) => {
     const code = denialCode(error);
-    if (code === null || code === shown) return;
-    shown = code;
+    if (code === null || code === lastShownCode) return;
+    lastShownCode = code;
     printer.note(`${error.message}; retrying for a minute`);
   };
 }

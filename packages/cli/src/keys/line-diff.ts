@@ -6,7 +6,10 @@ export interface DiffLine {
 
 /** Unchanged lines shown around a change. */
 const CONTEXT = 2;
-/** A larger changed block is shown as replaced entirely, to bound time and memory. */
+/**
+ * The limit on line comparisons, which bounds time and memory. A changed block that would need more
+ * is shown as entirely replaced.
+ */
 const COMPARISONS_MAX = 4_000_000;
 
 /** The lines that were removed and added, with a little context. Empty if the two are equal. */
@@ -34,27 +37,31 @@ function withSign(sign: DiffLine["sign"], lines: readonly string[]): DiffLine[] 
   return lines.map((text) => ({ sign, text }));
 }
 
-/** Keeps a longest common subsequence. */
+/** Diffs two blocks of lines, using their longest common subsequence as the unchanged lines. */
 function edits(before: readonly string[], after: readonly string[]): DiffLine[] {
   if (before.length * after.length > COMPARISONS_MAX) {
     return [...withSign("-", before), ...withSign("+", after)];
   }
   const width = after.length + 1;
   const lengths = new Uint16Array((before.length + 1) * width);
-  const common = (from: number, to: number): number => lengths[from * width + to] ?? 0;
+  const commonLength = (from: number, to: number): number => lengths[from * width + to] ?? 0;
   for (let from = before.length - 1; from >= 0; from--) {
     for (let to = after.length - 1; to >= 0; to--) {
       lengths[from * width + to] =
         before[from] === after[to]
-          ? common(from + 1, to + 1) + 1
-          : Math.max(common(from + 1, to), common(from, to + 1));
+          ? commonLength(from + 1, to + 1) + 1
+          : Math.max(commonLength(from + 1, to), commonLength(from, to + 1));
     }
   }
   const lines: DiffLine[] = [];
   let [from, to] = [0, 0];
   while (from < before.length && to < after.length) {
     const isKept = before[from] === after[to];
-    const sign = isKept ? " " : common(from + 1, to) >= common(from, to + 1) ? "-" : "+";
+    const sign = isKept
+      ? " "
+      : commonLength(from + 1, to) >= commonLength(from, to + 1)
+        ? "-"
+        : "+";
     lines.push({ sign, text: (sign === "+" ? after[to] : before[from]) ?? "" });
     if (sign !== "+") from += 1;
     if (sign !== "-") to += 1;

@@ -29,8 +29,8 @@ export function orderedRange(
   }
   const sign = order === "descend" ? -1 : 1;
   const keysOnly = options.keysOnly === true && sortBy !== "value";
-  const all = client.range(keys, { ...options, limit: 0, keysOnly });
-  return sorted(all, (a, b) => sign * COMPARE[sortBy](a, b), options);
+  const unsortedRecords = client.range(keys, { ...options, limit: 0, keysOnly });
+  return sorted(unsortedRecords, (a, b) => sign * COMPARE[sortBy](a, b), options);
 }
 
 /**
@@ -42,21 +42,21 @@ async function* descending(
   keys: Keys,
   { limit = 0, ...options }: RangeOptions,
 ): AsyncGenerator<StoredRecord> {
-  const names = client.range(keys, { ...options, keysOnly: true });
+  const keyScan = client.range(keys, { ...options, keysOnly: true });
   const starts: Uint8Array[] = [];
   let count = 0;
-  for await (const { key } of names) {
+  for await (const { key } of keyScan) {
     if (count % PAGE_KEYS === 0) starts.push(new Uint8Array(key));
     count += 1;
   }
-  let left = limit === 0 ? count : limit;
-  for (let from = starts.pop(); from !== undefined && left > 0; from = starts.pop()) {
+  let remaining = limit === 0 ? count : limit;
+  for (let from = starts.pop(); from !== undefined && remaining > 0; from = starts.pop()) {
     const size = Math.min(PAGE_KEYS, count - starts.length * PAGE_KEYS);
-    const page = client.range({ from }, { ...options, revision: names.revision, limit: size });
+    const page = client.range({ from }, { ...options, revision: keyScan.revision, limit: size });
     const records: StoredRecord[] = [];
     for await (const record of page) records.push(record);
-    yield* records.reverse().slice(0, left);
-    left -= size;
+    yield* records.reverse().slice(0, remaining);
+    remaining -= size;
   }
 }
 
@@ -69,10 +69,10 @@ async function* sorted(
   { limit = 0 }: RangeOptions,
 ): AsyncGenerator<StoredRecord> {
   const max = limit === 0 ? Infinity : limit;
-  let first: StoredRecord[] = [];
+  let candidates: StoredRecord[] = [];
   for await (const record of records) {
-    first.push(record);
-    if (first.length >= 2 * max) first = first.sort(compare).slice(0, max);
+    candidates.push(record);
+    if (candidates.length >= 2 * max) candidates = candidates.sort(compare).slice(0, max);
   }
-  yield* first.sort(compare).slice(0, max);
+  yield* candidates.sort(compare).slice(0, max);
 }

@@ -14,7 +14,7 @@ export function hexText(bytes: Uint8Array): string {
 
 /**
  * Prints keys and values as etcdctl does, each followed by a newline. The bytes are exact, except
- * that controls are escaped on a terminal. Memory use is bounded.
+ * that control characters are escaped on a terminal. Memory use is bounded.
  */
 export class RecordText {
   readonly #printer: Printer;

@@ -52,7 +52,8 @@ export function parseSelectFlags(flags: SelectFlags): SelectOptions {
   return {
     limit,
     revision: rev,
-    // Without an order, etcd would sort only the first keys of a limited range.
+    // `--sort-by` implies ascending order. With no order, etcd would apply the limit first and sort
+    // only those keys.
     order: flags.order ?? (sortBy === undefined ? "none" : "ascend"),
     sortBy: SORT_TARGETS[sortBy ?? "key"],
     keysOnly,

@@ -7,8 +7,8 @@ import { sendRequest } from "../target/request.ts";
 import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 /**
- * Long enough for two of the leader's checks, four per second, of whether old key versions must be
- * compacted.
+ * The leader checks four times per second whether it must compact old key versions. This wait
+ * covers two such checks.
  */
 const COMPACTION_WAIT_MS = 600;
 

@@ -78,13 +78,13 @@ export async function readTransaction(
   announce(PROMPTS.failure);
   const separatorLine = reader.line;
   const failure = await reader.read(parseStep);
-  const isClosed = !reader.isAtEnd;
+  const endsWithEmptyLine = !reader.isAtEnd;
   if (mustReachEnd) await reader.expectEnd();
   const transaction = { compare: conditions, success, failure };
   rejectNoEffect(transaction, separatorLine);
-  // An empty success part may be a stray empty line, unless the input also ends with one. Scripts
-  // for etcdctl do, because it needs an empty line after the third part.
-  if (success.length === 0 && failure.length > 0 && !isClosed) {
+  // An empty success part usually comes from an accidental empty line, so reject it. Accept it if
+  // the input ends with an empty line, as scripts written for etcdctl always do.
+  if (success.length === 0 && failure.length > 0 && !endsWithEmptyLine) {
     throw extraEmptyLineError(separatorLine);
   }
   return transaction;

@@ -21,20 +21,20 @@ export interface ClusterSetup {
     readonly currentTerm: Term;
     readonly logs: readonly (readonly Term[])[];
     /**
-     * The index of an entry that is made so large that it is replicated without the entries after
-     * it.
+     * The index of one entry to make oversized, so that the leader sends it without the entries
+     * that follow it.
      */
     readonly largeIndex?: LogIndex;
   };
-  /** Gets a ten-minute election timeout, so that it stays leader while it is partitioned. */
+  /** This node gets a ten-minute election timeout, so that it stays leader while it is partitioned. */
   readonly longTimeoutNode?: NodeId;
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
   /**
    * If set, pre-votes and real election timeouts stay enabled even when the story is animated. The
-   * value says whether the animation draws the pre-votes. For a story that is about pre-votes, or
-   * that relies on a timeout, such as that of a leader without a majority or of a snapshot
-   * transfer.
+   * value says whether the animation draws the pre-votes. Set it if the story is about pre-votes or
+   * needs a real timeout, for example to make an isolated leader step down or to time out a
+   * snapshot transfer.
    */
   readonly preVotes?: "shown" | "hidden";
   /**
@@ -50,15 +50,15 @@ const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
 /**
- * A heartbeat resends an unanswered AppendEntries probe. The interval is long enough for the reply
- * to arrive first, which avoids such duplicates.
+ * The flags for elections without pre-votes. Each heartbeat resends any unanswered AppendEntries
+ * probe, so the heartbeat interval is long enough for the reply to arrive first.
  */
 const PLAIN_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
 
 /**
- * The node processes of one story, with their own ports and directory. Local clusters are
- * unaffected.
+ * The node processes of one story. They have their own ports and directory, so they do not
+ * interfere with clusters started by `quorate up`.
  */
 export class Daemons {
   readonly #folder = withFileErrors(tmpdir(), "written", () =>
@@ -194,7 +194,10 @@ export class Daemons {
     daemon.expectNoExit();
   }
 
-  /** Restarts the running nodes as a slow cluster, which also ends a story's faults. */
+  /**
+   * Restarts the running nodes in slow mode (`--slow`). The restart also clears the faults that the
+   * story injected.
+   */
   async slowDown(): Promise<void> {
     const { up } = this;
     this.#setup = { ...this.#setup, isSlow: true };

@@ -133,16 +133,17 @@ export class LabCluster {
 
   gate(id: NodeId, options: GateOptions): Promise<() => Promise<void>> {
     if (options.action === "crash") this.daemons.processOf(id).allowExit();
-    const all = { peer: null, index: null, commit: null, term: null };
+    const matchAll = { peer: null, index: null, commit: null, term: null };
     return this.injectFault(id, {
       kind: "gate",
       action: "drop",
       direction: "to",
-      ...all,
+      ...matchAll,
       ...options,
     });
   }
 
+  /** Removes the gates that drop these nodes' pre-votes, so that the nodes can start elections. */
   async letCampaign(...ids: readonly NodeId[]): Promise<void> {
     for (const id of ids) await (await this.gate(id, { message: "PreVote" }))();
   }
@@ -235,7 +236,8 @@ export class LabCluster {
     let lastRequestError = "";
     const endMs = performance.now() + this.#polling.timeoutMs;
     for (let isLast = false; !isLast;) {
-      // The last attempt begins after the deadline, which may have passed during a Ctrl-Z.
+      // Always try once more after the deadline, because it may have passed while this process was
+      // suspended with Ctrl-Z.
       isLast = performance.now() >= endMs;
       this.#signal.throwIfAborted();
       try {

@@ -12,9 +12,9 @@ export function createLabActions(daemons: Daemons): LocalActions {
   const action =
     (act: (id: NodeId) => unknown) =>
     async (id: NodeId): Promise<LocalActionResult> => {
-      const before = pidOf(id);
+      const previousPid = pidOf(id);
       await act(id);
-      return { kind: "done", pid: pidOf(id) ?? before };
+      return { kind: "done", pid: pidOf(id) ?? previousPid };
     };
   const start = (id: NodeId): void => {
     if (pidOf(id) === null) daemons.start(id);

@@ -14,10 +14,10 @@ export interface NodeLogView extends Pick<
 }
 
 /**
- * The text prefix of the entries with which a scenario prefills the logs. They are drawn as only
- * their term.
+ * Scenarios prefill the logs with entries whose text has this prefix. For such an entry, only the
+ * term is drawn.
  */
-const TERM_ONLY = "put log=";
+const PREFILLED_PREFIX = "put log=";
 
 /** Patterns that can appear in a picture, and their explanations for a newcomer. */
 const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
@@ -43,7 +43,7 @@ export function asTerms(nodes: readonly NodeLogView[], lastIndex: LogIndex): Nod
     ...node,
     entries: node.entries
       .filter(({ index }) => index <= lastIndex)
-      .map((entry) => ({ ...entry, text: TERM_ONLY })),
+      .map((entry) => ({ ...entry, text: PREFILLED_PREFIX })),
   }));
 }
 
@@ -52,18 +52,18 @@ const LABEL_MAX_COLUMNS = 8;
 
 /** Draws one row per log, with as many of the newest entries as fit. */
 export function logLines(nodes: readonly NodeLogView[]): string[] {
-  const heads = aligned(["entry:".padStart(19), ...nodes.map(rowHeading)]);
+  const rowHeadings = aligned(["entry:".padStart(19), ...nodes.map(rowHeading)]);
   const indexes = new Set(nodes.flatMap(({ entries }) => entries.map(({ index }) => index)));
-  let tails = heads.map(() => "");
+  let rowCells = rowHeadings.map(() => "");
   for (const index of [...indexes].toSorted((a, b) => b - a)) {
     const column = aligned([` ${index}`, ...nodes.map((node) => formatCell(node, index))]);
-    if (`${heads[0]} ${column[0]}${tails[0]}`.length > COLUMNS_MAX) break;
-    tails = tails.map((tail, at) => `${column[at]}${tail}`);
+    if (`${rowHeadings[0]} ${column[0]}${rowCells[0]}`.length > COLUMNS_MAX) break;
+    rowCells = rowCells.map((tail, at) => `${column[at]}${tail}`);
   }
-  return heads.map((name, at) => {
+  return rowHeadings.map((heading, at) => {
     const last = nodes[at - 1]?.entries.at(-1);
-    const isOutOfSight = last !== undefined && tails[at]?.trim() === "";
-    return `${name} ${isOutOfSight ? ` its log ends at entry ${last.index}` : tails[at]}`.trimEnd();
+    const endsBeforeShownRange = last !== undefined && rowCells[at]?.trim() === "";
+    return `${heading} ${endsBeforeShownRange ? ` its log ends at entry ${last.index}` : rowCells[at]}`.trimEnd();
   });
 }
 
@@ -90,7 +90,7 @@ function formatCell({ entries, commitIndex }: NodeLogView, index: number): strin
 
 function entryLabel({ kind, text }: DescribedEntry): string {
   // A prefilled entry shows only its term, as in the Raft paper's figures.
-  if (text.startsWith(TERM_ONLY)) return "";
+  if (text.startsWith(PREFILLED_PREFIX)) return "";
   if (text.startsWith("put ")) return `:${head(text.slice(4), LABEL_MAX_COLUMNS)}`;
   return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";
 }

@@ -11,8 +11,9 @@ const PREFIXES: Readonly<Record<Passage["kind"], string>> = {
 };
 
 /**
- * A piece of narration. A `quote` is a node's own event text. The lines of `logs` and `simulated`
- * must not be wrapped.
+ * A piece of narration. A `quote` is the text of an event that a node reported. `logs` and
+ * `simulated` are tables of the logs of real and simulated nodes, so their lines must not be
+ * wrapped.
  */
 export interface Passage {
   readonly kind: "title" | "text" | "legend" | "quote" | "logs" | "simulated" | "check";

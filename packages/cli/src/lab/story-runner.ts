@@ -79,7 +79,7 @@ export class StoryRunner extends LabCluster {
    * Call after a recovery from a lost quorum. The animation discards the old logs, because the
    * recovered cluster reuses their indexes and terms.
    */
-  newLineage(): void {}
+  resetAfterRecovery(): void {}
 
   /** Makes the animation draw a client's request to `id` that will not appear in any node's trace. */
   showRequest(_id: NodeId, _label: string): Promise<void> {

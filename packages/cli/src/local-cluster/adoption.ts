@@ -10,8 +10,8 @@ import { observeProcess } from "../process/process-identity.ts";
 import type { RunFile } from "./folders/run-file.ts";
 
 /**
- * A node that was started, or adopted: found running without a `run.json`, the file that records
- * its process.
+ * A node that this command started or adopted. To adopt a node is to write its missing `run.json`
+ * (the record of its process) after finding it already running.
  */
 export interface LaunchedNode {
   readonly id: NodeId;
@@ -23,8 +23,8 @@ const HANDSHAKE_TIMEOUT_MS = 300;
 
 /**
  * Finds a process of this node that is running without a `run.json`, because the command that
- * started it was killed before writing one. It is identified by the cluster id and node id in its
- * hello.
+ * started it was killed before writing one. The process is identified by the cluster id and node id
+ * in its handshake reply.
  */
 async function findUnrecorded(
   cluster: LocalCluster,

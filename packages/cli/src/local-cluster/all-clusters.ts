@@ -34,7 +34,10 @@ export function openAllClusters(stateRoot: string): AllClusters {
   return { clusters, unreadable };
 }
 
-/** The ports of all local clusters. A hint must not suggest one, even while its node is down. */
+/**
+ * The ports of all local clusters, including those of stopped nodes. Error messages must not
+ * suggest these as free ports.
+ */
 export function reservedPorts(stateRoot: string): number[] {
   const { clusters } = openAllClusters(stateRoot);
   return clusters.flatMap(({ file }) => file.nodes.flatMap((node) => portsOf(file, node)));

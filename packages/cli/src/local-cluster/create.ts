@@ -90,14 +90,14 @@ async function portConflictRemedies(
 ): Promise<string[]> {
   const reserved = [...reservedPorts(stateRoot), ...sidePorts];
   const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100, reserved);
-  const elsewhere = free === null ? [] : [`--base-port ${free}`];
+  const basePortFlags = free === null ? [] : [`--base-port ${free}`];
   if (existing === null) {
     // Suggest only the flag, because a whole command would lack the user's other flags, such as
     // --secure and --from.
-    return [...elsewhere.map((port) => `repeat this command with ${port}`), "quorate ps -a"];
+    return [...basePortFlags.map((port) => `repeat this command with ${port}`), "quorate ps -a"];
   }
   const { clusters } = openAllClusters(stateRoot);
-  const other = clusters.find(
+  const conflictingCluster = clusters.find(
     (cluster) =>
       cluster.file.clusterId === listener.clusterId ||
       // A secure node does not reveal its cluster id to an unauthenticated client.
@@ -105,10 +105,10 @@ async function portConflictRemedies(
         cluster.nodes().some(({ pid }) => pid !== null && pid === listener.pid)),
   );
   return [
-    other === undefined
+    conflictingCluster === undefined
       ? "stop that program, then repeat this command"
-      : `quorate down --name ${other.name}   (then repeat this command)`,
-    ...elsewhere.map(
+      : `quorate down --name ${conflictingCluster.name}   (then repeat this command)`,
+    ...basePortFlags.map(
       (port) =>
         `quorate up --name ${existing.name}2 ${port}${existing.file.secure === true ? " --secure" : ""}   (a new cluster)`,
     ),
@@ -231,8 +231,8 @@ export async function createCluster(
 }
 
 /**
- * Rebuilds a cluster whose `cluster.json` is lost from its nodes in `directory`. Returns null if
- * there are none, or if they belong to a cluster created under another name.
+ * Rebuilds a lost `cluster.json` from the node folders in `directory`. Returns null if there are
+ * none, or if they belong to a cluster created under another name.
  */
 function rebuildCluster(stateRoot: string, name: string, directory: string): LocalCluster | null {
   const stored = readDescription(directory, name);
@@ -293,9 +293,13 @@ export function checkRequestedSettings(cluster: LocalCluster, settings: Requeste
 
 /** Whether the nodes have moved from the recorded directory to `directory`. */
 function wasMovedTo({ file }: LocalCluster, directory: string): boolean {
-  const isHere = (folder: string): boolean =>
+  const containsNodes = (folder: string): boolean =>
     file.nodes.some(({ id }) => detectOwnership(nodeFolder(folder, id), file.clusterId) === "ours");
-  return !isSameFolder(directory, file.directory) && !isHere(file.directory) && isHere(directory);
+  return (
+    !isSameFolder(directory, file.directory) &&
+    !containsNodes(file.directory) &&
+    containsNodes(directory)
+  );
 }
 
 function settingDifferences(

@@ -77,8 +77,8 @@ export async function launchNodes(
     const mustRollBack = options.areNew === true && !(error instanceof UnfinishedStart);
     if (mustRollBack) await rollBack(cluster, toStart, options.reason);
     await Promise.allSettled(launches);
-    const others = toStart.filter((id) => id !== failedId);
-    throw mustRollBack ? error : withRunningNodes(cluster, others, error);
+    const otherStartedIds = toStart.filter((id) => id !== failedId);
+    throw mustRollBack ? error : withRunningNodes(cluster, otherStartedIds, error);
   }
 }
 
@@ -94,15 +94,18 @@ export function withRunningNodes(
   error: unknown,
 ): unknown {
   if (!(error instanceof CommandError)) return error;
-  const others = cluster
+  const runningNodes = cluster
     .nodes()
     .filter(({ id, state }) => started.includes(id) && state !== "down");
-  if (others.length === 0) return error;
-  const names = others.map(({ id }) => id).join(", ");
-  const starts = describeStarts(others);
-  const stillRunning = `${names} ${others.length === 1 ? "is" : "are"} still running`;
+  if (runningNodes.length === 0) return error;
+  const names = runningNodes.map(({ id }) => id).join(", ");
+  const startupProgress = describeStarts(runningNodes);
+  const stillRunning = `${names} ${runningNodes.length === 1 ? "is" : "are"} still running`;
   return new CommandError(error.code, error.message, {
-    why: [...error.why.slice(0, 2), starts === "" ? stillRunning : `${stillRunning} (${starts})`],
+    why: [
+      ...error.why.slice(0, 2),
+      startupProgress === "" ? stillRunning : `${stillRunning} (${startupProgress})`,
+    ],
     try: error.remedies.length > 0 ? error.remedies : ["quorate status", "quorate down"],
     cause: error,
   });

@@ -230,7 +230,10 @@ export class LocalCluster {
     this.#write({ bootstrapped: true });
   }
 
-  /** The offsets apply from each node's next start. The caller must hold the cluster's lock. */
+  /**
+   * Records the offsets of the nodes' HTTP and etcd ports from their main ports. They apply from
+   * each node's next start. The caller must hold the cluster's lock.
+   */
   setPortOffsets(offsets: PortOffsets): void {
     this.#write(offsets);
   }
@@ -241,21 +244,27 @@ export class LocalCluster {
     if (maxTxnOps !== before) this.#changeSetting({ maxTxnOps }, `with --max-txn-ops ${before}`);
   }
 
-  /** Like {@link setMaxTxnOps}. */
+  /**
+   * Turns slow mode on or off. The caller must hold the cluster's lock.
+   * @throws CommandError if a node runs in the other mode.
+   */
   setSlow(slow: boolean): void {
     if (slow === (this.file.slow ?? false)) return;
     this.#changeSetting({ slow }, slow ? "at full speed" : "with --slow");
   }
 
-  /** Like {@link setMaxTxnOps}, but running nodes can change to another module, each at its next start. */
+  /**
+   * Sets the application module. The caller must hold the cluster's lock. Adding a module requires
+   * all nodes to be down. Replacing one does not: each node loads the new module at its next start.
+   */
   setApp(app: string): void {
     if (this.file.app === undefined) this.#changeSetting({ app }, "without --app");
     else this.#write({ app });
   }
 
-  #changeSetting(change: Partial<ClusterFile>, before: string): void {
+  #changeSetting(change: Partial<ClusterFile>, currentSettingText: string): void {
     if (this.nodes().some(({ state }) => state !== "down")) {
-      const message = `cluster "${this.name}" is running ${before}`;
+      const message = `cluster "${this.name}" is running ${currentSettingText}`;
       throw new CommandError("localConflict", message, {
         try: [`quorate down --name ${this.name}   (keeps the data; then repeat this command)`],
       });

@@ -1,7 +1,8 @@
 /*
  * `up --fresh --from` moves the old cluster into a folder `before-restore`, and deletes it only
- * once the restore has succeeded. Its `cluster.json` is moved there first and moved back last, so
- * finding it there tells a later command that an interrupted one left work to finish.
+ * once the restore has succeeded. The old `cluster.json` is the first file moved there and the last
+ * moved back. So if a later command finds that file in `before-restore`, it knows that an earlier
+ * command was interrupted.
  */
 import { lstatSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
@@ -57,7 +58,8 @@ export function setAside(cluster: LocalCluster): void {
   if (cluster.location.kind === "own") cluster.claim();
   const { stateRoot, name, file, location } = cluster;
   const paths = pathsToMove({ clusterFolder: join(stateRoot, name), file, location });
-  // Files left there by an earlier deletion must never be mistaken for this cluster's.
+  // Clear the destinations first, so that leftovers from an earlier cluster are not mistaken for
+  // this cluster's files.
   for (const path of paths) vacate(setAsidePath(path));
   for (const path of paths) {
     makePrivateDirectory(dirname(setAsidePath(path)));
@@ -95,7 +97,10 @@ export function setAsideFolder({ file }: SetAsideCluster): string {
   return join(file.directory, SET_ASIDE_FOLDER);
 }
 
-/** Makes the relative symlinks that lead out of `nodes` absolute: they are now one folder deeper. */
+/**
+ * Moving `nodes` one folder deeper has broken the relative symlinks that point outside it. Replaces
+ * them with absolute links to their original targets.
+ */
 function repairLinks(directory: string, name: string): void {
   const path = join(directory, SET_ASIDE_FOLDER, name);
   const stats = withFileErrorsOrNull(path, "accessed", () => lstatSync(path));

@@ -19,7 +19,10 @@ const FLAGS: Readonly<Record<SidePort, string>> = {
 export interface RequestedPorts {
   /** The first node's port for metrics and probes. */
   readonly httpPort?: number | undefined;
-  /** The first node's port for etcd's API. True keeps its port, or takes the default. */
+  /**
+   * The first node's port for etcd's API. True enables the API at its current port, or else at the
+   * default. False disables it.
+   */
   readonly etcd?: number | boolean | undefined;
 }
 
@@ -51,10 +54,10 @@ function requestedOffsets(
   before: PortOffsets,
   { httpPort, etcd }: RequestedPorts,
 ): PortOffsets {
-  const first = nodes[0]?.port ?? 0;
-  const httpPortOffset = httpPort === undefined ? before.httpPortOffset : httpPort - first;
-  if (typeof etcd === "number") return { httpPortOffset, etcdPortOffset: etcd - first };
-  const fallback = etcd === true ? ETCD_PORT_DEFAULT - first : undefined;
+  const firstMainPort = nodes[0]?.port ?? 0;
+  const httpPortOffset = httpPort === undefined ? before.httpPortOffset : httpPort - firstMainPort;
+  if (typeof etcd === "number") return { httpPortOffset, etcdPortOffset: etcd - firstMainPort };
+  const fallback = etcd === true ? ETCD_PORT_DEFAULT - firstMainPort : undefined;
   const etcdPortOffset = etcd === false ? undefined : (before.etcdPortOffset ?? fallback);
   return { httpPortOffset, etcdPortOffset };
 }
@@ -65,10 +68,10 @@ function validateSidePorts(
   offsets: PortOffsets,
   side: SidePort,
 ): void {
-  const others = nodes.flatMap((node) => portsOf({ ...offsets, [side]: undefined }, node));
+  const otherPorts = nodes.flatMap((node) => portsOf({ ...offsets, [side]: undefined }, node));
   const invalidPort = nodes
     .flatMap((node) => sidePortOf(offsets, node, side) ?? [])
-    .find((port) => others.includes(port) || port > PORT_MAX);
+    .find((port) => otherPorts.includes(port) || port > PORT_MAX);
   if (invalidPort === undefined) return;
   const why =
     invalidPort > PORT_MAX ? "there is no such port" : "a node needs it for something else";
@@ -99,14 +102,14 @@ export async function checkSidePorts(
     const owner = findPortOwner(taken);
     const program = owner === null ? "another program" : `${owner.program} (pid ${owner.pid})`;
     const free = await findFreeBasePort(host, ports.length, (ports[0] ?? 0) + 100);
-    const move = `${FLAGS[side]} ${free ?? "PORT"}`;
+    const suggestedFlag = `${FLAGS[side]} ${free ?? "PORT"}`;
     const purpose = side === "etcdPortOffset" ? "etcd's API" : "metrics and probes";
     throw new CommandError("localConflict", `port ${taken} is taken by ${program}`, {
       why: [`a node needs it for ${purpose}`, "nothing was started"],
       try: [
         name === null
-          ? `repeat this command with ${move}`
-          : `quorate up --name ${name} ${move}   (while the cluster is down)`,
+          ? `repeat this command with ${suggestedFlag}`
+          : `quorate up --name ${name} ${suggestedFlag}   (while the cluster is down)`,
         "stop that program, then repeat this command",
       ],
     });

@@ -1,6 +1,7 @@
 /**
- * Numbers of xterm's 256 colours. All are of medium brightness, and so legible on a light and on a
- * dark background. The first 16 are not: their yellow, green and cyan vanish on white.
+ * Indexes into xterm's 256-colour palette. These colours are of medium brightness, so they are
+ * legible on light and dark backgrounds. The 16 basic ANSI colours are avoided, because their
+ * yellow, green and cyan vanish on white.
  */
 export const PALETTE = {
   green: 28,
@@ -44,7 +45,10 @@ const plainPainter: Painter = (_tone, text) => text;
 
 const colorPainter: Painter = (tone, text) => styled(TONE_CODES[tone], text);
 
-/** A VT100 and its successors have no colours, and take the 5 in a colour's code for "blink". */
+/**
+ * Whether the environment permits colours. VT100-family terminals are excluded: they have none, and
+ * read the 5 in the colour code `38;5;N` as "blink".
+ */
 export function allowsColours(environment: Readonly<Record<string, string | undefined>>): boolean {
   const { NO_COLOR = "", TERM = "" } = environment;
   return NO_COLOR === "" && !/^(?:dumb|vt\d+)$/u.test(TERM);

@@ -40,10 +40,10 @@ const COLORS = new RegExp(
 /**
  * Escapes all terminal controls except this program's colours, since text may contain user data.
  */
-function terminalSafe(text: string, paint: Painter, show = visibleLines): string {
+function terminalSafe(text: string, paint: Painter, escapeControls = visibleLines): string {
   const isColored = paint("dim", "x") !== "x";
   const parts = isColored ? text.split(COLORS) : [text];
-  return parts.map((part, at) => (at % 2 === 1 ? part : show(part))).join("");
+  return parts.map((part, at) => (at % 2 === 1 ? part : escapeControls(part))).join("");
 }
 
 /**

@@ -15,7 +15,10 @@ export interface TableColumn {
 const WIDE =
   /\p{Emoji_Presentation}|\uFE0F|[\u1100-\u115F\u2E80-\uA4CF\uAC00-\uD7A3\uF900-\uFAFF\uFF01-\uFF60\u{20000}-\u{3FFFD}]/u;
 
-/** A cell's width in terminal columns. A width library takes longer to load than `status` to run. */
+/**
+ * A cell's width in terminal columns. No library is used for this, because loading one would take
+ * longer than all of `quorate status`.
+ */
 function widthOf(painted: string): number {
   const text = stripVTControlCharacters(painted);
   if (/^[ -~·–…→★✓✗]*$/u.test(text)) return text.length;

@@ -8,11 +8,14 @@ export type EventsByNode = ReadonlyMap<NodeId, readonly TraceEvent[]>;
 export interface OrderedEvent {
   readonly event: TraceEvent;
   /**
-   * The event's time, corrected for clock skew between the nodes. It never decreases along the
-   * order.
+   * The event's time, corrected for clock skew between the nodes. It is never less than that of the
+   * previous event in the merged order.
    */
   readonly atMs: number;
-  /** For a send, the matching receipt, and vice versa. Null if no trace shows it. */
+  /**
+   * For a send event, the matching receive event (its "receipt"), and vice versa. Null if no trace
+   * shows it.
+   */
   partner: OrderedEvent | null;
 }
 
@@ -79,16 +82,22 @@ function wasSent(channel: Channel | undefined): boolean {
 }
 
 /**
- * Even if the send event was not retained, a receipt must come after the sender has entered the
- * message's term.
+ * Whether a receive event must wait because its sender has not yet reached the term or role in
+ * which it sent the message. This orders messages whose send event was not retained.
+ * `senderNextEvent` is the sender's first event that is not yet merged.
  */
-function awaitsSender({ fact }: TraceEvent<MessageFact>, next: TraceEvent | undefined): boolean {
-  if (next === undefined) return false;
+function awaitsSender(
+  { fact }: TraceEvent<MessageFact>,
+  senderNextEvent: TraceEvent | undefined,
+): boolean {
+  if (senderNextEvent === undefined) return false;
   const { type, term } = fact.message;
-  if (next.before.term < (type === "PreVote" ? term - 1 : term)) return true;
-  const isCandidate = next.before.term === term && next.before.role === "candidate";
+  if (senderNextEvent.before.term < (type === "PreVote" ? term - 1 : term)) return true;
+  const isCandidate =
+    senderNextEvent.before.term === term && senderNextEvent.before.role === "candidate";
   return (
-    type === "AppendEntries" && (isCandidate || (isTransition(next, "won") && next.term === term))
+    type === "AppendEntries" &&
+    (isCandidate || (isTransition(senderNextEvent, "won") && senderNextEvent.term === term))
   );
 }
 
@@ -128,34 +137,43 @@ function groupIntoChannels(lanes: EventsByNode): Map<TraceEvent, Channel> {
   return channels;
 }
 
-/** The least correction of each node's clock with which no message arrives before it is sent. */
+/**
+ * Computes a correction for each node's clock. It stays as close to the estimated skew as possible,
+ * subject to no message arriving before it is sent.
+ */
 function clockShifts(
   lanes: EventsByNode,
   channels: ReadonlySet<Channel>,
   records: readonly NodeRecord[],
 ): Map<NodeId, number> {
   // Identical retries can be paired with their receipts only if none of them was lost.
-  const trips = [...channels].flatMap(({ sends, receipts }) => {
+  const deliveries = [...channels].flatMap(({ sends, receipts }) => {
     const [[send], [receipt]] = [sends, receipts];
     const isPaired =
       send !== undefined && receipt !== undefined && sends.length === receipts.length;
     return isPaired ? [{ send, receipt }] : [];
   });
   const shifts = new Map<NodeId, number>();
-  const waiting = [...lanes].sort(([, a], [, b]) => b.length - a.length).map(([id]) => id);
+  const uncorrectedIds = [...lanes].sort(([, a], [, b]) => b.length - a.length).map(([id]) => id);
   const shiftBounds = (id: NodeId): { least: number; most: number } => {
     let [least, most] = [-Infinity, Infinity];
-    for (const { send, receipt } of trips) {
+    for (const { send, receipt } of deliveries) {
       const tripMs = receipt.atMs - send.atMs;
-      const known = shifts.get(send.nodeId === id ? receipt.nodeId : send.nodeId);
-      if (known !== undefined && receipt.nodeId === id) least = Math.max(least, known - tripMs);
-      if (known !== undefined && send.nodeId === id) most = Math.min(most, known + tripMs);
+      const peerShiftMs = shifts.get(send.nodeId === id ? receipt.nodeId : send.nodeId);
+      if (peerShiftMs !== undefined && receipt.nodeId === id) {
+        least = Math.max(least, peerShiftMs - tripMs);
+      }
+      if (peerShiftMs !== undefined && send.nodeId === id) {
+        most = Math.min(most, peerShiftMs + tripMs);
+      }
     }
     return { least, most };
   };
-  while (waiting.length > 0) {
-    const linked = waiting.findIndex((id) => Object.values(shiftBounds(id)).some(Number.isFinite));
-    for (const id of waiting.splice(Math.max(0, linked), 1)) {
+  while (uncorrectedIds.length > 0) {
+    const firstConstrainedIndex = uncorrectedIds.findIndex((id) =>
+      Object.values(shiftBounds(id)).some(Number.isFinite),
+    );
+    for (const id of uncorrectedIds.splice(Math.max(0, firstConstrainedIndex), 1)) {
       const { least, most } = shiftBounds(id);
       const skewMs = records.find(({ nodeId }) => nodeId === id)?.skewMs ?? 0;
       shifts.set(id, Math.max(least, Math.min(-skewMs, most)));

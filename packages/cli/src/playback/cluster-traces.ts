@@ -8,8 +8,8 @@ import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
 /**
- * Smaller clock skews are ignored. Skew is estimated from the time at which a trace page was read,
- * and a recording has that time only to within a quarter of a second.
+ * Clock skews below this are ignored as measurement noise. Skew is estimated from the time at which
+ * a trace page was read, and a recording has that time only to within a quarter of a second.
  */
 const SKEW_MIN_MS = 500;
 const SPANS_MAX = 64;
@@ -70,7 +70,7 @@ export class ClusterTraces implements Traces {
   }
 
   #markUnreadable(node: TracedNode, problem: string): void {
-    node.interrupt();
+    node.skipToNextCheckpoint();
     this.problems.set(node.nodeId, problem);
   }
 
@@ -131,7 +131,7 @@ class TracedNode implements NodeRecord {
     return this.#reader !== null;
   }
 
-  interrupt(): void {
+  skipToNextCheckpoint(): void {
     this.#reader = null;
   }
 }

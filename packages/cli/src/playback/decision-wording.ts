@@ -14,7 +14,7 @@ export interface DecisionContext {
   readonly hasPreVotes: boolean;
   /** The voters that support its campaign. */
   readonly supporters: readonly NodeId[];
-  /** The peer that the core's current input is from or about. */
+  /** The peer that sent the message being handled, or whose connection the current input concerns. */
   readonly peer: NodeId;
 }
 
@@ -24,26 +24,26 @@ export type TermTransition = Omit<TransitionFact, "kind"> & { readonly term: num
 export function describeTransition(reason: Transition, context: DecisionContext): TermTransition {
   const { id, view, supporters, peer } = context;
   const { currentTerm: term } = view;
-  const next = term + 1;
+  const nextTerm = term + 1;
   const lostLeader = (result: string): TermTransition => ({
     turn: "lostLeader",
-    term: next,
+    term: nextTerm,
     sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${result}.`,
     lost: peer,
   });
   const preVote = (cause: string): TermTransition => ({
     turn: "preVote",
-    term: next,
-    sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${next}.`,
+    term: nextTerm,
+    sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${nextTerm}.`,
   });
   const candidate = (cause: string): TermTransition => ({
     turn: "candidate",
-    term: next,
-    sentence: `${cause}: it becomes a candidate in term ${next} and votes for itself, which counts once it is on disk.`,
+    term: nextTerm,
+    sentence: `${cause}: it becomes a candidate in term ${nextTerm} and votes for itself, which counts once it is on disk.`,
   });
-  const other = (predicate: string): TermTransition => ({
+  const otherTransition = (predicate: string): TermTransition => ({
     turn: "other",
-    term: view.role === "candidate" ? term : next,
+    term: view.role === "candidate" ? term : nextTerm,
     sentence: `${id} ${predicate}.`,
   });
   const campaign = context.hasPreVotes ? preVote : candidate;
@@ -65,28 +65,28 @@ export function describeTransition(reason: Transition, context: DecisionContext)
         `${id} ${context.hasPreVotes ? "skips the pre-vote" : "times out"}, as asked`,
       );
     case "ownVoteDurable":
-      return other("stores the new term and its own vote on disk");
+      return otherTransition("stores the new term and its own vote on disk");
     case "votesWon": {
       const votes = `the vote${supporters.length === 1 ? "" : "s"} of ${formatList(supporters)}`;
       const sentence = `${id} wins term ${term} with ${votes}, and appends an empty entry ${view.lastLogIndex + 1}.`;
       return { turn: "won", term, sentence };
     }
     case "preVotesLost":
-      return other("can no longer get a majority of pre-votes, and is a follower again");
+      return otherTransition("can no longer get a majority of pre-votes, and is a follower again");
     case "votesLost":
-      return other("can no longer get a majority of votes, and is a follower again");
+      return otherTransition("can no longer get a majority of votes, and is a follower again");
     case "mayNotCampaign":
-      return other("ends its campaign and stays a follower");
+      return otherTransition("ends its campaign and stays a follower");
     case "quorumSilent":
-      return other("no longer hears from a majority, and steps down as the leader");
+      return otherTransition("no longer hears from a majority, and steps down as the leader");
     case "quorumDown":
-      return other(`loses its connection to ${peer}, has no majority, and steps down`);
+      return otherTransition(`loses its connection to ${peer}, has no majority, and steps down`);
     case "diskStalled":
-      return other("has a stalled disk, and steps down as the leader");
+      return otherTransition("has a stalled disk, and steps down as the leader");
     case "notVoter":
-      return other("is no longer a voter, and steps down as the leader");
+      return otherTransition("is no longer a voter, and steps down as the leader");
     case "withdrawn":
-      return other("can no longer trust its data, and becomes a follower");
+      return otherTransition("can no longer trust its data, and becomes a follower");
   }
 }
 

@@ -44,7 +44,7 @@ export class DetailedEvents {
       atMs: Math.max(event.atMs, last?.atMs ?? 0),
       detail,
       detailBefore: isStart ? detail : last?.detail,
-      previous: this.#replaceLast(event),
+      previous: this.#swapLastMessage(event),
     });
     this.#unconfirmedCount = isStart ? 0 : this.#unconfirmedCount + 1;
     if (this.events.length > 2 * this.#max) this.events = this.events.slice(-this.#max);
@@ -58,7 +58,7 @@ export class DetailedEvents {
     this.#unconfirmedCount = 0;
   }
 
-  #replaceLast(event: TraceEvent): Message | undefined {
+  #swapLastMessage(event: TraceEvent): Message | undefined {
     if (!isMessageEvent(event)) return undefined;
     const { kind, peer, message } = event.fact;
     const key = `${kind} ${peer} ${message.type}`;

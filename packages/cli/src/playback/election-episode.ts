@@ -57,11 +57,13 @@ export function electionEpisode(
   election: Election,
   cuts: readonly LinkCut[] = [],
 ): Episode | null {
-  const belongs = ({ term }: TraceEvent): boolean =>
+  const isInElection = ({ term }: TraceEvent): boolean =>
     term > election.afterTerm && term <= election.term;
-  const lanes = new Map(traces.records.map((one) => [one.nodeId, one.elections.filter(belongs)]));
-  const { order: all, shifts } = causalOrder(lanes, traces.records);
-  const order = dropLaterEvents(dropEarlierAttempts(all), election);
+  const lanes = new Map(
+    traces.records.map((one) => [one.nodeId, one.elections.filter(isInElection)]),
+  );
+  const { order: mergedEvents, shifts } = causalOrder(lanes, traces.records);
+  const order = dropLaterEvents(dropEarlierAttempts(mergedEvents), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
   const coverage = new Coverage(traces, "election", order, shifts);
   const eventSteps = buildSteps(order, coverage.uninvolvedStates(), (ordered) =>
@@ -99,9 +101,10 @@ function isCampaign({ fact }: TraceEvent): boolean {
 }
 
 /**
- * Whether to omit an AppendEntries or reply whose receipt is in no trace. Sender and receiver may
- * retain different ones of a new leader's messages, so a missing receipt does not prove a loss. The
- * send gets a step only if no other message of its type is shown on that link.
+ * Whether to omit an AppendEntries, or a reply to one, whose receive event is in no trace. Each
+ * node retains only a few of a new leader's messages, and not necessarily the same ones, so a
+ * missing receive event does not prove a loss. The send gets a step only if no other message of its
+ * type is shown on that link.
  */
 function isRepetition(
   { message, receipt, from, to }: Delivery,
@@ -126,18 +129,21 @@ function isRepetition(
   return isCovered && order.some((one) => isSameKind(one, to, "receive", from));
 }
 
-/** Drops the earlier attempts that failed to depose the old leader. It cuts only between attempts. */
+/**
+ * Drops the earlier election attempts that failed to depose the old leader. An attempt is kept or
+ * dropped as a whole.
+ */
 function dropEarlierAttempts(order: readonly OrderedEvent[]): readonly OrderedEvent[] {
   const lastFailed = order.findLastIndex(({ event }) => event.leaderSurvived === true);
   if (lastFailed < 0) return order;
-  const cuts: number[] = [];
+  const attemptStarts: number[] = [];
   let inFlight = 0;
   for (const [at, { event, partner, atMs }] of order.entries()) {
     const isQuiet = inFlight === 0 && atMs - (order[at - 1]?.atMs ?? -Infinity) >= QUIET_MS;
-    if (isQuiet && startsAttempt(event)) cuts.push(at);
+    if (isQuiet && startsAttempt(event)) attemptStarts.push(at);
     if (partner !== null) inFlight += event.fact.kind === "send" ? 1 : -1;
   }
-  return order.slice(cuts.find((at) => at > lastFailed) ?? cuts.at(-1));
+  return order.slice(attemptStarts.find((at) => at > lastFailed) ?? attemptStarts.at(-1));
 }
 
 /** Whether a node does this of its own accord, and not in reply to another node. */
@@ -155,13 +161,15 @@ function dropLaterEvents(
   order: readonly OrderedEvent[],
   { term, winner }: Election,
 ): OrderedEvent[] {
-  const isOfTerm = ({ event }: OrderedEvent): boolean =>
+  const isWinnerAppend = ({ event }: OrderedEvent): boolean =>
     isMessageEvent(event) &&
     event.fact.message.type === "AppendEntries" &&
     event.fact.message.term === term;
-  const end = order.find(({ event }) => isTransition(event, "committed")) ?? order.find(isOfTerm);
+  const end =
+    order.find(({ event }) => isTransition(event, "committed")) ?? order.find(isWinnerAppend);
   if (winner === null || end === undefined) return [...order];
-  // After the commit, only the followers' first exchanges with the new leader are still relevant.
+  // Once the new leader has committed its first entry, only the followers' first exchanges with it
+  // are still relevant.
   const last = order.findLast(
     (one) => one === end || (one.atMs <= end.atMs + RESULT_WINDOW_MS && isRelevant(one, term)),
   );
@@ -181,10 +189,13 @@ function electionTitle({ term, winner }: Election, order: readonly OrderedEvent[
   const isHandOver = requests.some(
     (one) => one.type === "RequestVote" && one.term === term && one.leadershipTransfer,
   );
-  const failed = events.filter((event) => isTransition(event, "candidate") && event.term < term);
-  const isSplit = new Set(failed.map((event) => event.term)).size < failed.length;
-  const how = isSplit ? " after a split vote" : "";
-  return `${winner} wins term ${term}${isHandOver ? " by a hand-over" : how}`;
+  const failedCandidacies = events.filter(
+    (event) => isTransition(event, "candidate") && event.term < term,
+  );
+  const isSplit =
+    new Set(failedCandidacies.map((event) => event.term)).size < failedCandidacies.length;
+  const splitVoteSuffix = isSplit ? " after a split vote" : "";
+  return `${winner} wins term ${term}${isHandOver ? " by a hand-over" : splitVoteSuffix}`;
 }
 
 function omitMiddleSteps(steps: readonly Step[]): readonly Step[] {

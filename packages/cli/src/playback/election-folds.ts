@@ -17,8 +17,8 @@ import {
 import { isTransition } from "./trace-event.ts";
 
 /**
- * Whether the event is a candidate persisting its own vote. The step for its candidacy already
- * mentions that.
+ * Whether the event is a candidate persisting its own vote. Such an event needs no step in the
+ * folded view, because the step in which the node becomes a candidate already mentions it.
  */
 export function isImplied({ event }: OrderedEvent): boolean {
   const { before, after } = event;
@@ -63,14 +63,15 @@ function replyFoldRule(delivery: Delivery): FoldRule | undefined {
   }
   if (message.type !== "RequestVoteReply") return undefined;
   if (!message.voteGranted) {
-    const clause = (all: readonly EventStep[]): string => joinByPhrase(all.flatMap(voteRefusal));
+    const clause = (eventSteps: readonly EventStep[]): string =>
+      joinByPhrase(eventSteps.flatMap(voteRefusal));
     return { kind: `no votes for ${to} in term ${message.term}`, nodeId: from, clause };
   }
   return {
     kind: `votes for ${to} in term ${message.term}`,
     nodeId: from,
-    clause: (all) =>
-      `${formatNodeNames(all)} grant their votes to ${to}${tallyClause(receipt, message)}`,
+    clause: (eventSteps) =>
+      `${formatNodeNames(eventSteps)} grant their votes to ${to}${tallyClause(receipt, message)}`,
   };
 }
 
@@ -85,12 +86,12 @@ function voteRefusal({ ordered }: EventStep): (readonly [string, VerbPhrase])[] 
 function broadcastFoldRule(to: string, clause: (names: string) => string): FoldRule {
   return {
     ...foldByClause(to, clause),
-    clause: (all) => {
-      const outcomes = all.flatMap((eventStep) => {
+    clause: (eventSteps) => {
+      const outcomes = eventSteps.flatMap((eventStep) => {
         const outcome = describeOutcome(eventStep);
         return outcome === null ? [] : [[eventStep.alike?.nodeId ?? "", outcome] as const];
       });
-      const names = formatNodeNames(all);
+      const names = formatNodeNames(eventSteps);
       if (outcomes.length === 0) return clause(names);
       return clause(names) + `; ${joinByPhrase(outcomes)}`.replace(`; ${names} `, ", and they ");
     },

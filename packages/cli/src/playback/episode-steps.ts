@@ -11,6 +11,7 @@ export type StepContent = Pick<Step, "sentence" | "message"> & Pick<EventStep, "
 export interface EventStep {
   readonly ordered: OrderedEvent;
   readonly step: Step;
+  /** The rule for merging this step with similar ones. Absent if it always stays a separate step. */
   readonly alike?: FoldRule | undefined;
   /**
    * If set, this step is omitted when similar steps are folded (merged), and its state change
@@ -27,19 +28,22 @@ export interface FoldRule {
   readonly kind: string;
   readonly nodeId: NodeId;
   /** Builds the clause for two or more folded steps. The last step's rule is used. */
-  readonly clause: (all: readonly EventStep[]) => string;
+  readonly clause: (eventSteps: readonly EventStep[]) => string;
 }
 
 /** A rule that folds steps which have the same `clause`. */
 export function foldByClause(nodeId: NodeId, clause: (names: string) => string): FoldRule {
-  return { kind: clause(""), nodeId, clause: (all) => clause(formatNodeNames(all)) };
+  return { kind: clause(""), nodeId, clause: (eventSteps) => clause(formatNodeNames(eventSteps)) };
 }
 
-export function formatNodeNames(all: readonly EventStep[]): string {
-  return formatList(all.flatMap(({ alike }) => alike?.nodeId ?? []).sort());
+export function formatNodeNames(eventSteps: readonly EventStep[]): string {
+  return formatList(eventSteps.flatMap(({ alike }) => alike?.nodeId ?? []).sort());
 }
 
-/** One step for each event that `describe` has a sentence for. The others only advance the states. */
+/**
+ * Builds one step for each event that `describe` has a sentence for. The other events only update
+ * the node states that later steps show.
+ */
 export function buildSteps(
   order: readonly OrderedEvent[],
   uninvolvedStates: ReadonlyMap<NodeId, NodeSnapshot>,
@@ -52,7 +56,7 @@ export function buildSteps(
   let startMs: number | undefined;
   for (const ordered of order) {
     const { nodeId, after, fact } = ordered.event;
-    const opening = steps.length === 0 ? { statesBefore: new Map(states) } : {};
+    const initialStates = steps.length === 0 ? { statesBefore: new Map(states) } : {};
     states.set(nodeId, after);
     down.delete(nodeId);
     if (fact.kind === "receive") down.delete(fact.peer);
@@ -60,10 +64,10 @@ export function buildSteps(
     for (const { alike, ...content } of describe(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
-      const first = steps.length === 0 ? opening : {};
+      const firstStepFields = steps.length === 0 ? initialStates : {};
       const step = {
         ...content,
-        ...first,
+        ...firstStepFields,
         nodeId,
         offsetMs,
         states: new Map(states),

@@ -19,8 +19,8 @@ const WRITES_MAX = 400;
 
 const OUTAGES_MAX = 300;
 /**
- * An outage that starts this soon after an election still counts for it: a kill is recorded only
- * once the process is gone, which may be after the election that it caused.
+ * An outage that starts up to this long after an election is still shown with that election. A kill
+ * is recorded only once the process is gone, which may be after the election that it caused.
  */
 const SLACK_MS = 500;
 /** How long a killed process may take to exit. Meanwhile it can accept a connection and drop it. */
@@ -35,8 +35,9 @@ const CONDITIONS: Partial<Readonly<Record<NodeHealth, Unavailability["condition"
 };
 
 /**
- * Maps a symptom to the cause that may replace it. The dashboard notices an outage first, and
- * learns its cause from the local processes later.
+ * Maps the symptom of an outage to its likely cause. The dashboard sees the symptom first, and
+ * learns the cause from the local processes later. The outage is then relabelled, instead of being
+ * counted twice.
  */
 const CAUSES: Partial<Readonly<Record<Unavailability["condition"], Unavailability["condition"]>>> =
   {
@@ -72,8 +73,8 @@ export class EpisodeStore {
     const { leader, cuts } = cluster.report;
     const term = leader?.term ?? 0;
     if (term <= (this.#cuts.at(-1)?.term ?? 0)) return;
-    // Record no cuts for the first leader that is seen: it may have been elected long before they
-    // were made.
+    // Record no cut links for the first leader that is seen, because it may have been elected long
+    // before the links were cut.
     const termCuts = { term, cuts: this.#cuts.length === 0 ? [] : cuts };
     this.#cuts = [...this.#cuts.slice(-ELECTIONS_MAX), termCuts];
   }
@@ -112,7 +113,8 @@ export class EpisodeStore {
     const earlier = last?.title.split(",")[0] === name ? this.#writes.pop() : undefined;
     this.#writes.push({ ...episode, atMs: earlier?.atMs ?? Math.min(episode.atMs, nowMs) });
     if (this.#writes.length > WRITES_MAX) {
-      // Thinning keeps a write for every part of a long recording.
+      // Drop every second write instead of the oldest, so that every part of a long recording keeps
+      // some.
       this.#writes = this.#writes.filter((_, at) => at % 2 === 0);
     }
   }
@@ -124,7 +126,10 @@ export class EpisodeStore {
     return found === undefined ? null : this.outages.annotate(found);
   }
 
-  /** The election that `term` came from, or a later one at or before `atMs`. */
+  /**
+   * The latest election that either produced `term` or began by `atMs`. Null if that election is
+   * older than `term`.
+   */
   electionAt(atMs: number, term: number): Episode | null {
     const found = this.#elections.findLast(
       ({ election, episode }) => episode.atMs <= atMs || election.term === term,
@@ -193,19 +198,22 @@ export class Outages {
     if (condition === "killed") {
       this.#attributeToKill(id, Math.max(lostAtMs ?? Infinity, killedAtMs - EXIT_MAX_MS));
     }
-    const open = this.#outages.findLast((one) => one.id === id && one.toMs === Infinity);
-    if (open !== undefined) {
-      const was = open.absence.condition;
-      if (condition !== undefined && (condition === was || condition === CAUSES[was])) {
-        open.absence = { ...open.absence, condition };
+    const ongoingOutage = this.#outages.findLast((one) => one.id === id && one.toMs === Infinity);
+    if (ongoingOutage !== undefined) {
+      const previousCondition = ongoingOutage.absence.condition;
+      if (
+        condition !== undefined &&
+        (condition === previousCondition || condition === CAUSES[previousCondition])
+      ) {
+        ongoingOutage.absence = { ...ongoingOutage.absence, condition };
         return;
       }
-      open.toMs = nowMs;
+      ongoingOutage.toMs = nowMs;
     }
     if (condition === undefined) return;
     const { currentTerm: term, lastLogIndex: lastIndex, commitIndex } = status ?? NO_REPORT;
     const absence = { condition, term, lastIndex, commitIndex };
-    const fromMs = open === undefined ? (lostAtMs ?? killedAtMs) : nowMs;
+    const fromMs = ongoingOutage === undefined ? (lostAtMs ?? killedAtMs) : nowMs;
     this.#outages = [...this.#outages.slice(-OUTAGES_MAX), { id, fromMs, toMs: Infinity, absence }];
   }
 
@@ -223,15 +231,17 @@ export class Outages {
     const atMs = episode.wonAtMs ?? episode.atMs;
     const absences = new Map<NodeId, Unavailability>();
     for (const { id, fromMs, toMs, absence } of this.#outages.toReversed()) {
-      const isLost = episode.steps.some(({ down }) => down?.includes(id) === true);
-      // A leader that shuts down takes part before it exits, but its trace is gone with it.
+      const isLostLeader = episode.steps.some(({ down }) => down?.includes(id) === true);
+      // A node counts as having taken part only if its trace is available too. A leader that shuts
+      // down sends messages first, but its trace is lost when it exits, so it is shown as
+      // unavailable.
       const tookPart =
         episode.steps.some(({ message }) => message?.from === id) &&
         episode.steps.some(({ states }) => states.has(id));
       // The old leader may have come back in time to take part, so its outage counts even if it
       // ended during the election.
-      const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLost ? episode.atMs : atMs);
-      if (overlaps && (isLost || !tookPart)) absences.set(id, absence);
+      const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLostLeader ? episode.atMs : atMs);
+      if (overlaps && (isLostLeader || !tookPart)) absences.set(id, absence);
     }
     // A user who killed a node needs no warning that its trace is missing.
     const killed = this.#outages.filter(

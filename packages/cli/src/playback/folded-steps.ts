@@ -20,9 +20,12 @@ export function foldEpisode(episode: Episode): Episode {
 }
 
 /** Leaves out the messages to nodes that have no trace at the time, and do not reply. */
-export function dropUnansweredSends(all: readonly EventStep[], coverage: Coverage): EventStep[] {
-  const lastStepBySender = new Map(all.map(({ step }, at) => [step.message?.from, at]));
-  return all.filter(({ ordered: { event, atMs } }, at) => {
+export function dropUnansweredSends(
+  eventSteps: readonly EventStep[],
+  coverage: Coverage,
+): EventStep[] {
+  const lastStepBySender = new Map(eventSteps.map(({ step }, at) => [step.message?.from, at]));
+  return eventSteps.filter(({ ordered: { event, atMs } }, at) => {
     if (event.fact.kind !== "send") return true;
     const { peer, isPeerDown, message } = event.fact;
     if (isPeerDown) return false;
@@ -38,25 +41,25 @@ interface Group {
 }
 
 /**
- * Groups the steps `all`, and returns one step per group. `order` has all events, including those
+ * Groups `eventSteps`, and returns one step per group. `order` has all events, including those
  * without a step.
  */
 export function foldSteps(
   order: readonly OrderedEvent[],
-  all: readonly EventStep[],
+  eventSteps: readonly EventStep[],
   statesBefore: Step["states"] = new Map(),
 ): Step[] {
   const states = new Map(statesBefore);
-  return groupSteps(order, all).map(({ members, changes }, at) => {
+  return groupSteps(order, eventSteps).map(({ members, changes }, at) => {
     for (const { ordered } of changes) states.set(ordered.event.nodeId, ordered.event.after);
     const [{ step }] = members;
-    const one = { ...step, states: new Map(states), ...(at === 0 ? { statesBefore } : {}) };
-    const alike = members.at(-1)?.alike;
-    if (members.length === 1 || alike === undefined) return one;
+    const firstStep = { ...step, states: new Map(states), ...(at === 0 ? { statesBefore } : {}) };
+    const foldRule = members.at(-1)?.alike;
+    if (members.length === 1 || foldRule === undefined) return firstStep;
     const messages = members.flatMap((member) => member.step.message ?? []);
     const isBroadcast = messages.every(({ from }) => from === step.message?.from);
     const nodeId = (isBroadcast ? step.message?.from : null) ?? step.nodeId;
-    return { ...one, nodeId, messages, sentence: `${alike.clause(members)}.` };
+    return { ...firstStep, nodeId, messages, sentence: `${foldRule.clause(members)}.` };
   });
 }
 
@@ -64,28 +67,32 @@ export function foldSteps(
  * A step joins the last group of its kind, unless that would move it before its cause, or reorder
  * its node's changes. So every node goes through its real states, in their real order.
  */
-function groupSteps(order: readonly OrderedEvent[], all: readonly EventStep[]): Group[] {
-  const stepsByEvent = Map.groupBy(all, ({ ordered }) => ordered);
+function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventStep[]): Group[] {
+  const stepsByEvent = Map.groupBy(eventSteps, ({ ordered }) => ordered);
   const groups: Group[] = [];
   /**
    * For each node, the index of the last group in which it took part, and of the last in which its
    * state changed.
    */
   const positions = new Map<NodeId, { acted: number; changed: number; state: unknown }>();
-  const sentAfter = new Map<OrderedEvent | null, number>();
+  const senderGroupByEvent = new Map<OrderedEvent | null, number>();
   for (const ordered of order) {
     const { nodeId, fact, after, before } = ordered.event;
     const position = positions.get(nodeId) ?? { acted: 0, changed: 0, state: before };
     positions.set(nodeId, position);
-    sentAfter.set(ordered, position.acted);
+    senderGroupByEvent.set(ordered, position.acted);
     for (const eventStep of stepsByEvent.get(ordered) ?? []) {
       const isChange = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
       // Without its sender's trace, any earlier step may be the cause of a message.
-      const cause =
-        fact.kind === "receive" ? (sentAfter.get(ordered.partner) ?? groups.length - 1) : 0;
-      const earliest = Math.max(cause, isChange ? position.acted : position.changed);
+      const causeGroup =
+        fact.kind === "receive"
+          ? (senderGroupByEvent.get(ordered.partner) ?? groups.length - 1)
+          : 0;
+      const earliestGroup = Math.max(causeGroup, isChange ? position.acted : position.changed);
       const at =
-        eventStep.isImplied === true ? position.acted : addToGroup(groups, eventStep, earliest);
+        eventStep.isImplied === true
+          ? position.acted
+          : addToGroup(groups, eventStep, earliestGroup);
       position.acted = Math.max(position.acted, at);
       if (!isChange) continue;
       groups[at]?.changes.push(eventStep);
@@ -95,14 +102,17 @@ function groupSteps(order: readonly OrderedEvent[], all: readonly EventStep[]): 
   return groups;
 }
 
-/** Adds `eventStep` to a group from `earliest` on, or to a new one, and returns that group's index. */
-function addToGroup(groups: Group[], eventStep: EventStep, earliest: number): number {
+/**
+ * Adds `eventStep` to a matching group whose index is at least `earliestGroup`, or else to a new
+ * group. Returns that group's index.
+ */
+function addToGroup(groups: Group[], eventStep: EventStep, earliestGroup: number): number {
   const at = groups.findLastIndex(
     ({ members }) => members[0].alike?.kind === eventStep.alike?.kind,
   );
   const members: EventStep[] = groups[at]?.members ?? [];
   const isRetry = members.some(({ alike }) => alike?.nodeId === eventStep.alike?.nodeId);
-  if (eventStep.alike === undefined || isRetry || at < earliest) {
+  if (eventStep.alike === undefined || isRetry || at < earliestGroup) {
     return groups.push({ members: [eventStep], changes: [] }) - 1;
   }
   members.push(eventStep);

@@ -20,14 +20,15 @@ export interface Delivery {
 /** Null if the event is not a message. */
 export function toDelivery({ event, partner }: OrderedEvent): Delivery | null {
   if (!isMessageEvent(event)) return null;
-  const other = partner !== null && isMessageEvent(partner.event) ? partner.event : null;
-  const [send, receipt] = event.fact.kind === "send" ? [event, other] : [other, event];
+  const partnerEvent = partner !== null && isMessageEvent(partner.event) ? partner.event : null;
+  const [send, receipt] =
+    event.fact.kind === "send" ? [event, partnerEvent] : [partnerEvent, event];
   return { ...messageEndpoints(event), message: event.fact.message, send, receipt };
 }
 
 /**
- * The step for a message: at its receipt, or at its send if no trace shows it arriving.
- *
+ * Builds the playback step for a message. The step is placed at the receive event, or at the send
+ * event if no trace shows the message arriving.
  * @param describe - describes the message and its effect on the recipient
  */
 export function messageStep(
@@ -137,8 +138,8 @@ export type VerbPhrase = readonly [singular: string, plural: string];
 export function joinByPhrase(nodes: readonly (readonly [NodeId, VerbPhrase])[]): string {
   return [...Map.groupBy(nodes, ([, [singular]]) => singular)]
     .map(
-      ([singular, same]) =>
-        `${formatList(same.map(([id]) => id).sort())} ${same[1]?.[1][1] ?? singular}`,
+      ([singular, nodesWithPhrase]) =>
+        `${formatList(nodesWithPhrase.map(([id]) => id).sort())} ${nodesWithPhrase[1]?.[1][1] ?? singular}`,
     )
     .join("; ");
 }

@@ -27,8 +27,8 @@ export interface LogEnd {
 export interface NodeDetail extends LogEnd {
   readonly leaderId: NodeId | null;
   /**
-   * On a leader, this may be ahead of the event's commit index, which advances as entries are
-   * applied.
+   * The Raft core's commit index. On a leader it may be ahead of `NodeSnapshot.commitIndex`, which
+   * advances only as entries are applied.
    */
   readonly commitIndex: number;
   readonly durableIndex: number;
@@ -40,7 +40,10 @@ export interface NodeDetail extends LogEnd {
   readonly round: ReadRound | null;
 }
 
-/** A round in which a leader has its leadership confirmed (Diss. §6.4). */
+/**
+ * A heartbeat round with which a leader confirms its leadership before it serves reads (Diss.
+ * §6.4).
+ */
 export interface ReadRound {
   readonly requestIds: readonly number[];
   readonly confirmedBy: readonly NodeId[];
@@ -76,11 +79,14 @@ function pendingReadRound(core: RaftCore, clientReads: ReadonlySet<number>): Rea
     reads
       .filter((one) => one.from !== null || clientReads.has(one.requestId))
       .map((one) => one.requestId);
-  const [requestIds, next] = [externalReadIds(roundInFlight.reads), externalReadIds(waitingReads)];
+  const [requestIds, nextRoundIds] = [
+    externalReadIds(roundInFlight.reads),
+    externalReadIds(waitingReads),
+  ];
   // A read that arrived after this round began must wait for the next round, so it has no
   // confirmations yet.
   if (requestIds.length === 0) {
-    return next.length === 0 ? null : { requestIds: next, confirmedBy: [] };
+    return nextRoundIds.length === 0 ? null : { requestIds: nextRoundIds, confirmedBy: [] };
   }
   const confirmed = progress.filter(({ plain }) => plain.ackedRound >= roundInFlight.round);
   return { requestIds, confirmedBy: confirmed.map(({ plain }) => plain.id) };
@@ -90,20 +96,22 @@ function captureLogTail(
   nodeId: NodeId,
   core: RaftCore,
   firstLogIndex: number,
-  known: LogEnd["log"],
+  previousLog: LogEnd["log"],
 ): LogEnd["log"] {
   const first = Math.max(firstLogIndex, core.lastLogIndex - ENTRIES_SHOWN + 1);
-  const offset = known[0]?.index ?? 0;
+  const offset = previousLog[0]?.index ?? 0;
   const log: LoggedEntry[] = [];
   for (let index = first; index <= core.lastLogIndex; index++) {
-    const [entry, same] = [core.entryAt(index), known[index - offset]];
+    const [entry, previousEntry] = [core.entryAt(index), previousLog[index - offset]];
     if (entry === null) break;
     const { term } = entry;
     log.push(
-      same?.term === term ? same : { nodeId, index, term, kind: classifyEntry(entry, log, core) },
+      previousEntry?.term === term
+        ? previousEntry
+        : { nodeId, index, term, kind: classifyEntry(entry, log, core) },
     );
   }
-  return log.length === known.length && log.at(-1) === known.at(-1) ? known : log;
+  return log.length === previousLog.length && log.at(-1) === previousLog.at(-1) ? previousLog : log;
 }
 
 function classifyEntry(

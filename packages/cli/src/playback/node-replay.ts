@@ -20,8 +20,9 @@ export interface Decisions {
 }
 
 /**
- * The kinds of effects (outputs of the Raft core) that are compared with the recorded ones: those
- * that playback shows, or that confirm a decision. `dice` is a random draw.
+ * The kinds of effects (outputs of the Raft core) that are compared with the recorded ones. They
+ * are those that playback shows, or that confirm a decision. A `dice` effect records a random
+ * number that the core drew.
  */
 const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 
@@ -158,9 +159,13 @@ export class NodeReplay {
     const name = state.role === "preCandidate" ? "pre-candidate" : state.role;
     const sentence = `${id} is now a ${name} in term ${state.term}.`;
     // A pre-vote and a resignation belong to the election of the next term.
-    const isNext = role === "preCandidate" || (term === before.term && before.role !== "candidate");
-    const turn = { turn: TRANSITION_BY_ROLE[state.role], term: state.term + (isNext ? 1 : 0) };
-    return { transitions: [{ ...turn, sentence, before }], refusal: null };
+    const belongsToNextTerm =
+      role === "preCandidate" || (term === before.term && before.role !== "candidate");
+    const transition = {
+      turn: TRANSITION_BY_ROLE[state.role],
+      term: state.term + (belongsToNextTerm ? 1 : 0),
+    };
+    return { transitions: [{ ...transition, sentence, before }], refusal: null };
   }
 
   #applyStoreEffect([, , changes, ...entries]: Row): void {
@@ -194,7 +199,10 @@ function replayMatches(replay: CoreReplay, input: Row, effects: readonly Row[]):
   );
 }
 
-/** Versions encode configurations differently, so the text in rows with entries may differ. */
+/**
+ * Whether a replayed row equals the recorded one. In rows that carry log entries, text cells are
+ * not compared, because releases encode configuration entries differently.
+ */
 function rowsMatch(row: Row, other: Row = []): boolean {
   const hasEntries = row[0] === "store" || row[0] === "apply" || row[3] === "AppendEntries";
   return (
@@ -219,8 +227,8 @@ function captureState(id: NodeId, core: RaftCore, commitIndex: number): NodeSnap
 }
 
 /**
- * In a joint configuration, `needed` is the votes so far plus those missing for a majority of each
- * half.
+ * Counts a candidate's votes. In a joint configuration, `needed` is the votes so far plus the
+ * fewest further votes that would give a majority of both the old and the new voters.
  */
 function tallyVotes(core: RaftCore): NodeSnapshot["votes"] {
   if (core.role !== "candidate" && core.role !== "preCandidate") return null;
@@ -228,10 +236,15 @@ function tallyVotes(core: RaftCore): NodeSnapshot["votes"] {
   const from = allVoters(core.configuration).filter((id) => votes.get(id) === true);
   const { voters, votersOutgoing } = core.configuration;
   if (votersOutgoing.length === 0) return { from, needed: majorityOf(voters.length) };
-  const lacking = [voters, votersOutgoing].map(
+  const missingVotes = [voters, votersOutgoing].map(
     (half) => majorityOf(half.length) - half.filter((id) => from.includes(id)).length,
   );
-  const shared = voters.filter((id) => votersOutgoing.includes(id) && !from.includes(id));
-  const sum = lacking.reduce((total, count) => total + count);
-  return { from, needed: from.length + Math.max(0, ...lacking, sum - shared.length) };
+  const remainingSharedVoters = voters.filter(
+    (id) => votersOutgoing.includes(id) && !from.includes(id),
+  );
+  const sum = missingVotes.reduce((total, count) => total + count);
+  return {
+    from,
+    needed: from.length + Math.max(0, ...missingVotes, sum - remainingSharedVoters.length),
+  };
 }

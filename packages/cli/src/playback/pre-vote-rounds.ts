@@ -5,6 +5,7 @@ import { joinByPhrase, toDelivery, type VerbPhrase, describeRefusal } from "./me
 import { isTransition } from "./trace-event.ts";
 
 interface Round {
+  /** The sentence that introduces the round. */
   readonly opening: string;
   readonly term: number;
   /** How many times the pre-candidate has sent its requests. */
@@ -16,16 +17,19 @@ interface Round {
   last: EventStep;
 }
 
-/** Replaces each round of pre-votes and its retries with one step, at its end, without late replies. */
+/**
+ * Replaces each round of pre-votes, including its retries, with one summary step placed where the
+ * round ends. Replies that arrive after that are omitted.
+ */
 export function withFoldedPreVotes(
   order: readonly OrderedEvent[],
-  all: readonly EventStep[],
+  eventSteps: readonly EventStep[],
 ): EventStep[] {
-  const stepByEvent = new Map(all.map((eventStep) => [eventStep.ordered, eventStep]));
+  const stepByEvent = new Map(eventSteps.map((eventStep) => [eventStep.ordered, eventStep]));
   const rounds: Round[] = [];
-  const current = new Map<NodeId, Round>();
+  const roundByCandidate = new Map<NodeId, Round>();
   const roundByEvent = new Map<OrderedEvent | null, Round | undefined>();
-  const open = (id: NodeId, opening: string, last: EventStep): Round => {
+  const startRound = (id: NodeId, opening: string, last: EventStep): Round => {
     const round = {
       opening,
       term: last.ordered.event.term,
@@ -35,27 +39,27 @@ export function withFoldedPreVotes(
       last,
     };
     rounds.push(round);
-    current.set(id, round);
+    roundByCandidate.set(id, round);
     return round;
   };
   for (const ordered of order) {
     const { nodeId, before } = ordered.event;
     const [eventStep, delivery] = [stepByEvent.get(ordered), toDelivery(ordered)];
-    roundByEvent.set(ordered, current.get(nodeId));
+    roundByEvent.set(ordered, roundByCandidate.get(nodeId));
     if (eventStep === undefined) continue;
     if (isTransition(ordered.event, "preVote")) {
-      const round = before.role === "preCandidate" ? current.get(nodeId) : undefined;
-      if (round === undefined) open(nodeId, eventStep.step.sentence, eventStep);
+      const round = before.role === "preCandidate" ? roundByCandidate.get(nodeId) : undefined;
+      if (round === undefined) startRound(nodeId, eventStep.step.sentence, eventStep);
       else [round.tries, round.last] = [round.tries + 1, eventStep];
     } else if (delivery?.message.type === "PreVote") {
       const { from, to, message } = delivery;
-      let round = roundByEvent.get(ordered.partner) ?? current.get(from);
+      let round = roundByEvent.get(ordered.partner) ?? roundByCandidate.get(from);
       // Without the sender's trace, a round is known only by its term.
       if (round?.term !== message.term) {
-        round = open(from, `${from} asks for pre-votes in term ${message.term}.`, eventStep);
+        round = startRound(from, `${from} asks for pre-votes in term ${message.term}.`, eventStep);
       }
       round.requests.set(to, eventStep);
-    } else if (!addToRound(current, eventStep)) continue;
+    } else if (!addToRound(roundByCandidate, eventStep)) continue;
     stepByEvent.delete(ordered);
   }
   for (const round of rounds) stepByEvent.set(round.last.ordered, summarizeRound(round));
@@ -63,10 +67,10 @@ export function withFoldedPreVotes(
 }
 
 /** Adds a reply or the end of a campaign to its round. False if `eventStep` stays a step of its own. */
-function addToRound(current: ReadonlyMap<NodeId, Round>, eventStep: EventStep): boolean {
+function addToRound(roundByCandidate: ReadonlyMap<NodeId, Round>, eventStep: EventStep): boolean {
   const { nodeId, before, after } = eventStep.ordered.event;
   const delivery = toDelivery(eventStep.ordered);
-  const round = current.get(delivery?.to ?? nodeId);
+  const round = roundByCandidate.get(delivery?.to ?? nodeId);
   if (delivery === null) {
     if (round === undefined || !endsCampaign(eventStep.ordered)) return false;
   } else {

@@ -3,7 +3,10 @@ import { ClusterTraces } from "./cluster-traces.ts";
 import type { Episode, EpisodeSource } from "./episode.ts";
 import { EpisodeStore } from "./episode-store.ts";
 
-/** The recorder reads every node's trace four times a second. */
+/**
+ * How often to look for a new write episode. It matches the recorder, which reads every node's
+ * trace four times a second.
+ */
 const WRITE_INTERVAL_MS = 250;
 /** This long after a change of leader, the recorder has read every node's trace of the election. */
 const SETTLING_MS = 2000;
@@ -15,7 +18,7 @@ const SETTLING_MS = 2000;
 export class RecordedEpisodes implements EpisodeSource {
   readonly #traces = new ClusterTraces();
   readonly #store = new EpisodeStore();
-  #last: ClusterMoment | null = null;
+  #latestState: ClusterMoment | null = null;
   #electionsDueMs = Infinity;
   #writeDueMs = 0;
   #lastWrites: readonly unknown[] = [];
@@ -35,10 +38,10 @@ export class RecordedEpisodes implements EpisodeSource {
 
   /** Notes the cluster's state after an `input` line. */
   addClusterState(now: ClusterMoment): void {
-    if (now.cluster.timeline.leaderPeriods !== this.#last?.cluster.timeline.leaderPeriods) {
+    if (now.cluster.timeline.leaderPeriods !== this.#latestState?.cluster.timeline.leaderPeriods) {
       this.#electionsDueMs = Math.min(this.#electionsDueMs, now.atMs + SETTLING_MS);
     }
-    this.#last = now;
+    this.#latestState = now;
     this.#store.note(now.cluster, now.atMs);
     this.#traces.estimateSkew(now.atMs);
     if (now.atMs >= this.#electionsDueMs) {
@@ -63,9 +66,9 @@ export class RecordedEpisodes implements EpisodeSource {
   }
 
   #catchUp(): void {
-    if (this.#last === null || !this.#hasNewLines) return;
+    if (this.#latestState === null || !this.#hasNewLines) return;
     this.#hasNewLines = false;
-    const { atMs, cluster } = this.#last;
+    const { atMs, cluster } = this.#latestState;
     this.#store.addElections(this.#traces, cluster.timeline.leaderPeriods, atMs);
     this.#addWrite(atMs);
   }

@@ -3,11 +3,20 @@ import type { NodeSnapshot } from "./episode.ts";
 import type { NodeReplay } from "./node-replay.ts";
 import { type MessageFact, isMessageEvent, type Message, type TraceEvent } from "./trace-event.ts";
 
-/** About thirty ordinary elections, or a minute without a quorum. */
+/**
+ * The election events kept per node: enough for about thirty ordinary elections, or a minute
+ * without a quorum.
+ */
 const ELECTION_EVENTS_MAX = 1000;
-/** Enough for the traces of busy nodes to overlap, although they are read at different times. */
+/**
+ * The write events kept per node. Traces are read at different times, and this is enough for all
+ * nodes of a busy cluster to still have events of the same write.
+ */
 export const WRITE_EVENTS_MAX = 4000;
-/** How many of a new leader's probes for a matching entry are retained, per follower. */
+/**
+ * A new leader probes each follower's log for a matching entry. This many probes are retained per
+ * follower.
+ */
 const PROBES_MAX = 3;
 
 /**
@@ -17,13 +26,16 @@ const PROBES_MAX = 3;
 export class RetainedEvents {
   elections: TraceEvent[] = [];
   writes: TraceEvent[] = [];
-  /** Which of the first messages of `#term` were already retained. */
+  /**
+   * Only a new leader's first few messages on each link are retained. This tracks the ones retained
+   * so far in `#term`.
+   */
   readonly #seen = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
   readonly #highestIndexes = new Map<NodeId, number>();
   #term = 0;
-  #settledTerm = 0;
-  #joinedTerm = 0;
+  #finishedElectionTerm = 0;
+  #firstEntryStoredTerm = 0;
   /**
    * How many of the last election events were derived by replaying the trace on a Raft core, and
    * have not yet been checked against the outputs that the node recorded.
@@ -54,9 +66,10 @@ export class RetainedEvents {
 
   addToWrites(event: TraceEvent): void {
     const { writes } = this;
-    // Of proposals that arrive together, only the last write is offered for playback.
-    const isOffered = event.fact.kind === "propose" && event.fact.isClientWrite !== false;
-    if (isOffered && writes.at(-1)?.fact.kind === "propose") writes.pop();
+    // Of consecutive client writes, keep only the last, which is the one that the user can play
+    // back.
+    const isClientWrite = event.fact.kind === "propose" && event.fact.isClientWrite !== false;
+    if (isClientWrite && writes.at(-1)?.fact.kind === "propose") writes.pop();
     writes.push(event);
     if (writes.length > 2 * WRITE_EVENTS_MAX) this.writes = writes.slice(-WRITE_EVENTS_MAX);
   }
@@ -86,7 +99,7 @@ export class RetainedEvents {
         return message.term + 1;
       case "AppendEntries":
       case "AppendEntriesReply":
-        if (message.term === this.#settledTerm) return null;
+        if (message.term === this.#finishedElectionTerm) return null;
         return message.term === term && this.#isFirstExchange(`${kind} ${peer}`, message, node)
           ? message.term
           : null;
@@ -116,14 +129,15 @@ export class RetainedEvents {
   }
 
   /**
-   * A trace starts, at the beginning or after a gap. The election of `settledTerm` is over, and this
-   * node has already stored the first entry of `joinedTerm`.
+   * Call when a trace starts, or resumes after a gap.
+   * @param finishedElectionTerm - a term whose election was already over at that point
+   * @param firstEntryStoredTerm - a term whose first entry this node had already stored
    */
-  restart(settledTerm: number, joinedTerm: number): void {
+  restart(finishedElectionTerm: number, firstEntryStoredTerm: number): void {
     this.#unconfirmedCount = 0;
-    this.#joinedTerm = joinedTerm;
+    this.#firstEntryStoredTerm = firstEntryStoredTerm;
     this.#term = -1;
-    this.#settledTerm = settledTerm;
+    this.#finishedElectionTerm = finishedElectionTerm;
   }
 
   /**
@@ -142,7 +156,11 @@ export class RetainedEvents {
     if (message.type !== "AppendEntriesReply") return false;
     if (!message.success) return this.#isNew(`no ${link}`, message.prevLogIndex, PROBES_MAX);
     const { term, matchIndex } = message;
-    return term !== this.#joinedTerm && node.hasEntry(matchIndex, term) && this.#isNew(link, 0, 1);
+    return (
+      term !== this.#firstEntryStoredTerm &&
+      node.hasEntry(matchIndex, term) &&
+      this.#isNew(link, 0, 1)
+    );
   }
 
   #isNew(kind: string, variant: number, max: number): boolean {

@@ -77,8 +77,8 @@ export interface TraceEvent<F extends Fact = Fact> {
   readonly detail?: NodeDetail | undefined;
   readonly detailBefore?: NodeDetail | undefined;
   /**
-   * Also only in `events`: the last message of this type in the same direction on this link, in
-   * this term.
+   * The previous message of the same type and term in the same direction on this link. Set only in
+   * a {@link NodeRecord}'s `events`.
    */
   readonly previous?: Message | undefined;
   /** This election attempt failed: the old leader was still active an election timeout later. */
@@ -103,7 +103,10 @@ export interface NodeRecord {
   /** All of its latest events, even heartbeats. Empty unless they were asked for. */
   readonly events: readonly TraceEvent[];
   readonly spans: readonly Span[];
-  /** How far its clock is ahead of the reader's, if that is large enough to be certain; else 0. */
+  /**
+   * How far the node's clock is ahead of the clock of the process that read the trace. 0 if the
+   * difference is too small to measure reliably.
+   */
   readonly skewMs: number;
   /** The estimate behind {@link skewMs}, however small. Null if there is none. */
   readonly aheadMs: number | null;

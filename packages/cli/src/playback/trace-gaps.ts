@@ -87,15 +87,17 @@ export class Coverage {
   }
 
   /**
-   * Whether the trace of `id` covers the episode if the traces are aligned by the times at which
-   * they were read. This is a fallback: alignment by message times may bound a clock's skew on one
-   * side only, which misplaces a whole trace.
+   * Whether the trace of `id` covers the episode when clock skew is estimated from the times at
+   * which the traces were read. This is a fallback for {@link covers}, which estimates skew from
+   * message times. That estimate can be far off if messages went in only one direction.
    */
   #coversOnReaderClock(id: NodeId): boolean {
-    const ahead = new Map(this.#traces.records.map(({ nodeId, aheadMs }) => [nodeId, aheadMs]));
-    const ownMs = ahead.get(id) ?? 0;
+    const skewByNode = new Map(
+      this.#traces.records.map(({ nodeId, aheadMs }) => [nodeId, aheadMs]),
+    );
+    const ownSkewMs = skewByNode.get(id) ?? 0;
     const times = this.#order.map(
-      ({ event }) => event.atMs - (ahead.get(event.nodeId) ?? 0) + ownMs,
+      ({ event }) => event.atMs - (skewByNode.get(event.nodeId) ?? 0) + ownSkewMs,
     );
     return this.#spansOf(id).some(({ fromMs, toMs }) =>
       times.every((atMs) => (fromMs ?? 0) <= atMs + SLACK_MS && toMs >= atMs - SLACK_MS),
@@ -122,8 +124,8 @@ export class Coverage {
 
 /** The state after a node's last event before `atMs`; null if it may have changed unnoticed. */
 function stateAt({ elections, writes, spans }: NodeRecord, atMs: number): NodeSnapshot | null {
-  const [electionEvent, write] = [elections, writes].map((all) =>
-    all.findLast((one) => one.atMs <= atMs),
+  const [electionEvent, write] = [elections, writes].map((events) =>
+    events.findLast((one) => one.atMs <= atMs),
   );
   if (write === undefined && writes.length >= WRITE_EVENTS_MAX) return null;
   const last =

@@ -59,7 +59,10 @@ export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
   }
 }
 
-/** The message of a `send` or `receive` row, with the guarantees of the wire decoder. */
+/**
+ * Parses the message of a `send` or `receive` row, and validates it as if it had arrived over the
+ * network.
+ */
 export function checkedMessage(cells: Row): RaftMessage {
   const message = messageOf(cells);
   // AppendEntries and their replies make up almost all of a busy trace. For speed, they are checked

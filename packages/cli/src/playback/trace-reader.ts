@@ -40,10 +40,16 @@ export class TraceReader {
   /** Messages that are sent only once the disk write that they depend on is durable. */
   #deferred: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
   #durableSequence: number;
-  #before: NodeSnapshot;
-  /** The term whose leader the node has heard from since the last tick. */
+  #stateBeforeEvent: NodeSnapshot;
+  /**
+   * The term of the leader that the node has heard from since the last tick. Null if it has heard
+   * from none.
+   */
   #leaderContactTerm: number | null = null;
-  /** The last term whose first commit was noted. */
+  /**
+   * The last term in which the node is known to have committed an entry. Only a leader's first
+   * commit in a term becomes an election event.
+   */
   #committedTerm: number;
 
   constructor(
@@ -64,7 +70,7 @@ export class TraceReader {
     this.#node = node;
     this.#events = events;
     this.#detailed = detailed;
-    this.#before = node.state;
+    this.#stateBeforeEvent = node.state;
     this.#durableSequence = parseUint(nextSequence) - (inFlight === null ? 1 : 2);
     this.#committedTerm = node.hasEntry(commitIndex, term) ? term : 0;
     const isLeader = role === "leader";
@@ -84,10 +90,10 @@ export class TraceReader {
     }
     for (let at = 0; at < rows.length;) {
       const row = rows[at] ?? [];
-      const first = (at += 1);
+      const firstEffectIndex = (at += 1);
       while (isEffect(rows[at]?.[0])) at += 1;
       if (row[0] === "time") this.#readTime(row, rows[at]?.[0] === "tick");
-      else this.#readInput(row, rows.slice(first, at));
+      else this.#readInput(row, rows.slice(firstEffectIndex, at));
     }
     this.span.toTerm = this.#node.state.term;
     this.span.toMs = this.#clock.nowMs ?? 0;
@@ -100,21 +106,21 @@ export class TraceReader {
 
   #readInput(row: Row, effects: readonly Row[]): void {
     const node = this.#node;
-    const [kind, first] = row;
+    const [kind, firstArgument] = row;
     if (kind === "tick") this.#tick();
-    if (kind === "peerDown") this.#downPeers.add(parseNodeId(first));
+    if (kind === "peerDown") this.#downPeers.add(parseNodeId(firstArgument));
     if (kind === "snapshotReceived") checkedMessage(row.slice(2));
     const message = kind === "receive" ? checkedMessage(row.slice(2)) : null;
     const durableIndex = node.core?.durableIndex ?? 0;
-    this.#before = node.state;
+    this.#stateBeforeEvent = node.state;
     const decisions = node.step(row, message, effects);
-    if (message !== null) this.#receive(parseNodeId(first), message, decisions);
+    if (message !== null) this.#receive(parseNodeId(firstArgument), message, decisions);
     for (const [at, transition] of decisions.transitions.entries()) {
-      this.#before = transition.before;
+      this.#stateBeforeEvent = transition.before;
       this.#addTransition(transition, decisions.transitions[at + 1]?.before);
     }
-    if (kind === "persisted") this.#persisted(parseUint(first), durableIndex);
-    if (kind === "readIndex" && first === true) this.#clientRead();
+    if (kind === "persisted") this.#persisted(parseUint(firstArgument), durableIndex);
+    if (kind === "readIndex" && firstArgument === true) this.#clientRead();
     this.#readEffects(row, effects);
   }
 
@@ -140,14 +146,18 @@ export class TraceReader {
   }
 
   #readResult(row: Row, result: Row): void {
-    const [kind, first] = row;
+    const [kind, firstArgument] = row;
     if (kind === "propose") {
       this.#propose(row, result);
     } else if (kind === "snapshotTaken" && result[1] !== "null") {
-      this.#addDetailEvent({ kind: "snapshot", index: parseUint(first), from: null });
+      this.#addDetailEvent({ kind: "snapshot", index: parseUint(firstArgument), from: null });
     } else if (kind === "snapshotReceived" && result[1] === "true") {
       const index = (checkedMessage(row.slice(2)) as InstallSnapshot).lastIncludedIndex;
-      this.#addDetailEvent({ kind: "snapshot", index: parseUint(index), from: parseNodeId(first) });
+      this.#addDetailEvent({
+        kind: "snapshot",
+        index: parseUint(index),
+        from: parseNodeId(firstArgument),
+      });
     }
   }
 
@@ -210,7 +220,7 @@ export class TraceReader {
 
   #addMessageEvent(fact: MessageFact, after: NodeSnapshot = this.#node.state): void {
     const events = this.#events;
-    const isNewTerm = this.#before.term < after.term;
+    const isNewTerm = this.#stateBeforeEvent.term < after.term;
     const electionTerm = events.electionTermFor(fact, this.#node);
     const isWrite = events.advancesWrites(fact, this.#node);
     if (electionTerm === null && !isWrite && !isNewTerm) return this.#addDetailEvent(fact, after);
@@ -221,9 +231,9 @@ export class TraceReader {
     }
   }
 
-  #propose([, bytes, mark]: Row, [, index]: Row): void {
+  #propose([, bytes, clientWriteFlag]: Row, [, index]: Row): void {
     if (typeof index !== "number") return;
-    const isClientWrite = typeof mark === "boolean" ? mark : null;
+    const isClientWrite = typeof clientWriteFlag === "boolean" ? clientWriteFlag : null;
     this.#addWriteEvent({
       kind: "propose",
       index: parseUint(index),
@@ -234,8 +244,9 @@ export class TraceReader {
 
   #persisted(sequence: number, durableIndexBefore: number): void {
     const { core, state } = this.#node;
-    // If the replay has diverged, there is no core. The known log then ends with this write, so its
-    // last index is the durable one.
+    // If the replay has diverged from the trace, there is no Raft core to ask for the durable
+    // index. Use the last log index instead, which then comes from the disk write that has just
+    // finished.
     const index = parseUint(core?.durableIndex ?? state.lastIndex);
     if (index > durableIndexBefore) this.#addWriteEvent({ kind: "persisted", index });
     const waiting = this.#deferred;
@@ -259,10 +270,10 @@ export class TraceReader {
     this.#committedTerm = term;
     const noopIndex = parseUint(entries.find((_, at) => at % 3 === 0 && entries[at + 1] === term));
     const names = holders.filter(([, stored]) => stored >= noopIndex).map(([voter]) => voter);
-    const where = hasQuorum(configuration, (voter) => names.includes(voter))
+    const storedByClause = hasQuorum(configuration, (voter) => names.includes(voter))
       ? `, which ${formatList(names)} ${names.length === 1 ? "has" : "have"} stored,`
       : "";
-    const sentence = `${id} commits entry ${noopIndex}${where} and with it every earlier entry.`;
+    const sentence = `${id} commits entry ${noopIndex}${storedByClause} and with it every earlier entry.`;
     this.#addTransition({ turn: "committed", term, sentence });
   }
 
@@ -286,8 +297,8 @@ export class TraceReader {
   }
 
   #createEvent(fact: Fact, term: number, after: NodeSnapshot): TraceEvent {
-    const before = this.#before;
-    this.#before = after;
+    const before = this.#stateBeforeEvent;
+    this.#stateBeforeEvent = after;
     const { id: nodeId, configuration, core } = this.#node;
     const { nowMs } = this.#clock;
     const event = { nodeId, atMs: nowMs ?? 0, term, fact, before, after, configuration };

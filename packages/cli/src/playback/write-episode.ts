@@ -15,7 +15,10 @@ import { isMessageEvent, type TraceEvent, type Traces } from "./trace-event.ts";
 import { Coverage } from "./trace-gaps.ts";
 import { carriesEntry, eventsForWrite, type Write } from "./write-events.ts";
 
-/** The steps of one command from its proposal until it is applied. `atMs` is on the nodes' clocks. */
+/**
+ * Builds an episode (a list of steps to replay) that follows one command from its proposal until it
+ * is applied. The result's `atMs` is on the nodes' clocks.
+ */
 export function writeEpisode(traces: Traces, write: Write): Episode {
   const { order, shifts } = causalOrder(eventsForWrite(traces.records, write), traces.records);
   const coverage = new Coverage(traces, "write", order, shifts);
@@ -59,8 +62,8 @@ function describeMessage({ from, to, message }: Delivery, { index }: Write): str
   const { prevLogIndex, lastIndex, leaderCommit } = message;
   const batch = entriesText(prevLogIndex + 1, lastIndex);
   const batchClause = lastIndex - prevLogIndex > 1 ? `, in a batch of ${batch}` : "";
-  const state = leaderCommit >= index ? ", which is already committed," : "";
-  return `${from} sends entry ${index}${state} to ${to}${batchClause}`;
+  const committedClause = leaderCommit >= index ? ", which is already committed," : "";
+  return `${from} sends entry ${index}${committedClause} to ${to}${batchClause}`;
 }
 
 /**

@@ -4,8 +4,8 @@ import type { MessageFact, Message, NodeRecord, TraceEvent } from "./trace-event
 import { isMessageEvent, messageKey } from "./trace-event.ts";
 
 /**
- * When choosing a write to replay, those this close to the last one are considered too: traces are
- * read at slightly different times, so the very last write may be in only one trace.
+ * Writes within this time of the last write are also candidates for replay. Traces are read at
+ * slightly different times, so the very last write may be in only one trace.
  */
 const CANDIDATE_WINDOW_MS = 500;
 
@@ -19,13 +19,17 @@ export interface Write {
   readonly isFromClient: boolean;
 }
 
-/** Among the last writes, the latest one that the most traces show from arrival to apply. */
+/**
+ * Picks a recent write to replay. It prefers the write that the most nodes' traces show completely,
+ * from arrival until it is applied, and the later one in a tie.
+ */
 export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
-  // Where a leader's trace marks the clients' writes, the other entries of its term are left out.
+  // If a leader's trace flags which proposals are client writes, only those are candidates in its
+  // term.
   const markedTerms = new Set(
     records.flatMap(({ writes }) => writes.filter(hasClientWriteFlag)).map(({ term }) => term),
   );
-  const lists = records.map(({ writes, skewMs }) =>
+  const writesPerNode = records.map(({ writes, skewMs }) =>
     writes
       .filter(({ term, fact }) =>
         fact.kind === "propose"
@@ -35,24 +39,28 @@ export function latestWrite(records: readonly NodeRecord[], untilMs: number): Wr
       .flatMap((event) => toWrites(event, event.atMs - skewMs))
       .filter(({ atMs }) => atMs <= untilMs),
   );
-  const term = Math.max(0, ...lists.map((writes) => writes.at(-1)?.term ?? 0));
-  const [preferred, ...others] = [
-    ...lists.filter((writes, at) => writes.at(-1)?.leaderId === records[at]?.nodeId),
-    ...lists.toSorted((a, b) => (b.at(-1)?.index ?? 0) - (a.at(-1)?.index ?? 0)),
+  const term = Math.max(0, ...writesPerNode.map((writes) => writes.at(-1)?.term ?? 0));
+  const [preferredNodeWrites, ...otherNodesWrites] = [
+    ...writesPerNode.filter((writes, at) => writes.at(-1)?.leaderId === records[at]?.nodeId),
+    ...writesPerNode.toSorted((a, b) => (b.at(-1)?.index ?? 0) - (a.at(-1)?.index ?? 0)),
   ].filter((writes) => writes.at(-1)?.term === term);
-  const last = preferred?.at(-1);
-  if (preferred === undefined || last === undefined) return null;
+  const last = preferredNodeWrites?.at(-1);
+  if (preferredNodeWrites === undefined || last === undefined) return null;
   const ranges = records.map(({ writes }) => appliedRange(writes, term));
   const countCoveringTraces = ({ index }: Write): number =>
     ranges.filter(([first, end]) => first < index && index <= end).length;
-  // A leader's trace may end before its last writes.
-  const newest = others
+  // The leader's trace may end before its last writes, so also consider later writes in the other
+  // traces.
+  const laterWrites = otherNodesWrites
     .flatMap((writes) => writes.at(-1) ?? [])
     .filter((one) => one.index > last.index);
-  return [...preferred, ...newest.filter((one) => one.atMs > last.atMs + CANDIDATE_WINDOW_MS)]
+  return [
+    ...preferredNodeWrites,
+    ...laterWrites.filter((one) => one.atMs > last.atMs + CANDIDATE_WINDOW_MS),
+  ]
     .filter(
-      (write, _, all) =>
-        write.term === term && write.atMs >= (all.at(-1)?.atMs ?? 0) - CANDIDATE_WINDOW_MS,
+      (write, _, candidates) =>
+        write.term === term && write.atMs >= (candidates.at(-1)?.atMs ?? 0) - CANDIDATE_WINDOW_MS,
     )
     .reduce((best, write) =>
       countCoveringTraces(write) >= countCoveringTraces(best) ? write : best,
@@ -70,7 +78,7 @@ function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
   }
   if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
   const { lastCommand: index, prevLogTerm } = fact.message;
-  // A new leader also sends the commands of earlier terms.
+  // Skip a message that may carry commands of earlier terms, which a new leader also sends.
   return index === null || prevLogTerm < term
     ? []
     : [{ index, term, leaderId: fact.peer, atMs, isFromClient: false }];
@@ -96,7 +104,7 @@ export function eventsForWrite(
 ): EventsByNode {
   // Filter first for speed: this runs four times per second of a recording, and nearly all retained
   // events precede the entry.
-  const all = new Map(
+  const relevantEventsByNode = new Map(
     records.map(({ nodeId, writes }) => [
       nodeId,
       writes.filter((event) => event.term === term && event.after.lastIndex >= index),
@@ -110,7 +118,7 @@ export function eventsForWrite(
       kind: MessageFact["kind"],
       peer: NodeId,
     ): TraceEvent<MessageFact>[] =>
-      (all.get(id) ?? [])
+      (relevantEventsByNode.get(id) ?? [])
         .filter(isMessageEvent)
         .filter(({ fact }) => fact.kind === kind && fact.peer === peer && matches(fact.message));
     const [receipt] = messageEvents(to, "receive", from);
@@ -120,24 +128,28 @@ export function eventsForWrite(
       messageEvents(from, "send", to).find((send) => key === undefined || messageKey(send) === key),
     );
   };
-  const peers = (all.get(leaderId) ?? []).filter(isMessageEvent).map(({ fact }) => fact.peer);
-  for (const id of new Set([...all.keys(), ...peers])) {
-    const events = all.get(id) ?? [];
+  const peers = (relevantEventsByNode.get(leaderId) ?? [])
+    .filter(isMessageEvent)
+    .map(({ fact }) => fact.peer);
+  for (const id of new Set([...relevantEventsByNode.keys(), ...peers])) {
+    const events = relevantEventsByNode.get(id) ?? [];
     const arrival = events.findIndex(({ fact }) =>
       fact.kind === "propose"
         ? fact.index === index
         : fact.kind === "receive" && carriesEntry(fact.message, index),
     );
-    // Only a node that is seen to get the entry is followed further.
-    const later = arrival < 0 ? [] : events.slice(arrival);
-    chosen.add(later.find(({ fact }) => fact.kind === "persisted" && fact.index >= index));
+    // Show a node's disk write only if its trace also shows the entry arriving.
+    const eventsSinceArrival = arrival < 0 ? [] : events.slice(arrival);
+    chosen.add(
+      eventsSinceArrival.find(({ fact }) => fact.kind === "persisted" && fact.index >= index),
+    );
     chosen.add(
       events.find(
         ({ fact }) => fact.kind === "apply" && fact.firstIndex <= index && index <= fact.index,
       ),
     );
     if (id === leaderId) {
-      chosen.add(later[0]);
+      chosen.add(eventsSinceArrival[0]);
       continue;
     }
     choose(leaderId, id, (message) => carriesEntry(message, index));
@@ -153,5 +165,7 @@ export function eventsForWrite(
       (one) => one.type === "AppendEntries" && Math.min(one.leaderCommit, one.lastIndex) >= index,
     );
   }
-  return new Map([...all].map(([id, events]) => [id, events.filter((one) => chosen.has(one))]));
+  return new Map(
+    [...relevantEventsByNode].map(([id, events]) => [id, events.filter((one) => chosen.has(one))]),
+  );
 }

@@ -80,8 +80,8 @@ export class ChildCommand {
     if (this.#isDetached) send(-pid, name);
     else if (!this.#hasEnded()) send(pid, name);
     for (const member of tree) {
-      const isReached = (this.#isDetached ? member.groupId : member.pid) === pid;
-      if (!isReached) send(member.pid, name);
+      const wasSignalled = (this.#isDetached ? member.groupId : member.pid) === pid;
+      if (!wasSignalled) send(member.pid, name);
     }
   }
 
@@ -178,13 +178,14 @@ class ProcessTree {
   }
 
   /**
-   * The running members. `hasEnded` means that the command has exited, so its pid may be reused.
+   * The running processes of the tree. `hasEnded` means that the command has exited, so its pid may
+   * now belong to an unrelated process.
    */
   running(hasEnded: boolean): RunningProcess[] {
-    const all = process.platform === "linux" ? listLinux() : listWithPs();
-    const ownGroupId = all.find(({ pid }) => pid === process.pid)?.groupId;
+    const processes = process.platform === "linux" ? listLinux() : listWithPs();
+    const ownGroupId = processes.find(({ pid }) => pid === process.pid)?.groupId;
     const tree = new Set(
-      all.filter(
+      processes.filter(
         ({ pid, groupId, startTime }) =>
           (pid === this.#pid && !hasEnded) ||
           groupId === this.#pid ||
@@ -192,7 +193,7 @@ class ProcessTree {
           (groupId === ownGroupId && this.#isMarked(pid)),
       ),
     );
-    const children = Map.groupBy(all, ({ parentPid }) => parentPid);
+    const children = Map.groupBy(processes, ({ parentPid }) => parentPid);
     // Iterating a Set also visits the entries that the loop adds.
     for (const { pid, startTime } of tree) {
       this.#seen.set(pid, startTime);

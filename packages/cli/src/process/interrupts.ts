@@ -30,8 +30,9 @@ export function installInterrupts(): Interrupts {
 }
 
 /**
- * Call with the signal that ended a child. Ctrl-C reaches the child and this process together, and
- * Node.js may report the child's exit first.
+ * Throws `interrupted` if `signal`, which ended a child process, is SIGINT. Ctrl-C reaches the
+ * child and this process together, and Node.js may report the child's exit first, which would
+ * otherwise look like a failure.
  */
 export function throwIfInterrupted(signal: NodeJS.Signals | null | undefined): void {
   if (signal === "SIGINT") throw new CommandError("interrupted", "ended by SIGINT");

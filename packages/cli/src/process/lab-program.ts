@@ -4,13 +4,17 @@ import { fileURLToPath } from "node:url";
 import { throwIfInterrupted } from "./interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 
-/** Runs a job that needs the core or storage of `@quorate/node` in a child process. */
+/**
+ * Runs a job in a child process. Used for jobs that need the Raft core or the storage of
+ * `@quorate/node`.
+ */
 export async function runLabProgram<Result>(
   job: "prepare" | "simulate" | "film" | "export-test",
   ...args: readonly string[]
 ): Promise<Result> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
-  // The bundle wraps `execFile` to load it late, so `promisify` would lose standard error.
+  // Do not use `promisify`: the bundle replaces `execFile` with a lazy-loading wrapper, and
+  // promisifying that wrapper would lose stderr.
   const [error, stdout, stderr] = await new Promise<[ExecFileException | null, string, string]>(
     (resolve) =>
       execFile(process.execPath, [program, job, ...args], (...result) => resolve(result)),

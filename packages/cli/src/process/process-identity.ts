@@ -68,9 +68,9 @@ export function observeProcess(pid: number, inUtc = true): ProcessObservation | 
 }
 
 /**
- * Identifies the scope in which pids are unique: the boot id, with which a Linux start time begins,
- * and the pid namespace. Both are needed, because machines can share a host name, and containers a
- * boot id.
+ * An id for the scope in which pids are unique. It combines the boot id (the prefix of `startTime`
+ * on Linux) with the pid namespace. A host name would not do, because machines can share one. Nor
+ * would the boot id alone, because containers share it.
  */
 export function pidNamespaceId(startTime: string): string {
   try {

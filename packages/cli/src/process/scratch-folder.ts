@@ -9,8 +9,8 @@ import { observeProcess, pidNamespaceId } from "./process-identity.ts";
 const OWN_FILE = /^(?:backup|full\.snap(?:\.[\da-f]{8}\.partial)?)$/u;
 const TOUCH_EVERY_MS = 600_000;
 /**
- * Whether a process of another host or container is alive cannot be checked, so its folder counts
- * as abandoned only after this long without being touched.
+ * A folder that has not been touched for this long counts as abandoned. This is needed for folders
+ * of other hosts or containers, whose processes cannot be checked.
  */
 const ABANDONED_MS = 86_400_000;
 
@@ -27,9 +27,11 @@ export async function makeScratchFolder(purpose: "archive" | "restore"): Promise
   for (const name of await fs.readdir(tmpdir()).catch(() => [])) {
     const [, namespace, pid] = pattern.exec(name) ?? [];
     if (namespace === undefined) continue;
-    const isVisible = namespace === ownNamespace && startTime !== "";
+    const canCheckProcess = namespace === ownNamespace && startTime !== "";
     const hasExited = Number(pid) === process.pid || observeProcess(Number(pid)) === null;
-    await removeIfAbandoned(join(tmpdir(), name), isVisible && hasExited).catch(() => undefined);
+    await removeIfAbandoned(join(tmpdir(), name), canCheckProcess && hasExited).catch(
+      () => undefined,
+    );
   }
   const folder = await fs.mkdtemp(join(tmpdir(), `${prefix}-${ownNamespace}-${process.pid}-`));
   // Touch the folder regularly, so that it does not look abandoned. The timer ends once the caller

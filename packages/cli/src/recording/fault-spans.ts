@@ -27,8 +27,8 @@ type Fault = Pick<FaultSpan, "label" | "text"> & {
 type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
 /**
- * Shorter intermediate states are ignored. Nodes report one at a time, so a fault of several nodes
- * briefly appears on only some of them.
+ * A state between two faults is ignored if it lasts less than this. Nodes report one at a time, so
+ * a fault that affects several nodes briefly appears on only some of them.
  */
 const PARTIAL_MAX_MS = 250;
 
@@ -52,7 +52,10 @@ export class FaultSpans {
     }
   }
 
-  /** A node is down until it replies, although it accepts connections while it starts. */
+  /**
+   * Updates whether a node is missing. A node that was down stays down until it replies, even
+   * though it already accepts connections while it starts.
+   */
   #trackAbsence({ address, verdict, lostAtMs }: NodeLink, atMs: number): void {
     const known = this.#absences.get(address);
     const kind = verdict === "refused" ? "down" : "no reply";

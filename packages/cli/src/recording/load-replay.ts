@@ -11,22 +11,30 @@ const MOMENTS_MAX = 5000;
 
 /** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */
 export async function loadReplay(chunks: Input, name: string, wantedMs: number): Promise<Replay> {
-  const past = new RewindBuffer(MOMENTS_MAX);
+  const history = new RewindBuffer(MOMENTS_MAX);
   const episodes = new RecordedEpisodes();
   let last: RecordedState | undefined;
-  let first: ClusterMoment | undefined;
+  let initialMoment: ClusterMoment | undefined;
   for await (last of readRecording(chunks, name, episodes)) {
-    if (first !== undefined && past.isFull && past.indexAt(first.atMs) <= MOMENTS_MAX / 2) break;
-    past.addIfChanged(last);
-    if (last.atMs - last.startMs >= wantedMs && past.moments.length > 0) first ??= last;
+    if (
+      initialMoment !== undefined &&
+      history.isFull &&
+      history.indexAt(initialMoment.atMs) <= MOMENTS_MAX / 2
+    ) {
+      break;
+    }
+    history.addIfChanged(last);
+    if (last.atMs - last.startMs >= wantedMs && history.moments.length > 0) initialMoment ??= last;
   }
   if (last === undefined) throw new Error("the recording is empty");
   if (wantedMs < Infinity) rejectTimePastEnd(last, wantedMs);
-  past.add(last);
+  history.add(last);
   const { startMs, clusterName } = last;
-  const [from, to] = [past.moments[0] ?? last, last].map(({ atMs }) =>
+  const [from, to] = [history.moments[0] ?? last, last].map(({ atMs }) =>
     formatDuration(atMs - startMs),
   );
-  const warning = past.isFull ? `only ${from} to ${to} is loaded; --at opens another part` : null;
-  return { clusterName, past, episodes, first: first ?? last, warning };
+  const warning = history.isFull
+    ? `only ${from} to ${to} is loaded; --at opens another part`
+    : null;
+  return { clusterName, past: history, episodes, first: initialMoment ?? last, warning };
 }

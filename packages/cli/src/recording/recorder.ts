@@ -12,14 +12,14 @@ import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;
 /**
- * The most trace pages to read after recording ends, which is more than a node retains. Keeps a
- * node that outpaces the reader from delaying shutdown.
+ * The most trace pages to read from a node after recording ends. It exceeds what a node retains, so
+ * it only stops a node that produces pages faster than they are read from delaying shutdown.
  */
 const LAST_PAGES_MAX = 64;
 
 /**
- * Records the dashboard's inputs and the nodes' traces. The file stays readable however recording
- * ends.
+ * Records the dashboard's inputs and the nodes' traces. The file stays readable even if the
+ * recorder is killed.
  */
 export class Recorder {
   bytes = 0;

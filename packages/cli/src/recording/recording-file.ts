@@ -10,7 +10,7 @@ import type { Input } from "../input/input-file.ts";
 
 export const RECORDING_VERSION = 1;
 
-const LINE_MAX_UNITS = 16 * 1024 * 1024;
+const LINE_LENGTH_MAX = 16 * 1024 * 1024;
 
 /** The cluster's state after one line of a recording. */
 export interface RecordedState extends ClusterMoment {
@@ -43,7 +43,7 @@ export async function* readRecording(
   let last: RecordedState | null = null;
   let damage: CommandError | null = null;
   let number = 0;
-  for await (const text of decodeLines(chunks, LINE_MAX_UNITS)) {
+  for await (const text of decodeLines(chunks, LINE_LENGTH_MAX)) {
     number += 1;
     if (text.trim() === "") continue;
     if (damage !== null) throw damage;
@@ -110,7 +110,10 @@ function applyLine(last: RecordedState, { kind, atMs, input: unchecked }: Line):
   return { ...last, atMs, input, cluster: reduce(last.cluster, input, atMs) };
 }
 
-/** The file is untrusted, and the screens rely on the guarantees of the wire decoder. */
+/**
+ * Validates a recorded input as strictly as a network message, because the file is untrusted and
+ * the dashboard assumes valid data.
+ */
 function checkedInput(input: DashInput): DashInput {
   switch (input.kind) {
     case "clock":

@@ -8,8 +8,8 @@ interface Tick {
   readonly label: string;
 }
 
-const TIME_PARTS_MAX = 10;
-const VALUE_PARTS_MAX = 4;
+const TIME_INTERVALS_MAX = 10;
+const VALUE_INTERVALS_MAX = 4;
 const HOUR_MS = 3_600_000;
 const TIME_STEPS_MS = [
   ...[1, 2, 5].flatMap((digit) => [digit, 10 * digit, 100 * digit]),
@@ -144,9 +144,12 @@ function chart(run: RunSummary, height: number, marks: readonly string[]): strin
   return `<svg class="chart" viewBox="0 0 ${CHART.left + CHART.width + CHART.right} ${height + 20}">${axis.join("")}${marks.join("\n")}</svg>`;
 }
 
-/** Round times from 0 to at most `durationMs`, all in one unit. */
+/**
+ * Ticks for the time axis, at round values from 0 to at most `durationMs`. All labels use the same
+ * unit.
+ */
 export function timeTicks(durationMs: number): Tick[] {
-  const leastMs = durationMs / TIME_PARTS_MAX;
+  const leastMs = durationMs / TIME_INTERVALS_MAX;
   const stepMs =
     TIME_STEPS_MS.find((step) => step >= leastMs) ?? HOUR_MS * roundStep(leastMs / HOUR_MS);
   const units = [
@@ -161,9 +164,9 @@ export function timeTicks(durationMs: number): Tick[] {
   }));
 }
 
-/** Round values from 0 to at least `highest`, which must be positive. */
+/** Ticks for the value axis, at round values from 0 to at least `highest`, which must be positive. */
 export function valueTicks(highest: number): Tick[] {
-  const step = roundStep(highest / VALUE_PARTS_MAX);
+  const step = roundStep(highest / VALUE_INTERVALS_MAX);
   return Array.from({ length: Math.ceil(highest / step) + 1 }, (_, at) => ({
     value: at * step,
     label: (at * step).toLocaleString("en", { maximumSignificantDigits: 3 }),

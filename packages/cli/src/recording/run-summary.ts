@@ -28,6 +28,7 @@ export interface RunSummary {
     readonly text: string;
   }[];
   readonly samples: readonly Sample[];
+  /** The cluster states for which the report draws the nodes' logs. */
   readonly moments: readonly ClusterMoment[];
 }
 
@@ -88,7 +89,10 @@ export async function summarize(
   );
 }
 
-/** Moves the start of a node's outage back to its last reply, from when its silence was noticed. */
+/**
+ * If `period` is an outage, makes it start at the node's last reply instead of when the silence was
+ * noticed.
+ */
 function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
   const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === period.id)?.lostAtMs;
   const previous = cluster.timeline.rolePeriods.findLast(
@@ -142,8 +146,12 @@ function finishSummary(
 ): RunSummary {
   if (last === null) throw new CommandError("failed", "the recording is empty");
   rejectTimePastEnd(last, Math.max(0, ...chosenMs));
-  const hasAll = chosenMs.length > 0 && partial.moments.length === chosenMs.length;
-  return { ...partial, last, moments: hasAll ? partial.moments : [...partial.moments, last] };
+  const hasAllChosenMoments = chosenMs.length > 0 && partial.moments.length === chosenMs.length;
+  return {
+    ...partial,
+    last,
+    moments: hasAllChosenMoments ? partial.moments : [...partial.moments, last],
+  };
 }
 
 /** @throws CommandError `usage` if `--at` is later than the last line of the recording. */

@@ -180,10 +180,10 @@ function arrowMarkup(layout: Layout, arrow: Arrow, y: number): string {
   const [from, to] = [laneX(layout, arrow.from), laneX(layout, arrow.to)];
   const direction = Math.sign(to - from);
   const colour = ARROW_COLOURS[arrow.verdict];
-  const short = to - 16 * direction;
+  const lostArrowEndX = to - 16 * direction;
   const line =
     arrow.verdict === "lost"
-      ? `<path d="M${from} ${y}H${short}" stroke="${colour}" stroke-width="1.4" stroke-dasharray="4 3"/><path d="M${short - 4} ${y - 4}l8 8m0-8l-8 8" stroke="${colour}" stroke-width="1.8"/>`
+      ? `<path d="M${from} ${y}H${lostArrowEndX}" stroke="${colour}" stroke-width="1.4" stroke-dasharray="4 3"/><path d="M${lostArrowEndX - 4} ${y - 4}l8 8m0-8l-8 8" stroke="${colour}" stroke-width="1.8"/>`
       : `<path d="M${from} ${y}H${to}m${-7 * direction} -4l${7 * direction} 4l${-7 * direction} 4" fill="none" stroke="${colour}" stroke-width="1.4"/>`;
   // The white outline keeps the label legible where it crosses a lifeline.
   return `${line}<text x="${(from + to) / 2}" y="${y - 6}" text-anchor="middle" font-size="11" fill="${colour}" stroke="#fff" stroke-width="3" paint-order="stroke">${escapeMarkup(arrowText(arrow))}</text>`;

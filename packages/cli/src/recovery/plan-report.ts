@@ -12,7 +12,10 @@ function applyCommand({ id, lost }: RecoveryPlan): string {
 export function printPlan(printer: Printer, assessment: Assessment): void {
   const { plan, survivors, source, lost, ignored } = assessment;
   const { clusterId, log } = source;
-  const [risks, next] = [describeRisks(assessment), printer.hints.rewrite(applyCommand(plan))];
+  const [risks, nextCommand] = [
+    describeRisks(assessment),
+    printer.hints.rewrite(applyCommand(plan)),
+  ];
   const voters = new Set([...log.voters, ...log.votersOutgoing]);
   const reachable = voters.size - lost.filter(({ isVoter }) => isVoter).length;
   const line = (text = ""): void => printer.line(text);
@@ -34,7 +37,7 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
   line(
     isBegun ? "A recovery has begun. To finish it, run:" : "Nothing was changed. To recover, run:",
   );
-  if (printer.format !== "json") printer.bytes(`  ${next}\n`);
+  if (printer.format !== "json") printer.bytes(`  ${nextCommand}\n`);
   printer.document("RecoveryPlan", {
     clusterId,
     plan: plan.id,
@@ -54,7 +57,7 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
     uncommittedEntries: log.lastLogIndex - log.commitIndex,
     mayBeLost: risks,
     warning: warningLines(assessment).join(" "),
-    next,
+    next: nextCommand,
   });
 }
 
@@ -80,12 +83,12 @@ function printSurvivors(printer: Printer, { survivors, source }: Assessment): vo
 
 function describePlan({ plan, source: { log } }: Assessment): string {
   const names = plan.survivors.map(({ name }) => name).join(", ");
-  const tail = log.lastLogIndex - log.commitIndex;
-  const kept =
-    tail === 0
+  const uncommittedCount = log.lastLogIndex - log.commitIndex;
+  const uncommittedNote =
+    uncommittedCount === 0
       ? ""
-      : `\nIt keeps the last ${entries(tail)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
-  return `found a new lineage on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${kept}`;
+      : `\nIt keeps the last ${entries(uncommittedCount)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
+  return `found a new lineage on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${uncommittedNote}`;
 }
 
 function describeRisks({ survivors, source, plan }: Assessment): string[] {

@@ -45,11 +45,11 @@ export function printResult(
     (id) => !members.some((member) => nameOfMember(member) === nameOfMember(id)),
   );
   const lacksMembers = members.length < plan.survivors.length + plan.lost.length;
-  const next = (lacksMembers ? nextSteps(missing, isLocal) : []).map((step) =>
+  const nextCommands = (lacksMembers ? nextSteps(missing, isLocal) : []).map((step) =>
     printer.hints.rewrite(step),
   );
-  if (next.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
-  for (const step of isLocal ? pastedSteps(next) : next) printer.line(`  ${step}`);
+  if (nextCommands.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
+  for (const step of isLocal ? pastedSteps(nextCommands) : nextCommands) printer.line(`  ${step}`);
   printer.document("RecoveryResult", {
     clusterId,
     plan: plan.id,
@@ -61,7 +61,7 @@ export function printResult(
     keys: keyCount,
     backupId: copy?.id ?? null,
     savedTo,
-    next,
+    next: nextCommands,
   });
 }
 

@@ -97,8 +97,8 @@ class Reader {
       // credentials may cover only that path.
       const isAbsent =
         isTargetFailure(error, "missing") || (isOutside && isTargetFailure(error, "denied"));
-      // An unreachable bucket does not mean that the object is damaged, but a read error on a local
-      // disk does.
+      // A denial, or any read error on a local disk, is reported as damage to the object. Other
+      // errors from a bucket may be temporary, so they are not.
       const isPermanent = isTargetFailure(error, "denied") || !isTargetUrl(this.#target.location);
       if (!isAbsent && isPermanent && method !== "list" && error instanceof TargetError) {
         const damage = `it cannot be read: ${error.why[0] ?? error.message}`;

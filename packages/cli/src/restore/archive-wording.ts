@@ -31,8 +31,9 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
 }
 
 /**
- * The flags that restore the end of an archived range. Only `--to` includes the changes of users
- * and leases that followed the last change of a key.
+ * The two flags that restore the last point of an archived range. They differ because changes to
+ * users and leases do not advance the revision: `--to` includes any that came after the last key
+ * change, and `--to-rev` does not.
  */
 export function endFlags({ revision, timeMs }: ArchivePoint): string[] {
   return [
@@ -47,7 +48,7 @@ export function noArchiveError(location: string): CommandError {
   });
 }
 
-function clockWentBackError(from: string, revisions: readonly number[]): CommandError {
+function clockWentBackError(fromFlag: string, revisions: readonly number[]): CommandError {
   return new CommandError(
     "failed",
     "a leader's clock went back across that time, so nothing was restored",
@@ -60,7 +61,7 @@ function clockWentBackError(from: string, revisions: readonly number[]): Command
           .filter((revision) => revision > 0)
           .map(
             (revision) =>
-              `repeat this command with ${from} --to-rev ${revision}   (a moment at which the clock showed that time)`,
+              `repeat this command with ${fromFlag} --to-rev ${revision}   (a moment at which the clock showed that time)`,
           ),
         "quorate history KEY   (shows the revision of a mistake: --to-rev must be below it)",
       ],
@@ -69,17 +70,17 @@ function clockWentBackError(from: string, revisions: readonly number[]): Command
 }
 
 export function restoreRefusedError(location: string, refusal: ArchiveRefusal): CommandError {
-  const from = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
+  const fromFlag = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
   const status = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
   if (refusal.kind === "clockWentBack") {
-    return clockWentBackError(from(refusal.folder), refusal.revisions);
+    return clockWentBackError(fromFlag(refusal.folder), refusal.revisions);
   }
   if (refusal.kind === "broken") {
     const { problems, newest, afterGap } = refusal;
     const why = problems.slice(0, 2).map((problem) => problemText(location, problem));
     if (afterGap !== undefined && newest !== null) {
       const repeat = (point: ArchivePoint, side: string): string =>
-        `repeat this command with ${from(newest.folder)} --to ${timeText(point.timeMs)}   (revision ${point.revision}, the ${side} the gap)`;
+        `repeat this command with ${fromFlag(newest.folder)} --to ${timeText(point.timeMs)}   (revision ${point.revision}, the ${side} the gap)`;
       const before = newest.revision === 0 ? [] : [repeat(newest, "last point before")];
       return new CommandError(
         "failed",
@@ -98,7 +99,7 @@ export function restoreRefusedError(location: string, refusal: ArchiveRefusal): 
       why: [...why, `the newest restorable point before that part is ${pointText(newest)}`],
       try: [
         ...endFlags(newest).map(
-          (flag) => `repeat this command with ${from(newest.folder)} ${flag}`,
+          (flag) => `repeat this command with ${fromFlag(newest.folder)} ${flag}`,
         ),
         status,
       ],
@@ -107,7 +108,7 @@ export function restoreRefusedError(location: string, refusal: ArchiveRefusal): 
   if (refusal.histories.length === 0) return noArchiveError(location);
   const choices = refusal.histories.map(
     ({ folder, span }) =>
-      `${from(folder)}   (${span === null ? "no full backup" : spanText(span)})`,
+      `${fromFlag(folder)}   (${span === null ? "no full backup" : spanText(span)})`,
   );
   return refusal.kind === "ambiguous"
     ? new CommandError("usage", `${location} has several clusters or lineages: choose one`, {

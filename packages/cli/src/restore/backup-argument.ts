@@ -91,7 +91,10 @@ async function openFile(context: CommandContext, path: string): Promise<OpenedBa
   }
 }
 
-/** Copies standard input to a file, because it is uploaded to every node. */
+/**
+ * Copies standard input to a temporary file, because the backup is read again for the upload to
+ * each node.
+ */
 function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   return withTemporaryFile("standard input", async (path) => {
     await pipeline(context.stdin, createWriteStream(path, { mode: 0o600 }));
@@ -99,7 +102,10 @@ function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   });
 }
 
-/** The file is unlinked once `open` has returned. Open descriptors stay valid. */
+/**
+ * Calls `open` with the path of a temporary file, and unlinks the file when `open` returns.
+ * Descriptors that `open` has opened stay valid.
+ */
 async function withTemporaryFile<T>(what: string, open: (path: string) => Promise<T>): Promise<T> {
   let folder: string | null = null;
   const remove = (): void => {

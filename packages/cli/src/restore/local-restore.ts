@@ -92,10 +92,15 @@ export async function restoreLocally(
     return restoreFields(backup, result);
   } catch (error) {
     if (!(error instanceof InitError)) throw unreadableBackup(backup.path, error);
-    const parts = { why: error.why, cause: error };
-    if (error.code === "unusable") throw new UnusableBackupError("failed", error.message, parts);
+    const errorDetails = { why: error.why, cause: error };
+    if (error.code === "unusable") {
+      throw new UnusableBackupError("failed", error.message, errorDetails);
+    }
     const hasData = error.code === "hasData" || error.code === "hasHistory";
-    const again = `repeat this command${hasData ? ` with ${freshFlags(cluster, backup)}` : ""}`;
-    throw new CommandError("failed", error.message, { ...parts, try: [again, "quorate logs"] });
+    const retryHint = `repeat this command${hasData ? ` with ${freshFlags(cluster, backup)}` : ""}`;
+    throw new CommandError("failed", error.message, {
+      ...errorDetails,
+      try: [retryHint, "quorate logs"],
+    });
   }
 }

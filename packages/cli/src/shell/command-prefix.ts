@@ -49,8 +49,8 @@ function runsScript(path: string, script: string): boolean {
 }
 
 /**
- * Whether `npx quorate` runs this program from here: an enclosing project has the command installed
- * and contains `script`, which need not be the target of the project's own link.
+ * Whether `npx quorate` would run this program from the working directory. That is assumed if the
+ * nearest enclosing project with `node_modules/.bin/quorate` contains `script` anywhere.
  */
 function belongsToProject(workingDirectory: string, script: string): boolean {
   for (let folder = workingDirectory; ; folder = dirname(folder)) {

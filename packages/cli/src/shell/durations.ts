@@ -10,7 +10,10 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 };
 const PART = /(?<count>\d+(?:_\d+)*(?:[.,]\d+)?) ?(?<unit>ms|sec|s|min|m|h)(?: |$|(?=\d))/uy;
 
-/** `1,500` means 1.5 in some locales and 1500 in others. */
+/**
+ * Matches counts such as `1,500`, which are rejected because they mean 1.5 in some locales and 1500
+ * in others.
+ */
 const AMBIGUOUS = /^0*[1-9]\d*,\d{3}$/u;
 
 const DURATION_MAX_MS = 24 * 3_600_000;

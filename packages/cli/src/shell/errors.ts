@@ -26,7 +26,7 @@ export class CommandError extends QuorateError {
   }
 }
 
-/** Adds to an error how to resume from where the work stopped. */
+/** Extends an error with how far the work got and how to resume it. */
 export function withNextStep(
   error: unknown,
   next: { readonly why: string; readonly try: readonly string[] },

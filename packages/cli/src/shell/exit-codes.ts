@@ -21,8 +21,9 @@ interface ExitCode {
 }
 
 /**
- * Every exit code, shared by the commands, `quorate help exit-codes` and the tests. 5 and 6 are
- * distinct because a write is safe to retry blindly only after 5.
+ * Every exit code, shared by the commands, `quorate help exit-codes` and the tests. `notApplied`
+ * (5) and `outcomeUnknown` (6) are distinct because a write is safe to retry blindly only after
+ * `notApplied`.
  */
 export const EXIT_CODES: Readonly<Record<ExitReason, ExitCode>> = {
   done: { code: 0, meaning: "success" },

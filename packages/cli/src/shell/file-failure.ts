@@ -60,19 +60,19 @@ function explain(path: string, code: string): Explanation | null {
   }
 }
 
-/** The usual cause is a cluster that was once started with sudo. */
+/** Explains a permission error. The usual cause is a cluster that was once started with sudo. */
 function explainPermissions(path: string): Explanation {
   const user = process.geteuid?.() ?? null;
-  const owned = findNearestOwner(path);
-  const inspect = [`ls -ld ${quoteForShell(owned?.path ?? path)}`];
-  if (user === null || owned === null || owned.owner === user) {
+  const nearestPath = findNearestOwner(path);
+  const inspect = [`ls -ld ${quoteForShell(nearestPath?.path ?? path)}`];
+  if (user === null || nearestPath === null || nearestPath.owner === user) {
     return { why: "this user does not have permission", try: inspect };
   }
-  const { owner } = owned;
+  const { owner } = nearestPath;
   return {
-    why: `${owned.path} belongs to user ${owner}, but you are user ${user}: run the command as user ${owner}`,
-    try: maySuggestChown(owned.path, user)
-      ? [`sudo chown -R ${user} ${quoteForShell(owned.path)}`]
+    why: `${nearestPath.path} belongs to user ${owner}, but you are user ${user}: run the command as user ${owner}`,
+    try: maySuggestChown(nearestPath.path, user)
+      ? [`sudo chown -R ${user} ${quoteForShell(nearestPath.path)}`]
       : inspect,
   };
 }

@@ -26,7 +26,7 @@ export class Hints {
   #endpoints: readonly string[] | null = null;
   #clusterName: string | null = null;
   /** The flags that chose the credentials, each followed by a space. */
-  #access = "";
+  #accessFlags = "";
 
   constructor(commandPrefix: string, isCommand: (name: string) => boolean) {
     this.#commandPrefix = commandPrefix;
@@ -40,7 +40,7 @@ export class Hints {
 
   /** Makes later hints use the same credentials. Environment variables carry over by themselves. */
   setAccessFlags(flags: readonly string[]): void {
-    this.#access = flags.map((word) => `${quoteForShell(word)} `).join("");
+    this.#accessFlags = flags.map((word) => `${quoteForShell(word)} `).join("");
   }
 
   /** Makes later hints target this local cluster. */
@@ -67,8 +67,9 @@ export class Hints {
   #flagsFor(words: string): string {
     const command = words.replaceAll(LITERALS, "");
     if (WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) return "";
-    const hasOwn = LOCAL_ONLY.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
-    return `${this.#targetFlagFor(command)}${hasOwn ? "" : this.#access}`;
+    const omitsAccessFlags =
+      LOCAL_ONLY.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
+    return `${this.#targetFlagFor(command)}${omitsAccessFlags ? "" : this.#accessFlags}`;
   }
 
   #targetFlagFor(command: string): string {

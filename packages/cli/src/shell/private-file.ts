@@ -49,7 +49,8 @@ export function makePrivate(descriptor: number, isNew: boolean): void {
   try {
     fchmodSync(descriptor, PRIVATE_MODE);
   } catch (error) {
-    // Some file systems, such as a USB stick's, have neither modes nor owners.
+    // Ignore the failure unless the file is another user's: some file systems, such as a USB
+    // stick's, have neither modes nor owners.
     if (!isNew && fstatSync(descriptor).uid !== process.geteuid?.()) throw error;
   }
 }

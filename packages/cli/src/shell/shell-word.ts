@@ -4,7 +4,8 @@ const HEX_DIGIT = /[\dA-Fa-f]/u;
 
 /** Quotes a word so that a shell reads it back unchanged. */
 export function quoteForShell(word: string): string {
-  // zsh replaces `=name` with the path of that program, in an assignment also after a colon.
+  // Quote a word with `=` at its start or after a colon, because zsh would expand `=name` to the
+  // path of the program `name`.
   if (/^[\w@%+=:,./-]+$/u.test(word) && !/(?:^|:)=/u.test(word)) return word;
   return visibleText(word) === word ? `'${word.replaceAll("'", `'\\''`)}'` : escapeForShell(word);
 }
@@ -17,13 +18,15 @@ export function escapeForShell(text: string): string {
   const characters = Array.from(text);
   const escaped = characters.map((character, at) => {
     if (character === "'" || character === "\\") return `\\${character}`;
-    // History expansion can take an escaped quote for the end of the string.
+    // Write `!` in octal. The shell's history expansion can mistake an escaped quote for the end of
+    // the string, and would then expand a later `!`.
     if (character === "!") return "\\041";
     const visible = visibleText(character);
     if (visible === character || /^\\[nrt]$/u.test(visible)) return visible;
     return (
       [...bytesOfCharacter(character)]
-        // After \x some shells read all following digits.
+        // Use octal if a hex digit follows, because some shells would read that digit as part of a
+        // \x escape.
         .map((byte) => {
           const isAmbiguous = HEX_DIGIT.test(characters[at + 1] ?? "");
           return isAmbiguous ? `\\${octal(byte)}` : `\\x${byte.toString(16).padStart(2, "0")}`;

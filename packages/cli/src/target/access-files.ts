@@ -26,7 +26,10 @@ interface Access {
 
 type CredentialsSource = Pick<FileOption, "path" | "source">;
 
-/** A pipe can be read only once, but a command may resolve its target several times. */
+/**
+ * Credentials are cached because they may come from a pipe, which can be read only once, and a
+ * command may resolve its target several times.
+ */
 const credentialsCache = new WeakMap<CredentialsSource, Credentials>();
 
 function withUsageError<T>(source: string, read: () => T): T {
@@ -42,13 +45,16 @@ function withUsageError<T>(source: string, read: () => T): T {
 }
 
 function loadCredentials(file: CredentialsSource): Credentials {
-  const read =
+  const credentials =
     credentialsCache.get(file) ?? withUsageError(file.source, () => readCredentials(file.path));
-  credentialsCache.set(file, read);
-  return read;
+  credentialsCache.set(file, credentials);
+  return credentials;
 }
 
-/** The absolute path, if the file can be read again when it is replaced. */
+/**
+ * The absolute path of a regular credentials file, which can be read again after it is replaced.
+ * Null for a pipe or for inline credentials.
+ */
 function rereadablePath({ path }: CredentialsSource): string | null {
   return !isContents(path) && statSync(withHome(path)).isFile() ? resolve(withHome(path)) : null;
 }
@@ -76,7 +82,10 @@ export class AccessFiles {
     this.#context = context;
   }
 
-  /** The endpoints in the files that flags, or variables, name. Null if they have none. */
+  /**
+   * The endpoints listed in the configuration or credentials file. `from` says whether to use the
+   * files given by flags or those given by environment variables. Null if they list none.
+   */
   endpoints(from: "flags" | "variables"): Pick<Target, "endpoints" | "rule"> | null {
     const { config, credentials } = this.#context.options;
     for (const file of [config, credentials]) {
@@ -90,18 +99,18 @@ export class AccessFiles {
   /** @param cluster the target, if it is a local cluster. @throws CommandError `usage`. */
   accessTo(cluster: LocalCluster | null): Access {
     const config = this.#configFor(cluster);
-    const origin = this.#chooseCredentials(cluster, config);
+    const credentialsSource = this.#chooseCredentials(cluster, config);
     const details = targetDetails(cluster, config);
-    if (origin === null) return { settings: this.#withLogin(false), known: details };
-    const read = loadCredentials(origin);
-    const path = rereadablePath(origin);
+    if (credentialsSource === null) return { settings: this.#withLogin(false), known: details };
+    const credentials = loadCredentials(credentialsSource);
+    const path = rereadablePath(credentialsSource);
     const known = {
-      ...(read.clusterId === null ? {} : { clusterId: read.clusterId }),
+      ...(credentials.clusterId === null ? {} : { clusterId: credentials.clusterId }),
       ...details,
-      ...(path !== null && isClusterKey(read) ? { clusterKey: path } : {}),
-      credentialsRule: `from ${origin.source}`,
+      ...(path !== null && isClusterKey(credentials) ? { clusterKey: path } : {}),
+      credentialsRule: `from ${credentialsSource.source}`,
     };
-    return { settings: this.#withLogin(path ?? read), known };
+    return { settings: this.#withLogin(path ?? credentials), known };
   }
 
   #read(file: FileOption): DaemonConfig {
@@ -114,9 +123,13 @@ export class AccessFiles {
     if (config === null) return null;
     if (config.isFromFlag) return this.#read(config);
     if (cluster !== null) return null;
-    const read = this.#read(config);
-    const named = credentials?.isFromFlag === true ? loadCredentials(credentials).clusterId : null;
-    return named === null || named === (read.clusterId ?? named) ? read : null;
+    const daemonConfig = this.#read(config);
+    const credentialsClusterId =
+      credentials?.isFromFlag === true ? loadCredentials(credentials).clusterId : null;
+    return credentialsClusterId === null ||
+      credentialsClusterId === (daemonConfig.clusterId ?? credentialsClusterId)
+      ? daemonConfig
+      : null;
   }
 
   /**
@@ -147,8 +160,10 @@ export class AccessFiles {
   ): CredentialsSource | null {
     const { credentials, isClusterNameFromFlag, config: configFile } = this.#context.options;
     const { clusterId } = targetDetails(cluster, config);
-    const isNamed = isClusterNameFromFlag || configFile?.isFromFlag === true;
-    if (credentials === null || clusterId === undefined || !isNamed) return credentials;
+    const isClusterChosenByFlag = isClusterNameFromFlag || configFile?.isFromFlag === true;
+    if (credentials === null || clusterId === undefined || !isClusterChosenByFlag) {
+      return credentials;
+    }
     return (loadCredentials(credentials).clusterId ?? clusterId) === clusterId ? credentials : null;
   }
 
@@ -263,7 +278,7 @@ function readDaemonConfig(file: FileOption, environment: Environment): DaemonCon
     file,
     variable("initial-cluster") ?? settings["initial-cluster"] ?? "",
   );
-  const own = members.length > 0 ? null : (text("advertise") ?? text("listen"));
+  const ownAddress = members.length > 0 ? null : (text("advertise") ?? text("listen"));
   return {
     clusterId: text("cluster-id"),
     members,
@@ -271,9 +286,9 @@ function readDaemonConfig(file: FileOption, environment: Environment): DaemonCon
       variable("auto-join") ?? String(settings["auto-join"] === true),
     ),
     endpoints:
-      own === null
+      ownAddress === null
         ? members.map(({ address }) => address)
-        : [parseConfigAddress(file, "advertise or listen", own)],
+        : [parseConfigAddress(file, "advertise or listen", ownAddress)],
     clusterKey: path("cluster-key"),
     tlsCa: path("tls-ca"),
   };

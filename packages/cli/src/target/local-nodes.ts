@@ -19,7 +19,10 @@ import { needsRoles, selectNodes } from "./node-selector.ts";
 
 export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
 
-/** How long to wait for the cluster's lock. No command holds it while it only waits for nodes. */
+/**
+ * How long to wait for the cluster's lock. This is enough because commands release the lock before
+ * any long wait for nodes.
+ */
 export const LOCK_TIMEOUT_MS = 30_000;
 
 /** Acquires the cluster's lock, and prints a note if it has to wait for another command. */
@@ -99,10 +102,12 @@ export function selectByLastRole(
   selectors: readonly string[],
   wanted: "down" | "paused",
 ): NodeId[] {
-  const all = cluster.nodes();
-  const roles = lastRoles(needsRoles(selectors) ? all.filter(({ state }) => state === wanted) : []);
+  const localNodes = cluster.nodes();
+  const roles = lastRoles(
+    needsRoles(selectors) ? localNodes.filter(({ state }) => state === wanted) : [],
+  );
   const order = [...roles.keys()];
-  const nodes = all.map(({ id, state }) => ({ id, state, role: roles.get(id) ?? null }));
+  const nodes = localNodes.map(({ id, state }) => ({ id, state, role: roles.get(id) ?? null }));
   return selectNodes({
     selectors,
     nodes: nodes.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id)),
@@ -133,16 +138,17 @@ export async function reportCatchUp(
   const began = performance.now();
   const { printer, options } = context;
   const catchUp = new CatchUpTracker();
-  const replacedIn = ({ nodes }: ClusterReport): NodeId[] =>
+  const nodesWithReplacedData = ({ nodes }: ClusterReport): NodeId[] =>
     nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
   const check = (report: ClusterReport): ClusterReport | null =>
-    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && monitor.hasObservedAll())
+    nodesWithReplacedData(report).length > 0 ||
+    (catchUp.isDone(report, ids) && monitor.hasObservedAll())
       ? report
       : null;
   const limits = { stallMs: options.timeoutMs, totalMs: null };
   const { found } = await monitor.untilOrStalled(check, limits, signal);
   const report = found ?? monitor.report();
-  const [replaced] = replacedIn(report);
+  const [replaced] = nodesWithReplacedData(report);
   if (replaced !== undefined) throw replacedError(replaced, cluster.node(replaced).dataDirectory);
   const took = formatDuration(performance.now() - began);
   if (found === null) {

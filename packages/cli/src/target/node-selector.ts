@@ -14,7 +14,10 @@ export interface SelectableNode {
 interface Selection {
   readonly selectors: readonly string[];
   readonly nodes: readonly SelectableNode[];
-  /** The states that the command can act on. Selectors other than ids match only nodes in these. */
+  /**
+   * The states that the command can act on. A keyword selector, such as `random`, matches only
+   * nodes in these states. A node id matches in any state.
+   */
   readonly states: readonly LocalNodeState[];
   /** Returns a random integer in [0, `count`). */
   readonly pick: (count: number) => number;
@@ -53,7 +56,7 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
     throw noFollower();
   }
   const eligible = selection.nodes.filter((node) => selection.states.includes(node.state));
-  const free = eligible.filter(
+  const unselected = eligible.filter(
     ({ id }) => !chosen.includes(id) && !selection.selectors.includes(id),
   );
   switch (selector) {
@@ -61,9 +64,14 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
       return eligible.map((node) => node.id);
     case "leader":
     case "follower":
-      return firstWithRole(free, selector, selection.states);
+      return firstWithRole(unselected, selector, selection.states);
     case "random":
-      return [orNotFound(free[selection.pick(free.length)], `no node is ${selection.states[0]}`)];
+      return [
+        orNotFound(
+          unselected[selection.pick(unselected.length)],
+          `no node is ${selection.states[0]}`,
+        ),
+      ];
     default:
       throw unknownNode(selector, selection.nodes);
   }

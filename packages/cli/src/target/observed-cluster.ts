@@ -67,15 +67,15 @@ export function resolveMembers(
 ): NodeId[] {
   const { report, nodes } = observed;
   const ids = nodes.map(({ id }) => id);
-  const fixed = names.map(
+  const explicitIds = names.map(
     (name) => idOfName(name, ids) ?? (name === "leader" ? report.leader?.id : undefined),
   );
-  const taken = new Set(fixed);
+  const taken = new Set(explicitIds);
   return names.map((name, at) => {
-    const free = report.nodes.filter(
+    const unselected = report.nodes.filter(
       ({ id, role }) => role !== null && ids.includes(id) && !taken.has(id),
     );
-    const id = fixed[at] ?? pickMember(name, free, ids);
+    const id = explicitIds[at] ?? pickMember(name, unselected, ids);
     taken.add(id);
     return id;
   });
@@ -91,17 +91,21 @@ function idOfName(name: string, ids: readonly NodeId[]): NodeId | undefined {
   });
 }
 
-function pickMember(name: string, free: readonly NodeReport[], ids: readonly NodeId[]): NodeId {
+function pickMember(
+  name: string,
+  unselected: readonly NodeReport[],
+  ids: readonly NodeId[],
+): NodeId {
   if (!SELECTOR_KEYWORDS.includes(name)) {
     throw new CommandError("notFound", `there is no node "${name}"`, {
       why: [`nodes: ${ids.join(", ")}; or ${SELECTOR_KEYWORDS.join(", ")}`],
       try: ["quorate status"],
     });
   }
-  const followers = free.filter(({ role }) => role === "follower");
+  const followers = unselected.filter(({ role }) => role === "follower");
   const picked = {
     follower: followers.find(({ memberRole }) => memberRole === "voter") ?? followers[0],
-    random: free[randomInt(Math.max(1, free.length))],
+    random: unselected[randomInt(Math.max(1, unselected.length))],
   }[name];
   if (picked !== undefined) return picked.id;
   if (name === "follower" && ids.length === 1) throw noFollower();

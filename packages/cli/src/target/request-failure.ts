@@ -32,27 +32,27 @@ interface Failure {
   readonly try?: readonly string[];
 }
 
-const BY_OUTCOME: Failure = { exit: null, isByRequest: false };
+const DEPENDS_ON_OUTCOME: Failure = { exit: null, isByRequest: false };
 const REJECTED: Failure = { exit: "failed", isByRequest: false };
 const BAD_REQUEST: Failure = { exit: "failed", isByRequest: true };
 const NOT_FOUND: Failure = { exit: "notFound", isByRequest: true };
 const CONDITION_FALSE: Failure = { exit: "conditionFalse", isByRequest: true };
 
 const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
-  notLeader: BY_OUTCOME,
-  noLeader: BY_OUTCOME,
-  leadershipLost: BY_OUTCOME,
-  proposalDropped: BY_OUTCOME,
-  transferring: BY_OUTCOME,
-  overloaded: { ...BY_OUTCOME, try: ["retry later, or with a longer --timeout"] },
+  notLeader: DEPENDS_ON_OUTCOME,
+  noLeader: DEPENDS_ON_OUTCOME,
+  leadershipLost: DEPENDS_ON_OUTCOME,
+  proposalDropped: DEPENDS_ON_OUTCOME,
+  transferring: DEPENDS_ON_OUTCOME,
+  overloaded: { ...DEPENDS_ON_OUTCOME, try: ["retry later, or with a longer --timeout"] },
   tooLarge: BAD_REQUEST,
   invalid: BAD_REQUEST,
-  stopping: BY_OUTCOME,
+  stopping: DEPENDS_ON_OUTCOME,
   transferFailed: { ...REJECTED, try: ["quorate member list"] },
   conditionFailed: { ...CONDITION_FALSE, try: ["quorate get KEY -o json"] },
-  sessionExpired: BY_OUTCOME,
-  behind: BY_OUTCOME,
-  tooStale: { ...BY_OUTCOME, try: ["quorate get KEY   (linearizable)"] },
+  sessionExpired: DEPENDS_ON_OUTCOME,
+  behind: DEPENDS_ON_OUTCOME,
+  tooStale: { ...DEPENDS_ON_OUTCOME, try: ["quorate get KEY   (linearizable)"] },
   changeInProgress: { ...REJECTED, try: ["quorate member list", "quorate status"] },
   notReady: { ...REJECTED, try: ["quorate status --wait leader"] },
   conflict: { ...CONDITION_FALSE, try: ["quorate member list"] },
@@ -75,25 +75,25 @@ const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
     ...REJECTED,
     try: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
   },
-  unauthenticated: BY_OUTCOME,
-  permissionDenied: BY_OUTCOME,
-  userNotFound: BY_OUTCOME,
-  userExists: BY_OUTCOME,
-  roleNotFound: BY_OUTCOME,
-  roleExists: BY_OUTCOME,
-  unreachable: BY_OUTCOME,
-  timeout: BY_OUTCOME,
-  connectionLost: BY_OUTCOME,
-  canceled: BY_OUTCOME,
-  closed: BY_OUTCOME,
-  tooManyOutstanding: BY_OUTCOME,
-  historyChanged: BY_OUTCOME,
+  unauthenticated: DEPENDS_ON_OUTCOME,
+  permissionDenied: DEPENDS_ON_OUTCOME,
+  userNotFound: DEPENDS_ON_OUTCOME,
+  userExists: DEPENDS_ON_OUTCOME,
+  roleNotFound: DEPENDS_ON_OUTCOME,
+  roleExists: DEPENDS_ON_OUTCOME,
+  unreachable: DEPENDS_ON_OUTCOME,
+  timeout: DEPENDS_ON_OUTCOME,
+  connectionLost: DEPENDS_ON_OUTCOME,
+  canceled: DEPENDS_ON_OUTCOME,
+  closed: DEPENDS_ON_OUTCOME,
+  tooManyOutstanding: DEPENDS_ON_OUTCOME,
+  historyChanged: DEPENDS_ON_OUTCOME,
   mixedClusters: {
     ...BAD_REQUEST,
     try: ["quorate --endpoints ADDRESS status   (for each address)"],
   },
-  invalidValue: BY_OUTCOME,
-  untrustedNode: BY_OUTCOME,
+  invalidValue: DEPENDS_ON_OUTCOME,
+  untrustedNode: DEPENDS_ON_OUTCOME,
 };
 
 /** Suggested next steps for specific error reasons. They replace those of the error's code. */

@@ -38,8 +38,8 @@ export function parseEndpoints(text: string, source: string): string[] {
  */
 export function nameInHints(context: CommandContext, name: string): void {
   const isDefault = name === CLUSTER_NAME_DEFAULT;
-  const others = listClusterNames(context.stateRoot).filter((known) => known !== name);
-  if (!isDefault || others.length > 0) context.printer.hints.setCluster(name);
+  const otherClusterNames = listClusterNames(context.stateRoot).filter((known) => known !== name);
+  if (!isDefault || otherClusterNames.length > 0) context.printer.hints.setCluster(name);
 }
 
 function isRunning(cluster: LocalCluster): boolean {
@@ -75,9 +75,9 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
   const { clusters, unreadable } = openAllClusters(context.stateRoot);
   // Prefer an original to a backup copy.
   const originals = clusters.filter((cluster) => cluster.location.kind !== "copy");
-  const known = originals.length > 0 ? originals : clusters;
-  const running = known.filter(isRunning);
-  const candidates = running.length > 0 ? running : known;
+  const eligibleClusters = originals.length > 0 ? originals : clusters;
+  const running = eligibleClusters.filter(isRunning);
+  const candidates = running.length > 0 ? running : eligibleClusters;
   const [chosen] = candidates;
   if (chosen === undefined && unreadable[0] !== undefined) throw unreadable[0].error;
   if (candidates.length <= 1) {
@@ -153,10 +153,10 @@ export function resolveTarget(context: CommandContext): Target {
 function chooseTarget(context: CommandContext, files: AccessFiles): Target {
   const { endpoints, isClusterNameFromFlag } = context.options;
   if (endpoints !== null) return { endpoints, rule: "from --endpoints", cluster: null };
-  const named = isClusterNameFromFlag
+  const configuredTarget = isClusterNameFromFlag
     ? null
     : (files.endpoints("flags") ?? endpointsInEnvironment(context) ?? files.endpoints("variables"));
-  if (named !== null) return { ...named, cluster: null };
+  if (configuredTarget !== null) return { ...configuredTarget, cluster: null };
   const cluster = findLocalCluster(context);
   if (cluster !== null) return localTarget(cluster);
   return {

@@ -5,8 +5,8 @@ import { explainDenial } from "../connection/denial.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * Explains, in messages, how the fallback endpoint was chosen: none was given, and there is no
- * local cluster.
+ * The text that error messages give as the source of the endpoint, when none was given and there is
+ * no local cluster.
  */
 export const DEFAULT_RULE = "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
 
@@ -38,9 +38,9 @@ export function noReplyError(target: Target, report: ClusterReport): CommandErro
   const { nodes } = report;
   const denied = denialError(target, report);
   if (denied !== null) return denied;
-  const blank = nodes.flatMap(({ waiting }) => (waiting === undefined ? [] : [waiting]));
-  if (blank.length > 0) {
-    const why = blank.map(({ name, text }) => `${name} ${text}`);
+  const nodesWithoutData = nodes.flatMap(({ waiting }) => (waiting === undefined ? [] : [waiting]));
+  if (nodesWithoutData.length > 0) {
+    const why = nodesWithoutData.map(({ name, text }) => `${name} ${text}`);
     return new CommandError("unreachable", "no member answers", { why, try: ["quorate status"] });
   }
   const isLocal = target.cluster !== null || target.rule === DEFAULT_RULE;

@@ -25,7 +25,10 @@ export class ClusterFaults {
     this.#client = client;
   }
 
-  /** `timeout` is in ms, as text because JSON has no Infinity. Empty: the default. */
+  /**
+   * Waits for an active leader, and resolves with its id. `timeout` is in ms, and is a string
+   * because JSON cannot carry Infinity. An empty string selects the default.
+   */
   async leader(timeout = ""): Promise<string> {
     const timeoutMs = timeout === "" ? LEADER_TIMEOUT_MS : Number(timeout);
     if (!(timeoutMs >= 0)) throw new Error(`timeoutMs must be a number of ms, not ${timeout}`);
@@ -79,7 +82,7 @@ export class ClusterFaults {
     }
     const daemon = await this.#find(node);
     daemon.setPaused(false);
-    // The partition may have changed meanwhile.
+    // Resend the link cuts, because the partition may have changed while the node was paused.
     await this.#sendCuts([daemon]);
     return daemon.id;
   }
@@ -117,10 +120,10 @@ export class ClusterFaults {
    */
   #isActiveLeader(
     { nodeId, role, currentTerm, members }: NodeStatus,
-    all: readonly NodeStatus[],
+    statuses: readonly NodeStatus[],
   ): boolean {
     const voters = members.filter(({ voter }) => voter).map(({ id }) => id);
-    const following = all.filter(
+    const following = statuses.filter(
       (other) =>
         other.leaderId === nodeId &&
         other.currentTerm === currentTerm &&
@@ -134,7 +137,10 @@ export class ClusterFaults {
     return this.#side.includes(one) === this.#side.includes(other);
   }
 
-  /** A `follower` is a running node on the leader's side that is not among `taken`. */
+  /**
+   * Resolves a node id, `leader` or `follower` to its daemon. `follower` picks a running node that
+   * is on the leader's side of any partition and is not in `taken`.
+   */
   async #find(node: string, taken: readonly string[] = []): Promise<TestDaemon> {
     const id = ROLES.includes(node) ? await this.leader() : node;
     const found =
@@ -163,8 +169,10 @@ export class ClusterFaults {
         if (error === null) return;
         // Retry on connection errors: the client dials a specific node only once, and a busy
         // machine can stall the node past that dial's timeout.
-        const isSilent = error.attempts.every((one) => one.error instanceof ConnectionError);
-        if (!isSilent || daemon.state !== "running" || performance.now() > deadlineMs) {
+        const isConnectionFailure = error.attempts.every(
+          (one) => one.error instanceof ConnectionError,
+        );
+        if (!isConnectionFailure || daemon.state !== "running" || performance.now() > deadlineMs) {
           throw new Error(
             `${daemon.id} did not confirm the state of its links (${error.message}). ${SEE_THE_LOG}`,
           );

@@ -82,8 +82,9 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
     "initial-cluster": nodes.map(({ id, address }) => `${id}=${address}`),
   };
   const daemons = nodes.map(({ id, address, etcdAddress }) => {
-    const own = etcdAddress === null ? settings : { ...settings, "etcd-listen": etcdAddress };
-    return new TestDaemon(id, address, join(folder, id), own);
+    const nodeSettings =
+      etcdAddress === null ? settings : { ...settings, "etcd-listen": etcdAddress };
+    return new TestDaemon(id, address, join(folder, id), nodeSettings);
   });
   const security = securityOptions(settings);
   const endpoints = nodes.map(({ address }) => address);

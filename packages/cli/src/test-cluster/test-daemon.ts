@@ -13,13 +13,13 @@ type Settings = Readonly<Record<string, unknown>>;
 
 /** One node of a test's cluster, across its restarts. */
 export class TestDaemon extends ChildDaemon {
-  static readonly #all: TestDaemon[] = [];
+  static readonly #instances: TestDaemon[] = [];
   static #isStopped = false;
 
   /** Kills every daemon of this process, and lets none start again. */
   static async killAll(): Promise<void> {
     TestDaemon.#isStopped = true;
-    await Promise.all(TestDaemon.#all.map((daemon) => daemon.end("SIGKILL")));
+    await Promise.all(TestDaemon.#instances.map((daemon) => daemon.end("SIGKILL")));
   }
 
   readonly address: string;
@@ -34,7 +34,7 @@ export class TestDaemon extends ChildDaemon {
     this.address = address;
     this.#directory = directory;
     this.#settings = { ...settings, name: id, "data-dir": directory };
-    TestDaemon.#all.push(this);
+    TestDaemon.#instances.push(this);
   }
 
   /** Resolves once the node replies to `client`. */

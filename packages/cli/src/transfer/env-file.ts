@@ -10,7 +10,10 @@ import { checkedKey, InvalidLineError } from "./record-line.ts";
 export const ENV_ASSIGNMENT: RegExp = /^\s*(?:export\s+)?(?<name>[\p{L}\p{N}_./-]+)\s*=/u;
 
 const BLANK_OR_COMMENT = /^\s*(?:#.*)?$/su;
-/** The text before a closing quote, by that quote. Only double quotes have escapes. */
+/**
+ * For each quote character, a pattern that matches the text up to the closing quote. Only double
+ * quotes allow escapes.
+ */
 const QUOTED: Readonly<Record<string, RegExp>> = {
   '"': /^[^"\\]*(?:\\.[^"\\]*)*(?=")/su,
   "'": /^[^']*(?=')/u,
@@ -29,7 +32,11 @@ const WARNINGS = {
   repeated: "a name is set again, and its last value counts",
 } as const;
 
-/** @throws CommandError `usage` for a line that is no assignment, or that tools read differently. */
+/**
+ * Parses the lines of a .env file.
+ * @throws CommandError `usage` for a line that is not an assignment, or whose meaning differs
+ * between common .env parsers.
+ */
 export function decodeEnv(lines: readonly string[]): DecodedKeys {
   return new EnvReader(lines).read();
 }
@@ -110,7 +117,8 @@ class EnvReader {
 function unquoted(text: string): string {
   const [value = ""] = text.split(/\s#/u, 1);
   if (!value.includes("#")) return value.trim();
-  // Node and dotenv end the value there; a shell and Docker Compose do not.
+  // Reject a `#` inside an unquoted value as ambiguous: Node and dotenv end the value there, but a
+  // shell and Docker Compose do not.
   throw new InvalidLineError(
     "has a # that may begin a comment: put the value in quotes, or a space before the #",
   );

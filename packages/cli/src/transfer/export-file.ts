@@ -121,8 +121,8 @@ function partialPath(file: string): string {
 /** Follows symbolic links to a file, because renaming would replace the link itself. */
 async function followSymlinks(file: string): Promise<string> {
   const path = toFsPath(file);
-  const own = await lstat(path).catch(() => null);
-  if (own?.isSymbolicLink() !== true || !(await isRegularOrAbsent(file))) return file;
+  const linkStats = await lstat(path).catch(() => null);
+  if (linkStats?.isSymbolicLink() !== true || !(await isRegularOrAbsent(file))) return file;
   const folder = textOfBytes(await realpath(toFsPath(dirname(file)), "buffer"));
   // Reject paths such as /dev/stdout: the shell may have opened the underlying file for appending,
   // and the rename would replace it.
@@ -131,7 +131,8 @@ async function followSymlinks(file: string): Promise<string> {
       try: ["omit the file, to write to standard output"],
     });
   }
-  // One link at a time: the target of an interrupted export may have only its temporary name.
+  // Resolve one link at a time, because `realpath` fails on a missing target, and an interrupted
+  // export exists only under its temporary name.
   const next = textOfBytes(await readlink(path, "buffer"));
   return followSymlinks(isAbsolute(next) ? next : `${folder}/${next}`);
 }

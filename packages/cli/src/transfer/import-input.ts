@@ -36,7 +36,7 @@ export class ImportInput {
   readonly #into: Uint8Array;
   #stream: NodeJS.ReadableStream | null = null;
   #source: ImportSource | null = null;
-  #hasPrefix = false;
+  #anyKeyMatchedPrefix = false;
 
   constructor(context: CommandContext, file: string, flags: InputFlags, signal: AbortSignal) {
     this.#context = context;
@@ -63,7 +63,7 @@ export class ImportInput {
     if (this.leased > 0) {
       notes.push(`skipped ${this.leased} keys that had a lease: add --leased to import them`);
     }
-    if (this.read > 0 && !this.#hasPrefix) {
+    if (this.read > 0 && !this.#anyKeyMatchedPrefix) {
       notes.push("no key of the input begins with --prefix: to add a prefix to them, use --into");
     }
     return notes;
@@ -120,7 +120,7 @@ export class ImportInput {
 
   #isWanted({ key, line, isLeased }: NumberedKey): boolean {
     if (!startsWith(key, this.#prefix)) return false;
-    this.#hasPrefix = true;
+    this.#anyKeyMatchedPrefix = true;
     if (line < this.#flags.fromLine) return false;
     if (!isLeased || this.#flags.leased) return true;
     this.leased += 1;

@@ -20,8 +20,9 @@ import { LINE_MAX_CHARACTERS } from "./record-line.ts";
 const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
 
 /**
- * Matches a JSON string, or a common mistake in hand-written JSON outside one. An unterminated
- * string is scanned only once.
+ * Finds common mistakes in hand-written JSON. It also matches whole strings, so that their contents
+ * are not taken for mistakes. The closing quote is optional, so that an unterminated string is
+ * scanned only once.
  */
 const STRING_OR_MISTAKE =
   /"[^"\\]*(?:\\.[^"\\]*)*"?|(?<comma>,(?=\s*[\]}]))|(?<comment>\/[/*]|#)|(?<quote>')/gu;
@@ -50,7 +51,10 @@ export interface SourceOptions {
   readonly flatten: boolean;
 }
 
-/** JSON lines are validated as they are streamed. All other input is already valid as a whole. */
+/**
+ * The keys of an input. JSON Lines input is validated as it is streamed. Any other input has
+ * already been decoded and validated in full.
+ */
 export type ImportSource =
   | { readonly kind: "lines"; readonly keys: AsyncIterable<NumberedKey> }
   | (DecodedKeys & { readonly kind: "document"; readonly format: ImportFormat });
@@ -70,8 +74,8 @@ export async function openSource(input: Input, options: SourceOptions): Promise<
 }
 
 /**
- * Whether this could be the first line of JSON lines. An invalid record counts, so that its error
- * is reported.
+ * Whether `line` looks like the first line of a JSON Lines export. A malformed record also counts,
+ * so that the JSON Lines parser reports its error.
  */
 function isExportLine(line: string): boolean {
   try {
@@ -88,20 +92,20 @@ function isExportLine(line: string): boolean {
  */
 async function peek(input: Input): Promise<{ firstLine: string | null; all: Input }> {
   const rest = input[Symbol.asyncIterator]();
-  const seen: (Uint8Array | string)[] = [];
+  const peekedChunks: (Uint8Array | string)[] = [];
   // This iterator has no `return` method, so breaking out of a loop over it keeps the input open.
   const recording: Input = {
     [Symbol.asyncIterator]: () => ({
       next: async () => {
         const next = await rest.next();
-        if (next.done !== true) seen.push(next.value);
+        if (next.done !== true) peekedChunks.push(next.value);
         return next;
       },
     }),
   };
-  async function* all(): Input {
+  async function* replayInput(): Input {
     try {
-      yield* seen.splice(0);
+      yield* peekedChunks.splice(0);
       yield* { [Symbol.asyncIterator]: () => rest };
     } finally {
       await rest.return?.();
@@ -115,17 +119,17 @@ async function peek(input: Input): Promise<{ firstLine: string | null; all: Inpu
       break;
     }
   } catch (error) {
-    // The input will be read again as one document, which reports a wrong encoding, and accepts
-    // longer lines.
+    // Ignore encoding and line length errors here. The input will be read again as one document,
+    // and that read reports a wrong encoding and accepts longer lines.
     if (!(error instanceof EncodingError)) throw error;
   }
-  rejectBinaryFile(seen);
-  return { firstLine, all: all() };
+  rejectBinaryFile(peekedChunks);
+  return { firstLine, all: replayInput() };
 }
 
 /**
- * Rejects a known binary format by name. Otherwise the user would get misleading advice about text
- * encodings.
+ * Rejects a known binary format with an error that names it. Otherwise the user would get
+ * misleading advice about text encodings.
  */
 function rejectBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
   const start = Buffer.concat(
@@ -198,7 +202,10 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** Node's message often has no line number, and never names the kind of mistake. */
+/**
+ * Looks for the mistake behind a JSON syntax error, because Node's message often has no line number
+ * and never names the kind of mistake.
+ */
 function likelyCause(text: string, { message }: SyntaxError): string[] {
   if (message.includes("after JSON")) {
     return ['only records such as {"key":"a","value":"1"} may follow each other, one per line'];

@@ -89,23 +89,26 @@ function partialNotes(document: unknown): string[] {
 
 /** One record, a list of records, or the output of `quorate get --prefix -o json`. */
 export function decodeRecords(document: unknown): DecodedKeys {
-  const isOne = isObject(document) && !("kvs" in document) && !("kind" in document);
+  const isSingleRecord = isObject(document) && !("kvs" in document) && !("kind" in document);
   return {
-    keys: decodeEntries(isOne ? [document] : document, decodeRecord),
+    keys: decodeEntries(isSingleRecord ? [document] : document, decodeRecord),
     notes: partialNotes(document),
   };
 }
 
 /**
- * etcd leaves out every field that is empty or 0. Its 64-bit numbers lose digits in `JSON.parse`,
- * which does no harm: only whether a key has a lease is used.
- *
- * @param isForced whether the user named the format, and so vouches for a file without values.
+ * Decodes the output of `etcdctl get -w json`, which omits every field that is empty or 0. Its
+ * 64-bit lease ids lose digits in `JSON.parse`. That is harmless, because the import only checks
+ * whether a key has a lease.
+ * @param isForced whether the user passed `--format etcd`. If so, a file in which no key has a
+ * value is accepted.
  */
 export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
   if (isObject(document)) {
-    const other = Object.keys(document).find((name) => !ETCD_FIELDS.includes(name));
-    if (other !== undefined) throw notEtcdKeysError(`it has the field ${JSON.stringify(other)}`);
+    const unknownField = Object.keys(document).find((name) => !ETCD_FIELDS.includes(name));
+    if (unknownField !== undefined) {
+      throw notEtcdKeysError(`it has the field ${JSON.stringify(unknownField)}`);
+    }
     if ((document["kvs"] ?? null) === null) {
       if (Number(document["count"] ?? 0) > 0) {
         throw notEtcdKeysError("it has only the number of keys");
@@ -134,7 +137,10 @@ function notEtcdKeysError(why: string): CommandError {
   });
 }
 
-/** `consul kv export` writes its fields in lower case, and Consul's HTTP API with a capital. */
+/**
+ * Decodes a list of Consul keys. Field names are case-insensitive, because `consul kv export`
+ * writes them in lower case and Consul's HTTP API capitalizes them.
+ */
 export function decodeConsul(document: unknown): DecodedKeys {
   const scopes = new Set<string>();
   let flagged = 0;
@@ -166,9 +172,9 @@ export function decodeConsul(document: unknown): DecodedKeys {
 }
 
 /**
- * Decodes a JSON object: each field is a key. A string is stored as its text, and any other value as
- * JSON. It reads the text, because `JSON.parse` rounds large numbers and hides repeated fields.
- *
+ * Decodes a JSON object: each field is a key. A string is stored as its text, and any other value
+ * as JSON. This tokenizes `text` itself, because `JSON.parse` rounds large numbers and hides
+ * repeated fields.
  * @param text valid JSON.
  * @param flatten whether the fields of a nested object become keys of their own, joined with `/`.
  * @throws CommandError `usage`.

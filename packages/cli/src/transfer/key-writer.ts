@@ -6,7 +6,10 @@ import type { NumberedKey } from "./read-keys.ts";
 
 /** The limit on operations in a transaction. */
 export const BATCH_KEYS = 128;
-/** Larger batches would delay other clients. A larger key is sent alone. */
+/**
+ * The size limit of a batch, so that an import does not delay other clients. A key and value that
+ * exceed it are sent in a batch of their own.
+ */
 export const BATCH_BYTES: number = 256 * 1024;
 const IN_FLIGHT_MAX = 8;
 
@@ -40,11 +43,14 @@ export class KeyWriter {
   expired = 0;
   readonly #client: QuorateClient;
   readonly #ifAbsent: boolean;
-  /** In line order. Failed batches are never removed. */
+  /**
+   * The batches that were sent and have not succeeded, in input order. Failed ones stay, so that
+   * {@link firstMissing} can report where to resume.
+   */
   readonly #inFlight: Map<Batch, Promise<void>> = new Map();
   /** The keys in the open and in-flight batches, as Latin-1. */
   readonly #busyKeys: Set<string> = new Set();
-  #open: Batch = { keys: [], bytes: 0 };
+  #openBatch: Batch = { keys: [], bytes: 0 };
   /**
    * Whether the last batch found existing keys, in which case the next one reads before it writes.
    */
@@ -58,14 +64,14 @@ export class KeyWriter {
 
   get outcome(): ImportOutcome {
     const [written, unchanged] = [this.#written, this.#unchanged];
-    const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
-    const summary = `imported ${written} keys${others}`;
+    const unchangedSuffix = unchanged === 0 ? "" : `; ${unchanged} already existed`;
+    const summary = `imported ${written} keys${unchangedSuffix}`;
     return { summary, kind: "ImportResult", fields: { written, unchanged } };
   }
 
   /** The first line that may not be in the store, or null if all added keys are. */
   get firstMissing(): number | null {
-    const [oldest = this.#open] = this.#inFlight.keys();
+    const [oldest = this.#openBatch] = this.#inFlight.keys();
     return oldest.keys[0]?.line ?? null;
   }
 
@@ -78,10 +84,12 @@ export class KeyWriter {
     if (this.#busyKeys.has(name)) await this.end();
     this.#busyKeys.add(name);
     const bytes = key.key.length + key.value.length;
-    if (this.#open.keys.length > 0 && this.#open.bytes + bytes > BATCH_BYTES) await this.#send();
-    this.#open.keys.push(key);
-    this.#open.bytes += bytes;
-    if (this.#open.keys.length === BATCH_KEYS) await this.#send();
+    if (this.#openBatch.keys.length > 0 && this.#openBatch.bytes + bytes > BATCH_BYTES) {
+      await this.#send();
+    }
+    this.#openBatch.keys.push(key);
+    this.#openBatch.bytes += bytes;
+    if (this.#openBatch.keys.length === BATCH_KEYS) await this.#send();
   }
 
   /** Resolves once all added keys are in the store. @throws as `add`. */
@@ -105,9 +113,9 @@ export class KeyWriter {
   }
 
   #begin(): void {
-    const batch = this.#open;
+    const batch = this.#openBatch;
     if (batch.keys.length === 0) return;
-    this.#open = { keys: [], bytes: 0 };
+    this.#openBatch = { keys: [], bytes: 0 };
     this.#inFlight.set(batch, this.#put(batch));
   }
 
@@ -136,13 +144,13 @@ export class KeyWriter {
       this.#unchanged += keys.length - written;
     } catch (error) {
       if (!(error instanceof RequestError) || error.code !== "leaseNotFound") throw error;
-      const ended = new Set<unknown>();
+      const expiredLeases = new Set<unknown>();
       for (const lease of new Set(keys.flatMap((key) => key.lease ?? []))) {
         const { ttlMs } = await this.#client.timeToLive(lease);
-        if ((ttlMs ?? 0) <= 0) ended.add(lease);
+        if ((ttlMs ?? 0) <= 0) expiredLeases.add(lease);
       }
-      if (ended.size === 0) throw error;
-      const unexpired = keys.filter(({ lease }) => !ended.has(lease));
+      if (expiredLeases.size === 0) throw error;
+      const unexpired = keys.filter(({ lease }) => !expiredLeases.has(lease));
       this.expired += keys.length - unexpired.length;
       await this.#writeUnexpired(unexpired);
     }
@@ -151,21 +159,25 @@ export class KeyWriter {
   /** Resolves with the number of keys that had to be written. */
   async #write(keys: readonly NumberedKey[]): Promise<number> {
     // The store is usually empty, so write optimistically instead of reading first.
-    let missing = this.#expectsExisting
-      ? await this.#find(keys)
+    let pendingPuts = this.#expectsExisting
+      ? await this.#findPendingPuts(keys)
       : keys.map((key) => ({ key, modRevision: 0 }));
-    while (missing.length > 0) {
+    while (pendingPuts.length > 0) {
       const { succeeded } = await this.#client.txn({
-        compare: missing.map(({ key, modRevision }) => compare(key.key, "mod", "=", modRevision)),
-        success: missing.map(({ key }) => op.put(key.key, key.value, { lease: key.lease ?? null })),
+        compare: pendingPuts.map(({ key, modRevision }) =>
+          compare(key.key, "mod", "=", modRevision),
+        ),
+        success: pendingPuts.map(({ key }) =>
+          op.put(key.key, key.value, { lease: key.lease ?? null }),
+        ),
       });
       if (succeeded) break;
-      missing = await this.#find(keys);
+      pendingPuts = await this.#findPendingPuts(keys);
     }
-    return missing.length;
+    return pendingPuts.length;
   }
 
-  async #find(keys: readonly NumberedKey[]): Promise<PendingPut[]> {
+  async #findPendingPuts(keys: readonly NumberedKey[]): Promise<PendingPut[]> {
     const { pending, someExist } = await findPending(this.#client, keys, this.#ifAbsent);
     this.#expectsExisting = someExist;
     return pending;

@@ -6,7 +6,7 @@ import type { NumberedKey } from "./read-keys.ts";
  * A range read scans at most this many records per key of the batch. Beyond that, keys are read one
  * by one.
  */
-const NEIGHBOURS_MAX = 4;
+const SCANNED_PER_KEY_MAX = 4;
 
 /** A key that must be written, and its current modRevision (0 if it does not exist). */
 export interface PendingPut {
@@ -25,8 +25,9 @@ export async function findPending(
   if (last === undefined) return { pending: [], someExist: false };
   const [first = last] = inOrder;
   const diff = new BatchDiff(keys, ifAbsent);
-  // The keys are usually adjacent in the store too, so one range read covers all but the last.
-  const limit = NEIGHBOURS_MAX * keys.length;
+  // The keys are usually adjacent in the store too, so one range read finds them. The range's end
+  // is exclusive, so the last key is read separately.
+  const limit = SCANNED_PER_KEY_MAX * keys.length;
   let scanned = 0;
   for await (const stored of client.range({ from: first.key, to: last.key }, { limit })) {
     diff.add(stored);
@@ -69,7 +70,7 @@ class BatchDiff {
     if (key === undefined) return;
     this.#unseen.delete(name);
     // With another lease the key would expire at the wrong time, even if its value matches.
-    const isSame = lease === (key.lease ?? null) && Buffer.compare(value, key.value) === 0;
-    if (!isSame && !this.#ifAbsent) this.#changed.push({ key, modRevision });
+    const isUpToDate = lease === (key.lease ?? null) && Buffer.compare(value, key.value) === 0;
+    if (!isUpToDate && !this.#ifAbsent) this.#changed.push({ key, modRevision });
   }
 }

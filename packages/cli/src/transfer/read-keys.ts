@@ -22,7 +22,7 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   const reader = new LineReader();
   let lineError: InvalidLineError | null = null;
   let line = 0;
-  let last = "";
+  let lastLineText = "";
   try {
     for await (const untrimmed of decodeLines(input, LINE_MAX_CHARACTERS)) {
       // The error is deferred by one line: an invalid last line may just mean a truncated file.
@@ -31,17 +31,17 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
       // This also strips byte-order marks, which appear mid-file in concatenated files.
       const text = untrimmed.trim();
       if (text === "") continue;
-      last = text;
-      const read = reader.read(text);
-      if (read instanceof InvalidLineError) lineError = read;
-      else if (read.kind === "key") yield { ...read, line };
+      lastLineText = text;
+      const parsed = reader.read(text);
+      if (parsed instanceof InvalidLineError) lineError = parsed;
+      else if (parsed.kind === "key") yield { ...parsed, line };
     }
   } catch (error) {
     throw error instanceof EncodingError ? wrongEncoding(error) : error;
   }
-  if (last === "") throw emptyFile();
+  if (lastLineText === "") throw emptyFile();
   // A truncated line lacks its closing brace.
-  if (lineError !== null && (!reader.isOpen || last.endsWith("}"))) {
+  if (lineError !== null && (!reader.isOpen || lastLineText.endsWith("}"))) {
     throw invalidAt(`line ${line}`, lineError);
   }
   if (reader.isOpen) throw truncated(line, reader.count);
@@ -58,9 +58,9 @@ export function invalidAt(place: string, lineError: InvalidLineError): CommandEr
 }
 
 export function wrongEncoding(error: EncodingError): CommandError {
-  const isOtherText = error.cause !== undefined;
+  const isOtherEncoding = error.cause !== undefined;
   return new CommandError("usage", error.message, {
-    try: isOtherText ? ["iconv -f LATIN1 -t UTF-8 FILE   (if it is Latin-1)"] : [],
+    try: isOtherEncoding ? ["iconv -f LATIN1 -t UTF-8 FILE   (if it is Latin-1)"] : [],
     cause: error,
   });
 }
@@ -82,7 +82,7 @@ function truncated(line: number, count: number): CommandError {
 /** Parses lines, and checks each export's key count against its final line. */
 class LineReader {
   count = 0;
-  /** Whether a header has been read without its final line. */
+  /** True inside an export: its header has been read, but not yet its final line. */
   isOpen = false;
 
   read(text: string): ExportLine | InvalidLineError {

@@ -33,11 +33,11 @@ export interface ExportEnd {
 
 export type ExportLine = ExportHead | KeyLine | ExportEnd;
 
-const HEAD = "Export";
-const END = "ExportEnd";
+const HEADER_KIND = "Export";
+const END_KIND = "ExportEnd";
 
 /** Fields of `-o json` output that import accepts and ignores. */
-const IGNORED: ReadonlySet<string> = new Set([
+const IGNORED_FIELDS: ReadonlySet<string> = new Set([
   "apiVersion",
   "createRevision",
   "modRevision",
@@ -45,10 +45,14 @@ const IGNORED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Fields that identify a record as etcd's or Consul's. Its value is then base64, although it looks
- * like a plain string.
+ * Fields that occur only in records exported by etcd or Consul. The value of such a record looks
+ * like a plain string, but is base64.
  */
-const BASE64_FIELDS: ReadonlySet<string> = new Set(["flags", "create_revision", "mod_revision"]);
+const ETCD_OR_CONSUL_FIELDS: ReadonlySet<string> = new Set([
+  "flags",
+  "create_revision",
+  "mod_revision",
+]);
 const ORIGINAL_FILE_HINT = "import the file as etcdctl or consul wrote it, without jq";
 const JSON_FORMAT_HINT = "quorate import FILE --format json   (if each field is a key)";
 
@@ -68,7 +72,7 @@ export class InvalidLineError extends Error {
 }
 
 export function headLine({ revision, prefix }: Omit<ExportHead, "kind">): string {
-  return jsonLine(HEAD, { revision: jsonCount(revision), prefix: jsonBytes(prefix) });
+  return jsonLine(HEADER_KIND, { revision: jsonCount(revision), prefix: jsonBytes(prefix) });
 }
 
 export function keyLine({ key, value, lease }: KeyRecord): string {
@@ -77,7 +81,7 @@ export function keyLine({ key, value, lease }: KeyRecord): string {
 }
 
 export function endLine(count: number): string {
-  return jsonLine(END, { count });
+  return jsonLine(END_KIND, { count });
 }
 
 /** @throws InvalidLineError. */
@@ -86,17 +90,17 @@ export function parseLine(line: string): ExportLine {
   switch (fields["kind"]) {
     case undefined:
       return decodeRecord(fields);
-    case HEAD:
+    case HEADER_KIND:
       return {
         kind: "head",
         revision: parseCount("revision", fields["revision"]),
         prefix: decodeBytesField("prefix", fields["prefix"]),
       };
-    case END:
+    case END_KIND:
       return { kind: "end", count: parseCount("count", fields["count"]) };
     default:
       throw new InvalidLineError(
-        `"kind" is ${JSON.stringify(fields["kind"])}, not "${HEAD}" or "${END}"`,
+        `"kind" is ${JSON.stringify(fields["kind"])}, not "${HEADER_KIND}" or "${END_KIND}"`,
       );
   }
 }
@@ -117,19 +121,19 @@ function notJson(line: string): InvalidLineError {
   if (line.includes("\0")) {
     return new InvalidLineError("is UTF-16 text without a byte-order mark: save the file as UTF-8");
   }
-  const isSpread = /^\s*[[\]{},]\s*$/u.test(line);
-  return isSpread
+  const isMultilineJson = /^\s*[[\]{},]\s*$/u.test(line);
+  return isMultilineJson
     ? new InvalidLineError("is part of a JSON document: each key needs its own line")
     : new InvalidLineError('is not valid JSON such as {"key":"a","value":"1"}');
 }
 
 /** Decodes a record. @throws InvalidLineError. */
 export function decodeRecord(fields: Readonly<Record<string, unknown>>): KeyLine {
-  const { key: keyField, value: valueField, lease = null, ...others } = fields;
-  const unknown = Object.keys(others).find((name) => !IGNORED.has(name));
-  if (unknown !== undefined) {
-    throw new InvalidLineError(`has an unknown field ${JSON.stringify(unknown)}`, [
-      BASE64_FIELDS.has(unknown) ? ORIGINAL_FILE_HINT : JSON_FORMAT_HINT,
+  const { key: keyField, value: valueField, lease = null, ...otherFields } = fields;
+  const unknownField = Object.keys(otherFields).find((name) => !IGNORED_FIELDS.has(name));
+  if (unknownField !== undefined) {
+    throw new InvalidLineError(`has an unknown field ${JSON.stringify(unknownField)}`, [
+      ETCD_OR_CONSUL_FIELDS.has(unknownField) ? ORIGINAL_FILE_HINT : JSON_FORMAT_HINT,
     ]);
   }
   if (lease !== null && typeof lease !== "string") {
@@ -158,8 +162,8 @@ function tooLong(name: string, { length }: Uint8Array, max: number): InvalidLine
 function decodeBytesField(name: string, field: unknown): Buffer {
   if (typeof field === "string" || field === undefined) return decodeTextField(name, field);
   if (typeof field === "object" && field !== null && "base64" in field) {
-    const { base64, ...others } = field;
-    return decodeBase64Field(name, Object.keys(others).length === 0 ? base64 : null);
+    const { base64, ...otherFields } = field;
+    return decodeBase64Field(name, Object.keys(otherFields).length === 0 ? base64 : null);
   }
   const given = JSON.stringify(field).slice(0, 40);
   throw new InvalidLineError(

@@ -5,7 +5,7 @@ import type { KeyValue } from "@quorate/wire";
  */
 interface KeyLedger {
   revision: number;
-  /** Null if that write was a delete. */
+  /** The value of the newest acknowledged write. Null if that write was a delete. */
   value: string | null;
   /** The values of writes whose outcome is unknown. */
   readonly unknownValues: Set<string>;

@@ -1,17 +1,17 @@
 /** Tracks how long clients wait for an acknowledged write. Times are in ms. */
 export class Availability {
   readonly #waiting = new Set<{ sinceMs: number; resolve: (tookMs: number) => void }>();
-  #lastMs: number;
+  #lastAcknowledgedMs: number;
   #longestGapMs = 0;
 
   constructor(startedMs: number) {
-    this.#lastMs = startedMs;
+    this.#lastAcknowledgedMs = startedMs;
   }
 
   /** A write that was called at `callMs` was acknowledged at `returnMs`. */
   acknowledged(callMs: number, returnMs: number): void {
-    this.#longestGapMs = Math.max(this.#longestGapMs, returnMs - this.#lastMs);
-    this.#lastMs = Math.max(this.#lastMs, returnMs);
+    this.#longestGapMs = Math.max(this.#longestGapMs, returnMs - this.#lastAcknowledgedMs);
+    this.#lastAcknowledgedMs = Math.max(this.#lastAcknowledgedMs, returnMs);
     for (const waiter of this.#waiting) {
       if (waiter.sinceMs > callMs) continue;
       this.#waiting.delete(waiter);
@@ -20,7 +20,8 @@ export class Availability {
   }
 
   /**
-   * `served` resolves with the time from `sinceMs` until a write called after it is acknowledged.
+   * Waits until a write that was called at or after `sinceMs` is acknowledged. `served` then
+   * resolves with the time that has passed since `sinceMs`.
    */
   nextFrom(sinceMs: number): { readonly served: Promise<number>; cancel(): void } {
     const { promise, resolve } = Promise.withResolvers<number>();
@@ -31,6 +32,6 @@ export class Availability {
 
   /** The longest time without an acknowledged write, from the start to `untilMs`. */
   longestGapMs(untilMs: number): number {
-    return Math.max(this.#longestGapMs, untilMs - this.#lastMs);
+    return Math.max(this.#longestGapMs, untilMs - this.#lastAcknowledgedMs);
   }
 }

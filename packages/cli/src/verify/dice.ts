@@ -11,7 +11,10 @@ export class Dice {
     this.#random = new SeededRandom(seed);
   }
 
-  /** A source for `purpose`, independent of how many numbers this one has produced. */
+  /**
+   * Derives a separate random source for `purpose`. Its sequence does not depend on how many
+   * numbers this source has produced.
+   */
   fork(purpose: string): Dice {
     return new Dice(`${this.#seed}/${purpose}`);
   }

@@ -34,7 +34,7 @@ export interface ReadBack {
  */
 export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
   const deadline = performance.now() + options.timeoutMs;
-  const left = options.keys.toReversed();
+  const remainingKeys = options.keys.toReversed();
   const losses: Loss[] = [];
   const unread: string[] = [];
   const read = async (runner: OperationRunner, key: string): Promise<void> => {
@@ -59,7 +59,9 @@ export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
       onAcknowledged: () => undefined,
       valueCharacters: 0,
     });
-    for (let key = left.pop(); key !== undefined; key = left.pop()) await read(runner, key);
+    for (let key = remainingKeys.pop(); key !== undefined; key = remainingKeys.pop()) {
+      await read(runner, key);
+    }
   };
   await Promise.all(Array.from({ length: READERS }, (_unused, number) => work(number)));
   return { losses, unread };

@@ -23,7 +23,7 @@ export interface FileCheckOptions {
   readonly input?: NodeJS.ReadableStream;
   /** Time limit for the check, excluding reading. Default: two minutes. */
   readonly budgetMs?: number;
-  /** Whether to use the recorded log positions. Default: true. */
+  /** Whether to use the log positions recorded with the operations to order them. Default: true. */
   readonly usePositions?: boolean;
   readonly onProgress?: (progress: FileCheckProgress) => void;
   /** Aborts the check immediately. */

@@ -11,11 +11,14 @@ import { scaleIfSlow } from "../connection/connection-settings.ts";
 export interface FaultRecord {
   readonly kind: string;
   readonly event: FaultEvent;
-  /** Since the run began. */
+  /** When the fault was injected, measured from the start of the run. */
   readonly atMs: number;
   /** How long the fault lasted; null until it is healed. */
   heldMs: number | null;
-  /** From the fault until a write called after it was acknowledged; null if none was. */
+  /**
+   * The time from injecting the fault until writes resumed, that is, until a newly started write
+   * was acknowledged. Null if none was.
+   */
   servedAfterMs: number | null;
   /** From healing until all nodes followed one leader and had caught up; null on timeout. */
   caughtUpAfterMs: number | null;
@@ -24,6 +27,7 @@ export interface FaultRecord {
 export interface NemesisOptions {
   readonly kinds: readonly FaultKind[];
   readonly target: FaultTarget;
+  /** The seeded random source. */
   readonly dice: Dice;
   readonly availability: Availability;
   /** Called when a fault takes effect or is missed, and again when it is healed. */
@@ -93,18 +97,18 @@ export class Nemesis {
   /** Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster serves again. */
   async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { dice, kinds } = this.#options;
-    const longestMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
+    const maxHoldMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
     const first = this.#kinds.next(dice);
     const records = [await this.#inject(first, signal)];
     if (kinds.length > 1 && dice.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
-      await this.#hold(first, longestMs / 2, endMs, signal);
+      await this.#hold(first, maxHoldMs / 2, endMs, signal);
       const second = this.#kinds.next(dice);
       if (second === first) this.#kinds.putBack(second);
       else records.push(await this.#inject(second, signal));
     }
-    await this.#hold(first, longestMs, endMs, signal);
+    await this.#hold(first, maxHoldMs, endMs, signal);
     await this.heal();
-    if (!signal.aborted) await this.#awaitService(records, signal);
+    if (!signal.aborted) await this.#awaitCatchUp(records, signal);
   }
 
   async #inject(kind: FaultKind, signal: AbortSignal): Promise<FaultRecord> {
@@ -112,9 +116,9 @@ export class Nemesis {
     const context: FaultContext = { target, dice, signal };
     const beganMs = performance.now();
     // Start timing before the injection, because writes may resume before the fault is confirmed.
-    const next = availability.nextFrom(beganMs);
+    const nextWrite = availability.nextFrom(beganMs);
     const event = await kind.inject(context).catch((error: unknown) => {
-      next.cancel();
+      nextWrite.cancel();
       throw error;
     });
     const record: FaultRecord = {
@@ -126,10 +130,10 @@ export class Nemesis {
       caughtUpAfterMs: null,
     };
     if (event.kind === "missed") {
-      next.cancel();
+      nextWrite.cancel();
       this.#kinds.putBack(kind);
     } else {
-      void next.served.then((tookMs) => {
+      void nextWrite.served.then((tookMs) => {
         record.servedAfterMs = tookMs;
       });
     }
@@ -138,7 +142,7 @@ export class Nemesis {
     return record;
   }
 
-  async #awaitService(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
+  async #awaitCatchUp(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
     const healedMs = performance.now();
     for (const record of records) record.heldMs = healedMs - this.#startedMs - record.atMs;
     const { monitor } = this.#options.target;
@@ -159,13 +163,14 @@ export class Nemesis {
     }
   }
 
+  /** Leaves the fault in place for a random time. */
   async #hold(
     { holdMs }: FaultKind,
-    longestMs: number,
+    maxHoldMs: number,
     endMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const max = Math.max(holdMs.min, Math.min(holdMs.max, longestMs));
+    const max = Math.max(holdMs.min, Math.min(holdMs.max, maxHoldMs));
     await this.#pause({ min: Math.min(holdMs.min, max), max }, endMs, signal);
   }
 
@@ -182,7 +187,7 @@ export class Nemesis {
   }
 }
 
-/** For waits that the end of the run cuts short. */
+/** Returns a rejection handler that ignores the error if `signal` has aborted. */
 function ignoreAbort(signal: AbortSignal): (error: unknown) => null {
   return (error) => {
     if (!signal.aborted) throw error;

@@ -9,8 +9,8 @@ interface Condition {
 }
 
 /**
- * What a workload needs of a client. `QuorateClient` is one. A request fails with a `RequestError`,
- * and the optional fields of a result are recorded if the client's API has them.
+ * The client interface that a workload uses. `QuorateClient` implements it. A failed request throws
+ * a `RequestError`. The optional fields of a result are recorded if the client provides them.
  */
 export interface WorkloadClient {
   readonly endpoints: readonly string[];
@@ -63,7 +63,7 @@ export class OperationRunner {
    */
   #unknownWrites = 0;
   readonly #clock = new OperationClock();
-  #values = 0;
+  #valueCount = 0;
 
   constructor(options: OperationRunnerOptions) {
     this.#options = options;
@@ -71,8 +71,8 @@ export class OperationRunner {
 
   /** A unique value that starts with `text`. */
   newValue(text = ""): string {
-    this.#values += 1;
-    const value = `${text}${this.#options.name}.${this.#values}`;
+    this.#valueCount += 1;
+    const value = `${text}${this.#options.name}.${this.#valueCount}`;
     return value.padEnd(this.#options.valueCharacters, ".");
   }
 
@@ -101,7 +101,7 @@ export class OperationRunner {
     const callMs = performance.now();
     const answer = await settle(client.put(key, value, { ifRevision }));
     const times = { callMs, returnMs: performance.now() };
-    if (answer instanceof RequestError) return this.#failed(times, op, answer);
+    if (answer instanceof RequestError) return this.#recordFailure(times, op, answer);
     const { revision, index, created } = answer;
     acknowledged.acknowledged(key, value, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
@@ -123,7 +123,7 @@ export class OperationRunner {
     const callMs = performance.now();
     const answer = await settle(client.delete(key, { ifRevision }));
     const times = { callMs, returnMs: performance.now() };
-    if (answer instanceof RequestError) return this.#failed(times, op, answer);
+    if (answer instanceof RequestError) return this.#recordFailure(times, op, answer);
     const { revision, index, deleted } = answer;
     if (deleted) acknowledged.acknowledged(key, null, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
@@ -138,9 +138,9 @@ export class OperationRunner {
     return "ok";
   }
 
-  #failed(times: OperationTimes, op: Write, error: RequestError): OperationOutcome {
-    const isDecided = error.code === "conditionFailed" && error.outcome === "notApplied";
-    if (isDecided) {
+  #recordFailure(times: OperationTimes, op: Write, error: RequestError): OperationOutcome {
+    const isConditionFalse = error.code === "conditionFailed" && error.outcome === "notApplied";
+    if (isConditionFalse) {
       // The store evaluated the condition as false at some point between the call and the return.
       this.#record({
         ...this.#clientAndTimes(times),

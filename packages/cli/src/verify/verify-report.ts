@@ -16,9 +16,12 @@ export function faultLine(record: FaultRecord, stage: "tried" | "healed"): strin
     record.caughtUpAfterMs === null
       ? "did NOT catch up"
       : `caught up ${formatDuration(record.caughtUpAfterMs)} later`;
-  const served = record.servedAfterMs;
-  const wrote = served === null ? "no write yet" : `writes resumed after ${formatDuration(served)}`;
-  return `${at}  … healed after ${held}: ${wrote}, ${caughtUp}`;
+  const writesResumedMs = record.servedAfterMs;
+  const writeStatus =
+    writesResumedMs === null
+      ? "no write yet"
+      : `writes resumed after ${formatDuration(writesResumedMs)}`;
+  return `${at}  … healed after ${held}: ${writeStatus}, ${caughtUp}`;
 }
 
 interface FaultStats {

@@ -44,8 +44,9 @@ export interface VerifyProgress {
 export interface VerifyReport extends Evidence {
   readonly problems: readonly Problem[];
   readonly checkMs: number;
-  /** Writes that were acknowledged and had an effect, and the keys that were used. */
+  /** The number of writes that were acknowledged and had an effect. */
   readonly writes: number;
+  /** The number of keys that were used. */
   readonly keys: number;
   /** The longest time without an acknowledged write. */
   readonly longestGapMs: number;
@@ -165,9 +166,9 @@ async function waitFor(durationMs: number, signal: AbortSignal): Promise<void> {
 /** Deletes the workload's keys, on a best-effort basis. */
 async function removeKeys(client: QuorateClient, keys: readonly string[]): Promise<void> {
   const deadline = performance.now() + scaleIfSlow(CLEAN_UP_MS);
-  const left = [...keys];
+  const remainingKeys = [...keys];
   const work = async (): Promise<void> => {
-    for (let key = left.pop(); key !== undefined; key = left.pop()) {
+    for (let key = remainingKeys.pop(); key !== undefined; key = remainingKeys.pop()) {
       if (performance.now() > deadline) return;
       await client.delete(key).catch((error: unknown) => {
         if (!(error instanceof RequestError)) throw error;
@@ -193,10 +194,12 @@ export interface Evidence {
 }
 
 /**
- * - `notLinearizable`, `undecided`: the checker found a violation, or reached no verdict.
+ * - `notLinearizable`: the checker found a violation.
+ * - `undecided`: the checker reached no verdict.
  * - `lost`: an acknowledged write is gone.
  * - `diverged`: two nodes have different states at the same applied index.
- * - `notServing`, `notLevel`: reads failed, or nodes did not catch up, after faults were healed.
+ * - `notServing`: reads failed after the faults were healed.
+ * - `notLevel`: nodes did not catch up after the faults were healed.
  * - `faultMissing`: a requested fault never took effect.
  * - `tooFew`: too few operations succeeded.
  */
@@ -221,14 +224,14 @@ const LOSSES_SHOWN = 5;
 /** Lists all problems with the cluster or with the run itself. The run passes if there are none. */
 export function findProblems(evidence: Evidence): Problem[] {
   return [
-    ...problemsOfHistory(evidence.verdict),
-    ...problemsOfState(evidence),
-    ...problemsOfFaults(evidence),
-    ...problemsOfThroughput(evidence),
+    ...findHistoryProblems(evidence.verdict),
+    ...findStateProblems(evidence),
+    ...findFaultProblems(evidence),
+    ...findThroughputProblems(evidence),
   ];
 }
 
-function problemsOfHistory(verdict: Verdict): Problem[] {
+function findHistoryProblems(verdict: Verdict): Problem[] {
   switch (verdict.kind) {
     case "linearizable":
       return [];
@@ -240,7 +243,7 @@ function problemsOfHistory(verdict: Verdict): Problem[] {
   }
 }
 
-function problemsOfState({ readBack: read, comparison }: Evidence): Problem[] {
+function findStateProblems({ readBack: read, comparison }: Evidence): Problem[] {
   const problems = read.losses
     .slice(0, LOSSES_SHOWN)
     .map(({ key, explanation }): Problem => ({ code: "lost", text: `${key}: ${explanation}` }));
@@ -264,7 +267,7 @@ function problemsOfState({ readBack: read, comparison }: Evidence): Problem[] {
   return problems;
 }
 
-function problemsOfFaults({ faultsWanted, faults }: Evidence): Problem[] {
+function findFaultProblems({ faultsWanted, faults }: Evidence): Problem[] {
   const missing = faultsWanted.flatMap((kind): Problem[] => {
     const tried = faults.filter((record) => record.kind === kind);
     if (tried.some(({ event }) => event.kind === "happened")) return [];
@@ -285,7 +288,7 @@ function problemsOfFaults({ faultsWanted, faults }: Evidence): Problem[] {
   return [...missing, ...stuck];
 }
 
-function problemsOfThroughput({ counts, workloadMs, okPerSecondMin }: Evidence): Problem[] {
+function findThroughputProblems({ counts, workloadMs, okPerSecondMin }: Evidence): Problem[] {
   const perSecond = (counts.ok * 1_000) / workloadMs;
   if (perSecond >= okPerSecondMin) return [];
   const text = `${perSecond.toFixed(1)} operations per second are too few for a meaningful check`;

@@ -19,7 +19,7 @@ import {
 const CATCH_UP_MS = 100;
 
 const HOT_KEYS = 4;
-const WIDE_KEYS = 200;
+const COLD_KEYS = 200;
 const COUNTERS = 2;
 const CHAINS = 2;
 
@@ -45,7 +45,10 @@ export interface WorkloadOptions {
   readonly endpoints: readonly string[];
   /** The number of concurrent clients, each with one operation in flight. */
   readonly clients: number;
-  /** Creates the client with this number, from 1 on. Null, or by default: a `QuorateClient`. */
+  /**
+   * Creates the client with the given number, counted from 1. If this option is omitted or returns
+   * null, a `QuorateClient` is used.
+   */
   readonly clientOf?: (number: number) => WorkloadClient | null;
   readonly seed: number;
   /** Prefixed to every key, so that existing data does not interfere. */
@@ -177,6 +180,7 @@ export class Workload {
 /** What a client needs to choose its next operation. */
 interface StepContext {
   readonly runner: OperationRunner;
+  /** The seeded random source. */
   readonly dice: Dice;
   readonly keys: KeySpace;
   readonly client: WorkloadClient;
@@ -235,15 +239,15 @@ async function writeOnCondition(context: StepContext): Promise<OperationOutcome[
   const key = keys.register(dice);
   const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
-  const known = found?.modRevision ?? 0;
+  const currentRevision = found?.modRevision ?? 0;
   const revision = dice.chance(WRONG_REVISION_FRACTION)
-    ? Math.max(0, known - 1 - dice.below(3))
-    : known;
+    ? Math.max(0, currentRevision - 1 - dice.below(3))
+    : currentRevision;
   const isDelete = dice.chance(0.2);
-  const second = isDelete
+  const writeOutcome = isDelete
     ? await runner.delete(key, revision)
     : await runner.put(key, runner.newValue(), revision);
-  return [outcome, second];
+  return [outcome, writeOutcome];
 }
 
 /** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
@@ -265,7 +269,7 @@ async function append(context: StepContext): Promise<OperationOutcome[]> {
   if (outcome !== "ok") return [outcome];
   const chain = found === null ? [] : textOf(found.value).split(",");
   if (chain.length >= CHAIN_LENGTH_MAX) {
-    keys.chainIsFull(key);
+    keys.markChainFull(key);
     return [outcome];
   }
   const value = [...chain, runner.newValue()].join(",");
@@ -311,8 +315,9 @@ export class KeySpace {
     return this.#used;
   }
 
+  /** Picks a hot or cold key to use as a read/write register. */
   register(random: Dice): string {
-    if (!random.chance(HOT_FRACTION)) return this.#use(`wide-${random.below(WIDE_KEYS)}`);
+    if (!random.chance(HOT_FRACTION)) return this.#use(`wide-${random.below(COLD_KEYS)}`);
     return this.#use(`hot-${this.#generation()}-${random.below(HOT_KEYS)}`);
   }
 
@@ -326,7 +331,7 @@ export class KeySpace {
   }
 
   /** Marks a chain as full, so that the next append starts a new one. */
-  chainIsFull(key: string): void {
+  markChainFull(key: string): void {
     this.#chainGenerations.forEach((generation, number) => {
       if (key === `${this.#prefix}chain-${number}-${generation}`) {
         this.#chainGenerations[number] = generation + 1;

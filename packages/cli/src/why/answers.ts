@@ -13,9 +13,12 @@ import { describeHealth } from "../cluster/reports/cluster-wording.ts";
 
 /** A median sync or a round trip longer than this is reported as slow. */
 const SLOW_MS = 10;
-/** The same threshold for the p99 of syncs and writes. */
+/** A p99 latency of syncs or writes above this is reported as slow. */
 const SLOW_TAIL_MS = 50;
-/** With fewer samples, the p99 is just the single worst one, such as a sync during the node's start. */
+/**
+ * The p99 counts only once there are this many samples. With fewer, it is just the worst sample,
+ * such as a sync during the node's start.
+ */
 const TAIL_SAMPLES_MIN = 100;
 
 /** The nodes' current statuses and recent events. */
@@ -27,7 +30,7 @@ export interface Evidence {
 }
 
 export interface Answer {
-  /** Whether the problem that was asked about exists. */
+  /** True if the cluster has the problem that the user asked about, such as having no leader. */
   readonly isSo: boolean;
   readonly verdict: string;
   /** In the order in which to fix them. */
@@ -49,17 +52,17 @@ const RECENT_MS = 60_000;
 const UNSTABLE_ELECTIONS = 3;
 
 /** Each node's election events since it last knew of a leader, in causal order. */
-function lastDecisions({ report, events }: Evidence): string[] {
+function describeElectionEvents({ report, events }: Evidence): string[] {
   const statuses = statusesIn(report);
   const decisions = statuses.flatMap(({ nodeId: node, clusterId }) => {
-    const all = events.get(node) ?? [];
-    const lastLeaderAt = all.findLastIndex(announcesLeader);
-    const decided = all
+    const nodeEvents = events.get(node) ?? [];
+    const lastLeaderAt = nodeEvents.findLastIndex(announcesLeader);
+    const electionEvents = nodeEvents
       .slice(lastLeaderAt + 1)
       .filter(({ kind }) => ELECTION_EVENTS.includes(kind));
     let atMs = -Infinity;
-    return decided
-      .filter((event) => decided.findLast(({ text }) => text === event.text) === event)
+    return electionEvents
+      .filter((event) => electionEvents.findLast(({ text }) => text === event.text) === event)
       .slice(-FACTS_PER_NODE)
       .map((event) => {
         atMs = Math.max(atMs, event.wallMs);
@@ -100,7 +103,7 @@ function cutOffText({ nodeId, currentTerm }: NodeStatus): string {
 export function whyNoLeader(evidence: Evidence): Answer {
   const { report } = evidence;
   const causes = findQuorumRisks(report);
-  const facts = lastDecisions(evidence);
+  const facts = describeElectionEvents(evidence);
   const leader = leaderIn(evidence);
   if (leader === null) {
     return {
@@ -114,13 +117,14 @@ export function whyNoLeader(evidence: Evidence): Answer {
     return { isSo: true, verdict: `${cutOffText(leader)}.`, causes, facts };
   }
   const { nodeId: id, currentTerm: term } = leader;
-  const divergent = statusesIn(report)
+  const nonFollowers = statusesIn(report)
     .filter(({ leaderId }) => leaderId !== id)
     .map(({ nodeId }) => nodeId);
   const diskWarning = canWrite(leader)
     ? ""
     : " It cannot write to its disk, and will step down at the next write.";
-  const followerNote = divergent.length === 0 ? "" : ` Not following it: ${divergent.join(", ")}.`;
+  const followerNote =
+    nonFollowers.length === 0 ? "" : ` Not following it: ${nonFollowers.join(", ")}.`;
   return {
     isSo: false,
     verdict: `There is a leader: ${id}, in term ${term}.${followerNote}${diskWarning}`,
@@ -148,9 +152,9 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
       const verdict = `Entry ${index} on ${divergent.join(", ")} will never be committed: a different entry, from term ${term}, is committed at that index and will replace it.`;
       return { isSo: true, verdict, causes, facts };
     }
-    const isKnown = statuses.every(({ commitIndex }) => commitIndex >= index);
-    const verdict = `${isKnown ? "Entry" : "An entry"} ${index} is committed${isKnown ? "" : ", but some nodes do not know that yet, or have a different one"}.`;
-    return { isSo: false, verdict, causes: isKnown ? [] : causes, facts };
+    const isCommittedOnAll = statuses.every(({ commitIndex }) => commitIndex >= index);
+    const verdict = `${isCommittedOnAll ? "Entry" : "An entry"} ${index} is committed${isCommittedOnAll ? "" : ", but some nodes do not know that yet, or have a different one"}.`;
+    return { isSo: false, verdict, causes: isCommittedOnAll ? [] : causes, facts };
   }
   if (leader === null) {
     const verdict = `No reachable node has committed entry ${index}, and there is no leader to commit it.`;
@@ -162,30 +166,33 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
   }
   return {
     isSo: true,
-    verdict: countCopies(leader, index, report.quorum),
+    verdict: explainMissingQuorum(leader, index, report.quorum),
     causes: [...causes, ...findSlowCauses(report)],
     facts,
   };
 }
 
-function countCopies(leader: NodeStatus, index: LogIndex, quorum: number): string {
+function explainMissingQuorum(leader: NodeStatus, index: LogIndex, quorum: number): string {
   const { nodeId, members, peers, durableIndex } = leader;
   const storedAt = (id: string): LogIndex =>
     id === nodeId ? durableIndex : (peers.find((peer) => peer.id === id)?.matchIndex ?? 0);
   const holders = members
     .filter(({ id, voter }) => voter && storedAt(id) >= index)
     .map(({ id }) => id);
-  const counted = `The leader ${nodeId} knows that entry ${index} is stored by ${holders.length === 0 ? "no voter" : holders.join(", ")}`;
+  const holdersText = `The leader ${nodeId} knows that entry ${index} is stored by ${holders.length === 0 ? "no voter" : holders.join(", ")}`;
   const groups = votingGroups(members);
   if (safeLosses(groups, holders) >= 0) {
-    return `${counted}, but it is from an earlier term: it commits only with an entry of the current term (Raft §5.4.2).`;
+    return `${holdersText}, but it is from an earlier term: it commits only with an entry of the current term (Raft §5.4.2).`;
   }
   return groups.length > 1
-    ? `${counted}, but a membership change is in progress: it needs a majority of both the old and the new voters (Raft §6).`
-    : `${counted}: ${holders.length} of the ${quorum} voters needed.`;
+    ? `${holdersText}, but a membership change is in progress: it needs a majority of both the old and the new voters (Raft §6).`
+    : `${holdersText}: ${holders.length} of the ${quorum} voters needed.`;
 }
 
-/** An injected full or failing disk shows in `storageState` only after the next write. */
+/**
+ * Also checks the injected faults, because an injected full or failing disk shows in `storageState`
+ * only after the next write.
+ */
 function canWrite({ storageState, aimedFaults = [] }: NodeStatus): boolean {
   return (
     storageState === "ok" &&
@@ -225,13 +232,13 @@ export function whyReadOnly(evidence: Evidence): Answer {
   const writers = statusesIn(report)
     .filter((node) => canWrite(node) && node.leaderId === nodeId)
     .map((node) => node.nodeId);
-  const isSo =
+  const isReadOnly =
     report.health === "noQuorum" ||
     !canWrite(leader) ||
     safeLosses(votingGroups(report.members), writers) < 0;
   return {
-    isSo,
-    verdict: isSo
+    isSo: isReadOnly,
+    verdict: isReadOnly
       ? "Writes block or are rejected: too few nodes can store them."
       : `The cluster is not read-only: ${nodeId} accepts writes.`,
     causes,
@@ -245,8 +252,10 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
   if (leader === null) {
     return { ...whyNoLeader(evidence), verdict: "Requests are blocked: there is no leader." };
   }
-  const recent = [...events].flatMap(([id, all]) =>
-    all.filter(({ wallMs }) => nowMs - wallMs < RECENT_MS).map((event) => ({ id, ...event })),
+  const recent = [...events].flatMap(([id, nodeEvents]) =>
+    nodeEvents
+      .filter(({ wallMs }) => nowMs - wallMs < RECENT_MS)
+      .map((event) => ({ id, ...event })),
   );
   const elections = countElections(electionsIn([...events.values()].flat(), nowMs), RECENT_MS);
   const unstable = {
@@ -268,16 +277,16 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     ...snapshotCauses,
   ];
   const { commitP50Ms, commitP99Ms, nodeId } = leader;
-  const took =
+  const latencyText =
     commitP50Ms === null
       ? `${nodeId} has not committed a client's write yet.`
       : `At ${nodeId} a write takes ${formatDuration(commitP50Ms)} (p99 ${formatDuration(commitP99Ms ?? 0)}).`;
-  const otherwise = isSlow(leader)
+  const noCauseText = isSlow(leader)
     ? `The cluster runs with --slow, so each message takes ${leader.messageDelayMs} ms.`
     : "No disk or link is slow; quorate doctor also checks for CPU stalls.";
   return {
     isSo: causes.length > 0,
-    verdict: causes.length > 0 ? took : `${took} ${otherwise}`,
+    verdict: causes.length > 0 ? latencyText : `${latencyText} ${noCauseText}`,
     causes,
     facts: recent
       .filter((event) => decodeEventName(event) === "persistSlow")
@@ -360,7 +369,8 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
     const verdict = `${opening}: ${state}. ${slow.verdict}`;
     return { ...slow, verdict, causes: [...absent, ...slow.causes] };
   }
-  // Some problems, such as a lagging follower, do not answer any of the questions.
+  // Some problems, such as a lagging follower, are found by none of the three checks, so fall back
+  // to the health report's reasons.
   const unexplained = reasons.map((text): Cause => ({
     code: "degraded",
     text,

@@ -22,8 +22,8 @@ export function announcesLeader({ kind, details }: NodeEvent): boolean {
 }
 
 /**
- * Counts the elections within the last `spanMs`. An older one that a node learned of late is
- * excluded.
+ * Counts the elections within the last `spanMs`. An election counts only if all reports of it are
+ * that recent, because a node may learn of an old election late.
  */
 export function countElections(elections: readonly Election[], spanMs: number): number {
   const byTerm = Map.groupBy(elections, ({ term }) => term);

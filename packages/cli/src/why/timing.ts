@@ -24,11 +24,11 @@ export interface TimingCheck {
   readonly isSkipped?: true;
 }
 
-/** "Much less than" means one order of magnitude (Raft §5.6). */
+/** The election timeout must be at least this many times the broadcast time (Raft §5.6). */
 const BROADCAST_RATIO_MIN = 10;
-/** For the time between failures, two orders of magnitude. */
+/** The mean time between failures must be at least this many times the election timeout. */
 const MTBF_RATIO_MIN = 100;
-const CLOCKS_APART_MAX_MS = 1000;
+const CLOCK_SKEW_MAX_MS = 1000;
 const RECENT_MS = 600_000;
 
 /** Checks broadcastTime ≪ electionTimeout ≪ MTBF (Raft §5.6). `nodes` must not be empty. */
@@ -56,8 +56,8 @@ function raiseTimeoutAdvice(timeoutMs: number): string {
 }
 
 /**
- * If a delay of this kind was injected as a fault, the advice to remove it rather than to tune a
- * setting. Otherwise null.
+ * Returns the advice to remove an injected disk or link delay, or null if no such delay was
+ * injected.
  */
 function injectedDelayAdvice(nodes: readonly NodeTiming[], kind: "disk" | "link"): string | null {
   const isInjected = nodes
@@ -70,17 +70,18 @@ function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): Timing
   const [slowDiskNode, syncMs] = worst(nodes, (node) => node.syncP50Ms);
   const [slowLinkNode, tripMs] = worst(nodes, (node) => node.roundTripMs);
   const broadcastMs = syncMs + tripMs;
-  const holds = BROADCAST_RATIO_MIN * broadcastMs <= timeoutMs;
+  const passes = BROADCAST_RATIO_MIN * broadcastMs <= timeoutMs;
   const [, delayMs] = worst(nodes, ({ status }) => status.messageDelayMs ?? 0);
-  const added = delayMs > 0 ? `; --slow adds ${formatDuration(2 * delayMs)} to the round trip` : "";
+  const slowModeNote =
+    delayMs > 0 ? `; --slow adds ${formatDuration(2 * delayMs)} to the round trip` : "";
   const remedy =
     syncMs > tripMs
       ? `give ${slowDiskNode} a faster disk`
       : `give ${slowLinkNode} faster network links`;
   return {
     name: "broadcastTime",
-    text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}${added}`,
-    advice: holds
+    text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${passes ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}${slowModeNote}`,
+    advice: passes
       ? null
       : (injectedDelayAdvice(nodes, syncMs > tripMs ? "disk" : "link") ??
         `${remedy}, or ${raiseTimeoutAdvice(BROADCAST_RATIO_MIN * broadcastMs)}`),
@@ -115,11 +116,11 @@ function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingC
     nodes.flatMap((node) => node.elections),
     observedMs,
   );
-  const holds = elections <= 2 || observedMs / elections >= MTBF_RATIO_MIN * timeoutMs;
+  const passes = elections <= 2 || observedMs / elections >= MTBF_RATIO_MIN * timeoutMs;
   return {
     name: "mtbf",
-    text: `electionTimeout ${holds ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(observedMs)}`,
-    advice: holds ? null : "unless you caused them, use quorate dash to see why leaders step down",
+    text: `electionTimeout ${passes ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(observedMs)}`,
+    advice: passes ? null : "unless you caused them, use quorate dash to see why leaders step down",
   };
 }
 
@@ -156,17 +157,17 @@ function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
   }
   const offsetsMs = (sign: number): number[] =>
     clocks.map(({ aheadMs, errorMs }) => aheadMs + sign * errorMs);
-  const apart = formatDuration(Math.max(...offsetsMs(0)) - Math.min(...offsetsMs(0)));
-  const certainMs = Math.max(...offsetsMs(-1)) - Math.min(...offsetsMs(1));
+  const skewText = formatDuration(Math.max(...offsetsMs(0)) - Math.min(...offsetsMs(0)));
+  const minSkewMs = Math.max(...offsetsMs(-1)) - Math.min(...offsetsMs(1));
   const error = formatDuration(Math.max(...clocks.map(({ errorMs }) => errorMs)));
   return {
     name,
     text:
-      certainMs > 0
-        ? `the clocks are ${apart} apart (±${error} per clock)`
-        : `the clocks read ${apart} apart, which is within the measurement error (±${error} per clock)`,
+      minSkewMs > 0
+        ? `the clocks are ${skewText} apart (±${error} per clock)`
+        : `the clocks read ${skewText} apart, which is within the measurement error (±${error} per clock)`,
     advice:
-      certainMs <= CLOCKS_APART_MAX_MS
+      minSkewMs <= CLOCK_SKEW_MAX_MS
         ? null
         : "synchronise them (NTP): safety does not depend on it, but the order of events in logs does",
   };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { unknownEntries } from "../../src/dash-state/recent-entries.ts";
+import { countUncachedEntries } from "../../src/dash-state/recent-entries.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
 import { afterFailover, driven } from "./driven.ts";
@@ -41,7 +41,7 @@ test("dashboard: fetches only log entries that are new or were overwritten", () 
   ];
   assert.deepEqual(
     [{}, { lastLogIndex: 1049 }, { logTail }].map((log) =>
-      unknownEntries(cluster.state.entries, statusOf("n2", cluster.ids, log)),
+      countUncachedEntries(cluster.state.entries, statusOf("n2", cluster.ids, log)),
     ),
     [0, 2, 3],
   );

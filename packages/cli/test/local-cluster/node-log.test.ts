@@ -13,7 +13,7 @@ import { test } from "node:test";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import {
   findFailures,
-  LOG_PART_MAX_BYTES,
+  LOG_FILE_MAX_BYTES,
   LogFollower,
   nodeLogPath,
   openNodeLog,
@@ -67,10 +67,10 @@ test("node log: the tail of a huge file returns very long lines intact", (contex
 test("node log: an oversized log file is rotated at the next start", (context) => {
   const folder = temporaryFolder(context);
   const path = nodeLogPath(folder);
-  writeFileSync(path, Buffer.alloc(LOG_PART_MAX_BYTES + 1, "x"));
+  writeFileSync(path, Buffer.alloc(LOG_FILE_MAX_BYTES + 1, "x"));
   closeSync(openNodeLog(folder));
   assert.equal(readFileSync(path, "utf8"), "");
-  assert.equal(readFileSync(`${path}.1`).byteLength, LOG_PART_MAX_BYTES + 1);
+  assert.equal(readFileSync(`${path}.1`).byteLength, LOG_FILE_MAX_BYTES + 1);
 });
 
 test("node log: findFailures returns only the latest start's failures, without duplicates", () => {

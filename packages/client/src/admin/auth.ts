@@ -124,8 +124,8 @@ export class Auth {
   }
 
   /**
-   * Deletes a user, and its role `user@NAME` unless another user has that too. Its certificates,
-   * password and watches end with it.
+   * Deletes a user, and its personal role `user@NAME` unless another user also has that role. The
+   * user's certificates and password stop working, and its watches end.
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     accessChangesArgument([{ kind: "deleteUser", user }]);
@@ -134,8 +134,8 @@ export class Auth {
   }
 
   /**
-   * Revokes one of a user's certificates. Without `ownCa`, a serial that the user cannot have fails
-   * with `invalid`, because a typo would revoke nothing.
+   * Revokes one of a user's certificates. Without `ownCa`, a serial number that is unknown for this
+   * user fails with `invalid`, because a typo would otherwise silently revoke nothing.
    */
   async revokeCertificate(
     user: string,
@@ -213,6 +213,10 @@ export class Auth {
     return this.change([{ kind: "revokePermission", role, keys }], options);
   }
 
+  /**
+   * Returns a function that gives the request options with the time that remains, so that several
+   * requests share one timeout.
+   */
   #remainingOptions(passed: PassedOptions): () => RequestOptions {
     const remaining = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
     return () => toRequestOptions(remaining());
@@ -255,7 +259,7 @@ export class Auth {
   }
 }
 
-/** Does not quote the argument, which may be a password. */
+/** An `invalid` error whose message does not quote the argument, which may be a password. */
 function invalidError(message: string): RequestError {
   return new RequestError("invalid", "notApplied", { message });
 }
@@ -352,8 +356,8 @@ function parseCertificate(certificate: unknown): UserCertificate {
  * formatted.
  */
 function parseSerial(serial: unknown): string {
-  const plain = typeof serial === "string" ? plainSerial(serial) : null;
-  if (plain !== null && plain.length <= 64) return plain;
+  const normalized = typeof serial === "string" ? plainSerial(serial) : null;
+  if (normalized !== null && normalized.length <= 64) return normalized;
   throw invalidArgument("serial", serial, "a certificate's serial number in hexadecimal");
 }
 

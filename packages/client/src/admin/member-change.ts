@@ -13,12 +13,13 @@ interface Nodes {
 }
 
 /**
- * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing
- * member may be stopped only after C_new (Raft §6). Resolves with true once that member has left.
- * Resolves with false if its replacement must first catch up, the wait times out or is canceled, or
- * the client is closed.
+ * Waits for the final configuration of a joint-consensus change (C_new) to commit. The leader
+ * replies as soon as the joint configuration (C_old,new) commits, but a departing member may be
+ * stopped only after C_new (Raft §6). Resolves with true once that member has left. Resolves with
+ * false if its replacement must first catch up, the wait times out or is canceled, or the client is
+ * closed.
  */
-export async function untilNewMembers(
+export async function waitForNewConfiguration(
   calls: ClientCalls,
   nodes: Nodes,
   { started, departing }: { readonly started: LogIndex; readonly departing: NodeId },
@@ -27,7 +28,7 @@ export async function untilNewMembers(
   const poll = async (scope: CallScope, endpoint: string): Promise<boolean> => {
     for (; ; await scope.sleep(POLL_MS)) {
       const status = await nodes.status(endpoint, { signal: scope.signal }).catch(() => null);
-      // Another cluster may have taken the address of a former member.
+      // Ignore a node of another cluster, which may have taken the address of a former member.
       if (status === null || calls.context.nodes.link(endpoint).mismatch !== null) continue;
       if (status.configurationIndex < started) continue;
       if (status.retired && status.nodeId === departing) return true;

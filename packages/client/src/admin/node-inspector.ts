@@ -15,16 +15,16 @@ import { type CallRequest, callRequest } from "../connection/call-request.ts";
 import { orRejected } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 
-type Ask = <Result>(request: CallRequest<Result>) => Promise<Result>;
+type SendRequest = <Result>(request: CallRequest<Result>) => Promise<Result>;
 
 /**
  * Reads one node's log, trace and timings, and injects faults. No call fails over to another node.
  */
 export class NodeInspector {
-  readonly #send: Ask;
+  readonly #send: SendRequest;
 
   /** Use `QuorateClient.inspect` to create one. */
-  constructor(send: Ask) {
+  constructor(send: SendRequest) {
     this.#send = send;
   }
 
@@ -35,8 +35,8 @@ export class NodeInspector {
   log(count: number, lastIndex: LogIndex | null = null): Promise<readonly DescribedEntry[]> {
     return orRejected(() => {
       const fields = {
-        count: checked("count", count, asInteger),
-        lastIndex: lastIndex === null ? null : checked("lastIndex", lastIndex, asInteger),
+        count: validateArgument("count", count, asInteger),
+        lastIndex: lastIndex === null ? null : validateArgument("lastIndex", lastIndex, asInteger),
       };
       return this.#send(
         callRequest("ReadLog", {
@@ -52,8 +52,10 @@ export class NodeInspector {
   trace(after: Pick<TracePage, "bootId" | "position"> | null = null): Promise<TracePage> {
     return orRejected(() => {
       const fields = {
-        bootId: after === null ? null : checked("after.bootId", after.bootId, asIdentifier),
-        position: after === null ? 0 : checked("after.position", after.position, asInteger),
+        bootId:
+          after === null ? null : validateArgument("after.bootId", after.bootId, asIdentifier),
+        position:
+          after === null ? 0 : validateArgument("after.position", after.position, asInteger),
       };
       const read = (page: TracePage): TracePage => ({ ...page, line: new Uint8Array(page.line) });
       return this.#send(
@@ -68,7 +70,7 @@ export class NodeInspector {
    */
   measure(durationMs: number): Promise<Measurement> {
     return orRejected(() => {
-      const fields = { durationMs: checked("durationMs", durationMs, asMeasure) };
+      const fields = { durationMs: validateArgument("durationMs", durationMs, asMeasure) };
       return this.#send(
         callRequest("Measure", {
           verb: "measurement",
@@ -103,8 +105,8 @@ export class NodeInspector {
   aim(fault: AimedFault | null, ttlMs: number): Promise<void> {
     return orRejected(() => {
       const fields = {
-        fault: fault === null ? null : checked("fault", fault, asAimedFault),
-        ttlMs: checked("ttlMs", ttlMs, asMeasure),
+        fault: fault === null ? null : validateArgument("fault", fault, asAimedFault),
+        ttlMs: validateArgument("ttlMs", ttlMs, asMeasure),
       };
       return this.#send(
         callRequest("AimFault", {
@@ -118,9 +120,10 @@ export class NodeInspector {
 }
 
 /**
- * Applies the node's own validation, because a node closes the connection on a malformed request.
+ * Validates an argument before it is sent, with the same check that the node uses, because a node
+ * closes the connection on a malformed request.
  */
-function checked<T>(name: string, value: unknown, check: Check<T>): T {
+function validateArgument<T>(name: string, value: unknown, check: Check<T>): T {
   try {
     return check(value, name);
   } catch (error) {

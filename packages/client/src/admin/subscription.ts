@@ -6,7 +6,7 @@ import {
   type SubscribeRequest,
 } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
-import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { LinkRequest, NodeLink } from "../connection/node-link.ts";
 import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
@@ -26,7 +26,7 @@ export interface SubscriptionHandlers {
    * ms.
    */
   onTick(monotonicMs: number): void;
-  /** `lost` events were dropped before they reached the stream. */
+  /** Reports that events were dropped before they reached the stream: `lost` is their number. */
   onGap(lost: number): void;
   /**
    * The final callback. Called once, even if no connection was ever made, but not after `cancel`.
@@ -53,7 +53,10 @@ type StreamSettings = { readonly [K in keyof SubscribeOptions]-?: SubscribeOptio
 const RATE_DEFAULT_HZ = 10;
 const RATE_MAX_HZ = 50;
 
-/** A record, so that the compiler checks that no handler is missing. */
+/**
+ * The handler names. They are the keys of a record, so that the compiler checks that none is
+ * missing.
+ */
 const HANDLERS: Readonly<Record<keyof SubscriptionHandlers, true>> = {
   onState: true,
   onDelta: true,
@@ -109,7 +112,7 @@ export interface Subscription {
 }
 
 /** A {@link Subscription} over a client's link to the node. */
-export class LinkSubscription implements Subscription, ClientPart {
+export class LinkSubscription implements Subscription, ClientResource {
   readonly endpoint: string;
   resume: ResumePoint | null;
   readonly #handlers: SubscriptionHandlers;

@@ -29,7 +29,7 @@ export type CallResult<Call> = Call extends CallSignature ? Call["result"] : nev
 
 /** Calls a typed application. A call rejects with its handler's `RefusalError`, or with `invalid` for bad input or a failed handler. */
 export interface ApplicationClient<Definition extends ApplicationTypes = ApplicationTypes> {
-  /** Runs a command once, through failovers, and resolves with its result. */
+  /** Runs a command exactly once, even across failovers, and resolves with its result. */
   apply<Name extends keyof CallsByName<Definition, "commands">>(
     name: Name,
     ...rest: CallArguments<CallsByName<Definition, "commands">[Name], OrDefault<RequestOptions>>

@@ -14,15 +14,18 @@ export interface TypedApplication {
   save(): Uint8Array;
   /** Replaces the whole state. */
   load(state: Uint8Array): void;
-  /** Covers everything that a handler can observe, including the order of keys. */
+  /**
+   * Hashes the state: the hash covers everything that a handler can observe, including the order of
+   * keys.
+   */
   hash(): Uint8Array;
 }
 
-/** Where and when a command entered the log. It is the same on every member. */
+/** A command's log index and timestamp, which are the same on every member. */
 export interface HandlerContext {
   /** The index of its log entry. */
   readonly index: number;
-  /** The leader's clock, in ms since 1970. It can go back. */
+  /** The leader's clock, in ms since 1970. It is not monotonic. */
   readonly timeMs: number;
 }
 
@@ -45,7 +48,10 @@ export interface ApplicationTypes<Commands = CallSignature, Queries = CallSignat
 /** A query's result, as its caller receives it: `undefined` becomes null. */
 export type QueryAnswer<Result> = Result extends undefined ? null : Result;
 
-/** A state with its commands and queries. Each method returns a new definition, and calling one creates an instance. */
+/**
+ * A state with its commands and queries. `command` and `query` each return a new definition.
+ * Calling the definition as a function creates an instance.
+ */
 export interface ApplicationDefinition<
   State,
   Commands = never,

@@ -40,7 +40,7 @@ interface CheckedCall {
 const REJECTION_MAX_BYTES = 65_536;
 const INPUT_MAX_DEPTH = 64;
 const INPUT_MAX_VALUES = 1_000_000;
-const REASON_MAX_UNITS = 1000;
+const REASON_MAX_LENGTH = 1000;
 
 /**
  * Runs the command and query handlers of a `defineApplication` state machine on one member. A
@@ -56,7 +56,7 @@ export class DeclaredApplication implements TypedApplication {
    * State fields from a snapshot that only another version of the application declares. They are
    * kept, but not hashed.
    */
-  #otherFields: readonly string[] = [];
+  #undeclaredFields: readonly string[] = [];
   #state: State;
 
   constructor(declaration: Declaration) {
@@ -64,7 +64,7 @@ export class DeclaredApplication implements TypedApplication {
     this.#declaration = declaration;
     this.#state = unpackData(declaration.initialState) as State;
     this.#declaredFields = Object.keys(this.#state);
-    Object.defineProperty(this, SCREEN_COMMAND, { value: this.#screen.bind(this) });
+    Object.defineProperty(this, SCREEN_COMMAND, { value: this.#validateBeforePropose.bind(this) });
   }
 
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array {
@@ -79,30 +79,32 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   save(): Uint8Array {
-    const fields = [...this.#declaredFields, ...this.#otherFields];
+    const fields = [...this.#declaredFields, ...this.#undeclaredFields];
     return packData([fields, this.#state], { isChecked: true });
   }
 
   load(bytes: Uint8Array): void {
     const [savedFields, state] = readSnapshot(bytes);
     this.#state = state;
-    this.#otherFields = savedFields.filter((field) => !this.#declaredFields.includes(field));
+    this.#undeclaredFields = savedFields.filter((field) => !this.#declaredFields.includes(field));
     if (this.#declaredFields.every((field) => savedFields.includes(field))) return;
     // The snapshot lacks fields that this version declares. Add them in declaration order, so that
     // the state equals that of a member which replayed the whole log.
     const initial = Object.entries(unpackData(this.#declaration.initialState) as State);
     const kept = initial.filter(([key]) => Object.hasOwn(state, key) || !savedFields.includes(key));
     const merged = { ...Object.fromEntries(kept), ...state };
-    // In place, because the state may refer to itself.
+    // Update the state object in place, because it may contain references to itself.
     for (const key of Object.keys(state)) Reflect.deleteProperty(state, key);
     Object.defineProperties(state, Object.getOwnPropertyDescriptors(merged));
   }
 
   hash(): Uint8Array {
     const originals = new Map<unknown, object>();
-    if (this.#otherFields.length > 0) {
-      const own = Object.entries(this.#state).filter(([key]) => !this.#otherFields.includes(key));
-      originals.set(this.#state, Object.fromEntries(own));
+    if (this.#undeclaredFields.length > 0) {
+      const hashedEntries = Object.entries(this.#state).filter(
+        ([key]) => !this.#undeclaredFields.includes(key),
+      );
+      originals.set(this.#state, Object.fromEntries(hashedEntries));
     }
     return createHash("sha256")
       .update(packData(this.#state, { isChecked: true, originals }))
@@ -111,11 +113,11 @@ export class DeclaredApplication implements TypedApplication {
 
   /**
    * Runs before a command is proposed. Replaces an invalid command with its error reply, because a
-   * later version might otherwise accept it when replaying the log. The reply still goes through
-   * the log, so that a retry gets the result from its session if an earlier leader has applied the
-   * command.
+   * later version might otherwise accept the command when replaying the log. The error reply is
+   * proposed rather than returned at once: if the command is a retry that an earlier leader has
+   * already applied, the client must get the result stored in its session.
    */
-  #screen(command: Uint8Array): Uint8Array {
+  #validateBeforePropose(command: Uint8Array): Uint8Array {
     const checked = this.#check("command", command);
     if ("handler" in checked) return command;
     if (checked.length <= REJECTION_MAX_BYTES) return checked;
@@ -183,7 +185,7 @@ function errorReply(status: "invalid" | "failed", summary: string, error: unknow
   try {
     return error instanceof RefusalError
       ? encodeTypedReply("refused", [error.refusal, error.message])
-      : encodeTypedReply(status, `${summary}: ${errorMessage(error).slice(0, REASON_MAX_UNITS)}`);
+      : encodeTypedReply(status, `${summary}: ${errorMessage(error).slice(0, REASON_MAX_LENGTH)}`);
   } catch {
     // Anything can be thrown, including a value that has no text.
     return encodeTypedReply(status, summary);

@@ -5,11 +5,11 @@ import type { ApplicationDefinition } from "./application-types.ts";
 import { type Declaration, DeclaredApplication, type Handler } from "./declared-application.ts";
 
 /**
- * Begins a typed state machine with its initial state, a plain object. Add commands and queries to the
- * result, and export it from the module of the setting `app`. Change `hashVersion` in a release that adds
- * a field to the state.
+ * Defines a typed state machine from its initial state, a plain object. Add commands and queries to
+ * the result, and export it from the module that the `app` setting names. Change `hashVersion` in a
+ * release that adds a field to the state.
  *
- * @throws TypeError if the state would not survive a snapshot.
+ * @throws TypeError if the state cannot be saved to a snapshot and restored unchanged.
  */
 export function defineApplication<State extends object>(
   state: State,

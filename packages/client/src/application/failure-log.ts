@@ -4,9 +4,9 @@ import type { HandlerContext } from "./application-types.ts";
 const LINES_PER_MINUTE = 20;
 
 /**
- * Logs the application's commands that failed on this member, except by a deliberate
- * `RefusalError`. Otherwise a failure could go unnoticed: other members may have applied the
- * command, and the client sees only the leader's reply.
+ * Logs the application's commands that failed on this member. Such a failure could otherwise go
+ * unnoticed: other members may have applied the command, and the client sees only the leader's
+ * reply. A deliberate `RefusalError` is not logged.
  */
 export class FailureLog {
   #minute = 0;
@@ -21,9 +21,10 @@ export class FailureLog {
     this.#count = minute === this.#minute ? this.#count + 1 : 1;
     this.#minute = minute;
     if (this.#count > LINES_PER_MINUTE) return;
-    const rest = this.#count === LINES_PER_MINUTE ? " (no more are logged for this minute)" : "";
+    const rateLimitNote =
+      this.#count === LINES_PER_MINUTE ? " (no more are logged for this minute)" : "";
     console.error(
-      `application: log index ${index}: ${JSON.stringify(readReplyValue(reply))}${rest}`,
+      `application: log index ${index}: ${JSON.stringify(readReplyValue(reply))}${rateLimitNote}`,
     );
   }
 }

@@ -2,13 +2,19 @@ import { checkDataKey, isScalar, notDataError } from "@quorate/wire";
 
 /** Intercepts every read and write that an application's handler makes to the replicated state. */
 export interface StateAccess {
-  /** Returns the view of a value of the state: the proxy or copy that the handler gets in its place. */
+  /**
+   * Returns a view of `value`: the proxy or copy that the handler gets instead of the real object
+   * in the state.
+   */
   view(value: unknown): unknown;
   /** The object behind a view. Any other value is returned as it is. */
   original(value: unknown): unknown;
   set(container: object, key: unknown, value: unknown): void;
   delete(container: object, key: unknown): boolean;
-  /** `start` is within the array, or its length. Returns views of the removed items. */
+  /**
+   * Like `Array.splice`, with `start` between 0 and the array's length. Returns views of the
+   * removed items.
+   */
   splice(array: unknown[], start: number, count: number, items: readonly unknown[]): unknown[];
 }
 
@@ -29,8 +35,10 @@ export function createProxy(target: object, access: StateAccess): object {
       if (Object.hasOwn(methods, key)) return methods[key];
       const inherited: unknown = Reflect.get(target, key);
       // The other methods of a Set, such as `union`, only read its members, which are primitives.
-      const isReader = target instanceof Set && key !== "constructor";
-      return isReader && typeof inherited === "function" ? inherited.bind(target) : inherited;
+      const isSetReadMethod = target instanceof Set && key !== "constructor";
+      return isSetReadMethod && typeof inherited === "function"
+        ? inherited.bind(target)
+        : inherited;
     },
     has: (_, key) =>
       isCollection || Array.isArray(target) ? key in target : Object.hasOwn(target, key),
@@ -59,8 +67,8 @@ export function createProxy(target: object, access: StateAccess): object {
 }
 
 /**
- * Copies a frozen object, because its proxy would have to return the nested objects themselves
- * instead of views.
+ * Copies a frozen object for use as the proxy's target. JavaScript forces the proxy of a frozen
+ * object to return the real property values, so it could not return views.
  */
 function copyIfFrozen(target: object): object {
   if (!Object.isFrozen(target)) return target;
@@ -86,8 +94,8 @@ function arrayMethods(array: unknown[], access: StateAccess): Methods {
     access.splice(array, start, 0, items);
     return array.length;
   };
-  // Compare the objects behind the proxies: a handler may search for an object that it has stored,
-  // which it would read back as a proxy.
+  // Searches compare the objects behind the proxies. Otherwise a handler would not find an object
+  // that it has just stored, because the array returns it as a proxy.
   const search =
     (method: "includes" | "indexOf" | "lastIndexOf") =>
     (item: unknown, ...from: [number?]) => {

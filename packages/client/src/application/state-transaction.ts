@@ -6,9 +6,9 @@ import { asEntries, UndoLog } from "./undo-log.ts";
  * One handler's access to an application's state, with rollback. Its cost depends on what the
  * handler touches, not on the state's size.
  *
- * Between transactions, the state holds only objects that `unflatten` created and no other code
- * refers to. A snapshot restores the same kind of objects, so no handler can tell whether its
- * member has loaded a snapshot.
+ * Between transactions, the state holds only private deep copies, made by `unflatten`. Loading a
+ * snapshot creates the same kind of objects, so no handler can tell whether its member has loaded a
+ * snapshot.
  */
 export class StateTransaction implements StateAccess {
   /** Maps each view (the proxy or copy that the handler gets) to the object behind it. */
@@ -39,8 +39,9 @@ export class StateTransaction implements StateAccess {
     if (this.#foreign.has(value)) return this.#viewForeign(value);
     let view = this.#views.get(value);
     if (view === undefined) {
-      // Native code does not accept a proxy for a date or for bytes.
-      view = isLeaf(value)
+      // Dates and byte arrays are copied instead of proxied, because native code does not accept a
+      // proxy for them.
+      view = isDateOrBytes(value)
         ? (unflatten(flatten(value)) as object)
         : createProxy(value as object, this);
       this.#views.set(value, view);
@@ -77,10 +78,13 @@ export class StateTransaction implements StateAccess {
     return removed.map((item) => this.view(item));
   }
 
-  /** Ends the handler's changes, which can still be rolled back. @throws TypeError */
+  /**
+   * Writes changed dates and byte arrays back to the state, and forbids further changes. A rollback
+   * is still possible. @throws TypeError
+   */
   finish(): void {
     for (const [view, original] of this.originals) {
-      if (isLeaf(original) && isLeaf(view) && !isSameLeaf(original, view)) {
+      if (isDateOrBytes(original) && isDateOrBytes(view) && !hasSameContents(original, view)) {
         this.#writer().overwrite(original, view);
       }
     }
@@ -93,7 +97,10 @@ export class StateTransaction implements StateAccess {
     this.#restoreForeign();
   }
 
-  /** Replaces the handler's own objects with copies. @throws TypeError, and can then be rolled back. */
+  /**
+   * Replaces the foreign objects in the state with copies. @throws TypeError if one cannot be
+   * copied. A rollback is then still possible.
+   */
   commit(): void {
     if (this.#foreign.size === 0) return;
     for (const [array, [start, end]] of this.#writtenRanges) {
@@ -131,11 +138,11 @@ export class StateTransaction implements StateAccess {
     const undo = new UndoLog();
     this.#foreignUndos.push(undo);
     this.#foreign.add(value);
-    const view = isLeaf(value) ? value : createProxy(value, this.#foreignAccess(undo));
+    const view = isDateOrBytes(value) ? value : createProxy(value, this.#foreignAccess(undo));
     this.#views.set(value, view);
     // A Date or a byte array has no proxy to intercept changes, so save its contents for the undo
     // now.
-    if (isLeaf(value)) undo.overwrite(value, value);
+    if (isDateOrBytes(value)) undo.overwrite(value, value);
     else this.originals.set(view, value);
     return view;
   }
@@ -181,11 +188,11 @@ export class StateTransaction implements StateAccess {
   }
 }
 
-function isLeaf(value: unknown): value is Date | Uint8Array {
+function isDateOrBytes(value: unknown): value is Date | Uint8Array {
   return value instanceof Date || ArrayBuffer.isView(value);
 }
 
-function isSameLeaf(a: Date | Uint8Array, b: Date | Uint8Array): boolean {
+function hasSameContents(a: Date | Uint8Array, b: Date | Uint8Array): boolean {
   return a instanceof Date
     ? Object.is(Number(a), Number(b))
     : Buffer.compare(a, b as Uint8Array) === 0;

@@ -12,25 +12,25 @@ interface Entries {
 const SPREAD_MAX_ITEMS = 1000;
 
 /**
- * The order of insertion in each container that has had a deletion. It lets a rollback put a key back in
- * its place, without a search for that place at every deletion.
+ * Each key's insertion order, for containers from which a key has been deleted. A rollback uses it
+ * to restore the key order, so a deletion need not search for the key's position.
  */
 const insertionRanks = new WeakMap<object, Map<unknown, number>>();
 let nextRank = 0;
 
 /** Changes containers in place, and can restore them exactly, including the order of their keys. */
 export class UndoLog {
-  readonly #steps: (() => void)[] = [];
+  readonly #undoSteps: (() => void)[] = [];
   readonly #needsReorder = new Set<object>();
 
   set(container: object, key: unknown, value: unknown): void {
     const entries = asEntries(container);
     if (entries.has(key)) {
       const old = entries.get(key);
-      this.#steps.push(() => entries.set(key, old));
+      this.#undoSteps.push(() => entries.set(key, old));
     } else {
       insertionRanks.get(container)?.set(key, nextRank++);
-      this.#steps.push(() => {
+      this.#undoSteps.push(() => {
         entries.delete(key);
         insertionRanks.get(container)?.delete(key);
       });
@@ -47,7 +47,7 @@ export class UndoLog {
     if (entries.has(key)) {
       throw new TypeError(`cannot delete the read only property ${String(key)}`);
     }
-    this.#steps.push(() => {
+    this.#undoSteps.push(() => {
       entries.set(key, old);
       ranks.set(key, rank);
       this.#needsReorder.add(container);
@@ -58,18 +58,18 @@ export class UndoLog {
 
   splice(array: unknown[], start: number, count: number, items: readonly unknown[]): unknown[] {
     const removed = splice(array, start, count, items);
-    this.#steps.push(() => splice(array, start, items.length, removed));
+    this.#undoSteps.push(() => splice(array, start, items.length, removed));
     return removed;
   }
 
   overwrite(target: Date | Uint8Array, source: Date | Uint8Array): void {
     const old = target instanceof Date ? new Date(target) : new Uint8Array(target);
-    this.#steps.push(() => overwrite(target, old));
+    this.#undoSteps.push(() => overwrite(target, old));
     overwrite(target, source);
   }
 
   rollBack(): void {
-    for (const step of this.#steps.toReversed()) step();
+    for (const step of this.#undoSteps.toReversed()) step();
     for (const container of this.#needsReorder) {
       const entries = asEntries(container);
       for (const [key] of [...rankKeys(container)].toSorted((a, b) => a[1] - b[1])) {

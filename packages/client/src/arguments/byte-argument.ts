@@ -64,7 +64,8 @@ function encodeUtf8(name: string, text: string, maxBytes: number): Uint8Array | 
     const sizeBytes = Buffer.byteLength(text, "utf8");
     if (sizeBytes > maxBytes) return sizeBytes;
   }
-  // An unpaired surrogate has no UTF-8 encoding. All of them would become the same three bytes.
+  // Reject unpaired surrogates: UTF-8 cannot encode them, and would turn each into the same
+  // replacement character.
   if (text.isWellFormed()) return Buffer.from(text, "utf8");
   throw invalidArgument(name, text, "text without unpaired surrogates (pass its bytes instead)");
 }
@@ -95,7 +96,8 @@ function isDetached(buffer: ArrayBufferLike): boolean {
  */
 function isOutOfBounds(view: ArrayBufferView): boolean {
   try {
-    // A DataView has no such methods, but its `byteLength` throws.
+    // Calling `keys` throws for an out-of-bounds typed array. A DataView has no `keys`, but reading
+    // its `byteLength` throws.
     if (view.byteLength === 0 && "keys" in view) Uint8Array.prototype.keys.call(view as Uint8Array);
     return false;
   } catch (error) {

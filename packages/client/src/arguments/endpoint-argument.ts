@@ -3,7 +3,7 @@ import { isIPv6 } from "node:net";
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import { invalidArgument } from "./invalid-argument.ts";
 
-const PORT = 7001;
+const EXAMPLE_PORT = 7001;
 
 /**
  * Validates `host:port` or `[ipv6]:port` and returns its canonical form. @throws RequestError
@@ -20,15 +20,15 @@ export function endpointArgument(name: string, endpoint: unknown, portMin = 0): 
 
 /** A hint for the most common mistakes. */
 function endpointHint(text: string): string {
-  if (isIPv6(text)) return ` (as in [${text}]:${PORT})`;
+  if (isIPv6(text)) return ` (as in [${text}]:${EXAMPLE_PORT})`;
   if (/^[a-z][a-z\d+.-]*:\/\//iu.test(text)) return " (no URL)";
   if (text.includes(",")) return " (one in each entry of the list)";
-  return /^[\w.-]+$/u.test(text) ? ` (as in ${text}:${PORT})` : "";
+  return /^[\w.-]+$/u.test(text) ? ` (as in ${text}:${EXAMPLE_PORT})` : "";
 }
 
 /**
- * Validates a client's endpoints: any iterable, even an empty one. Skips blank entries, such as
- * splitting a list with a trailing comma produces.
+ * Validates a client's endpoints: any iterable, even an empty one. Skips blank entries, which
+ * result from splitting a string such as `"a,b,"`.
  *
  * @throws RequestError `invalid`.
  */

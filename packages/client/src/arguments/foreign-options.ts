@@ -4,7 +4,7 @@
  * Programs may pass their own properties beside the options, so generic names such as `id`, `name`,
  * `version` or `retries` do not belong here.
  */
-import { ANY_VALUE, type Misreading, aliasRule, unsupported } from "./option-rules.ts";
+import { ANY_VALUE, type OptionRule, aliasRule, unsupported } from "./option-rules.ts";
 
 const TTL_NAMES =
   "ttl ttlSeconds ttlSecs ttlSec ttlMillis timeToLive ex px exAt pxAt expire expires expiry " +
@@ -19,7 +19,7 @@ const has = (field: string) => (value: unknown) => field in Object(value);
 
 function aliasRules(
   ...rows: readonly Parameters<typeof aliasRule>[]
-): ReadonlyMap<string, Misreading> {
+): ReadonlyMap<string, OptionRule> {
   return new Map(rows.map((row) => [row[0], aliasRule(...row)]));
 }
 
@@ -27,7 +27,7 @@ function aliasRules(
  * For each of our options, the rule that rejects other clients' names for it. The rule applies to
  * every call that has the option.
  */
-export const ALIAS_RULES: ReadonlyMap<string, Misreading> = aliasRules(
+export const ALIAS_RULES: ReadonlyMap<string, OptionRule> = aliasRules(
   ["timeoutMs", "deadline deadlineMs timeoutMillis timeoutSeconds timeoutSecs commandTimeout"],
   ["signal", "abortSignal abortController"],
   ["ttlMs", TTL_NAMES, { unless: ["lease"] }],
@@ -53,11 +53,11 @@ export const ALIAS_RULES: ReadonlyMap<string, Misreading> = aliasRules(
   ["endpoints", "hosts host servers nodes urls url addresses address"],
 );
 
-export const CLIENT_RULES: readonly Misreading[] = [
+export const CLIENT_RULES: readonly OptionRule[] = [
   aliasRule("timeoutMs", "dialTimeout"),
   unsupported("keyPrefix", "call client.namespace(prefix)"),
-  // Without a trailing separator, `namespace` is more likely the program's own property, such as
-  // its pod's namespace.
+  // Reject `namespace` only if it ends with a separator. Otherwise it is more likely the program's
+  // own property, such as its pod's namespace.
   unsupported("namespace", "call client.namespace(prefix)", {
     when: (value) => typeof value === "string" && /.[/:]$/u.test(value),
   }),
@@ -68,10 +68,10 @@ export const CLIENT_RULES: readonly Misreading[] = [
 ];
 
 /**
- * A string `prefix` is allowed: it may be the program's own property, and already be part of the
- * key.
+ * Rules that reject multi-key options on a single-key call. `prefix: true` is rejected, but a
+ * string `prefix` is allowed, because it may be the program's own property.
  */
-function multiKeyRules(method: string): Misreading[] {
+function multiKeyRules(method: string): OptionRule[] {
   const advice = `for several keys, call ${method}({ prefix }) or ${method}({ from, to })`;
   return [
     unsupported("prefix", advice, { when: isTrue }),
@@ -79,14 +79,14 @@ function multiKeyRules(method: string): Misreading[] {
   ];
 }
 
-const FRESHNESS: readonly Misreading[] = [
+const FRESHNESS: readonly OptionRule[] = [
   unsupported(STALE_NAMES, 'pass { consistency: "stale" }', {
     unless: ["consistency", "maxStalenessMs"],
   }),
   aliasRule("maxStalenessMs", "maxStale maxStaleMs maxAgeMs"),
 ];
 
-export const GET_RULES: readonly Misreading[] = [
+export const GET_RULES: readonly OptionRule[] = [
   ...multiKeyRules("list"),
   ...FRESHNESS,
   unsupported(`revision ${REVISION_NAMES}`, "for an earlier value, call list(key, { revision })"),
@@ -96,14 +96,14 @@ export const GET_RULES: readonly Misreading[] = [
 ];
 
 /** For every call that takes a selection of keys. */
-const SELECTION_RULES: readonly Misreading[] = [
+const SELECTION_RULES: readonly OptionRule[] = [
   unsupported("withPrefix recurse recursive", "select the keys with { prefix } in place of a key"),
   unsupported("fromKey rangeEnd endKey", "select the keys with { from, to } in place of a key"),
   unsupported("match pattern glob", "keys are selected by { prefix } or { from, to } only"),
 ];
 
-/** For every read of a selection, also one inside a transaction. */
-export const SELECT_RULES: readonly Misreading[] = [
+/** For every call that reads a selection of keys, including a read inside a transaction. */
+export const RANGE_READ_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
   unsupported("reverse desc descending", 'call list with { order: "descend" }', {
     unless: ["order"],
@@ -112,25 +112,27 @@ export const SELECT_RULES: readonly Misreading[] = [
   unsupported("separator delimiter", "a prefix selects the keys at every depth"),
 ];
 
-export const LIST_RULES: readonly Misreading[] = [...SELECT_RULES, ...FRESHNESS];
+export const LIST_RULES: readonly OptionRule[] = [...RANGE_READ_RULES, ...FRESHNESS];
 
-const IN_KEY_ORDER = "range streams records in ascending key order, so call list";
+const KEY_ORDER_ADVICE = "range streams records in ascending key order, so call list";
 
-export const RANGE_RULES: readonly Misreading[] = [
+export const RANGE_RULES: readonly OptionRule[] = [
   ...LIST_RULES,
-  unsupported("order sortOrder", IN_KEY_ORDER, { when: (order) => /^desc/iu.test(String(order)) }),
-  unsupported("sort sortBy sortTarget", IN_KEY_ORDER, { when: (target) => target !== "key" }),
+  unsupported("order sortOrder", KEY_ORDER_ADVICE, {
+    when: (order) => /^desc/iu.test(String(order)),
+  }),
+  unsupported("sort sortBy sortTarget", KEY_ORDER_ADVICE, { when: (target) => target !== "key" }),
   unsupported("countOnly", "call list(keys, { countOnly: true })"),
 ];
 
-export const WATCH_RULES: readonly Misreading[] = [
+export const WATCH_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
   unsupported("filter filters only events", "pass noPut or noDelete, or filter in your loop"),
   unsupported("once", "leave the for await loop after the first change"),
   unsupported("onChange onPut onDelete callback handler", "read the watch with for await"),
 ];
 
-export const MIRROR_RULES: readonly Misreading[] = [
+export const MIRROR_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
   aliasRule("json", "validator validate schema decode decoder parse"),
   unsupported("onChange onPut onDelete callback handler", "read the changes with for await"),
@@ -144,7 +146,7 @@ export const MIRROR_RULES: readonly Misreading[] = [
   ),
 ];
 
-export const REGISTER_RULES: readonly Misreading[] = [
+export const REGISTER_RULES: readonly OptionRule[] = [
   aliasRule("id", "instance instanceId serviceId"),
   unsupported("lease", "a registration has a lease of its own, whose TTL is ttlMs"),
   unsupported("keepAlive autoRenew", "call put(key, value, { ttlMs })", { when: isFalse }),
@@ -157,21 +159,21 @@ const CONDITION_NAMES =
   "cas rev ifRev modRevision ifModRevision expectedRevision prevIndex modifyIndex ifMatch";
 const ABSENT_NAMES = "nx ifAbsent ifNotExists onlyIfAbsent createOnly";
 const COMPARED_NAMES = "xx ifExists ifPresent ifValue ifVersion expectedValue expectedVersion";
-const IN_TRANSACTION = "use txn with a condition from compare()";
+const USE_TXN_ADVICE = "use txn with a condition from compare()";
 
 /** For a write that has no `ifRevision`. */
-export const UNCONDITIONAL_RULES: readonly Misreading[] = [
-  unsupported(`ifRevision ${CONDITION_NAMES}`, IN_TRANSACTION, ANY_VALUE),
-  unsupported(`${ABSENT_NAMES} ${COMPARED_NAMES}`, IN_TRANSACTION),
+export const UNCONDITIONAL_RULES: readonly OptionRule[] = [
+  unsupported(`ifRevision ${CONDITION_NAMES}`, USE_TXN_ADVICE, ANY_VALUE),
+  unsupported(`${ABSENT_NAMES} ${COMPARED_NAMES}`, USE_TXN_ADVICE),
 ];
 
-const CONDITIONS: readonly Misreading[] = [
+const CONDITIONS: readonly OptionRule[] = [
   aliasRule("ifRevision", CONDITION_NAMES, ANY_VALUE),
-  unsupported(COMPARED_NAMES, IN_TRANSACTION, { when: (value) => value !== false }),
+  unsupported(COMPARED_NAMES, USE_TXN_ADVICE, { when: (value) => value !== false }),
 ];
 
 /** For every put, whatever its conditions. */
-export const VALUE_RULES: readonly Misreading[] = [
+export const VALUE_RULES: readonly OptionRule[] = [
   unsupported("acquire", "call lock(name)"),
   unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
   unsupported("flags", "a key has no flags, so store them in its value", {
@@ -179,7 +181,7 @@ export const VALUE_RULES: readonly Misreading[] = [
   }),
 ];
 
-export const PUT_RULES: readonly Misreading[] = [
+export const PUT_RULES: readonly OptionRule[] = [
   ...VALUE_RULES,
   ...CONDITIONS,
   aliasRule("prevKv", "get", { when: isTrue }),
@@ -190,7 +192,7 @@ export const PUT_RULES: readonly Misreading[] = [
   }),
 ];
 
-export const PUT_STEP_RULES: readonly Misreading[] = [
+export const PUT_STEP_RULES: readonly OptionRule[] = [
   unsupported(`ttlMs ${TTL_NAMES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
     unless: ["lease"],
   }),
@@ -198,9 +200,9 @@ export const PUT_STEP_RULES: readonly Misreading[] = [
   ...UNCONDITIONAL_RULES,
 ];
 
-export const DELETE_RULES: readonly Misreading[] = [...multiKeyRules("deleteRange"), ...CONDITIONS];
+export const DELETE_RULES: readonly OptionRule[] = [...multiKeyRules("deleteRange"), ...CONDITIONS];
 
-export const DELETE_RANGE_RULES: readonly Misreading[] = [
+export const DELETE_RANGE_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
   ...UNCONDITIONAL_RULES,
   unsupported(
@@ -209,9 +211,9 @@ export const DELETE_RANGE_RULES: readonly Misreading[] = [
   ),
 ];
 
-export const GRANT_RULES: readonly Misreading[] = [aliasRule("leaseId", "leaseId")];
+export const GRANT_RULES: readonly OptionRule[] = [aliasRule("leaseId", "leaseId")];
 
-export const LOCK_RULES: readonly Misreading[] = [
+export const LOCK_RULES: readonly OptionRule[] = [
   aliasRule("ttlMs", "sessionTtl duration"),
   aliasRule("timeoutMs", "waitMs waitTime lockWaitTime maxWait maxWaitMs acquireTimeout"),
   unsupported("wait blocking", "call tryLock(name)", { when: isFalse }),
@@ -220,28 +222,28 @@ export const LOCK_RULES: readonly Misreading[] = [
 ];
 
 /** For the properties of `{ from, to }`. */
-export const BOUND_RULES: readonly Misreading[] = [
+export const BOUND_RULES: readonly OptionRule[] = [
   aliasRule("from", "start startKey begin fromKey key gte"),
   aliasRule("to", `${END_NAMES} toKey stop lt`),
   unsupported("gt lte inclusive exclusive after", '"from" is inclusive and "to" is exclusive'),
 ];
 
 /**
- * For the properties of a transaction. Even an empty list is rejected, because it shows that the
- * caller expects that name to work.
+ * Rejects other clients' names for a transaction's `compare`, `success` and `failure`. Such a name
+ * is rejected even if its list is empty, because the caller evidently expects it to work.
  */
-export const BRANCH_RULES: readonly Misreading[] = [
+export const BRANCH_RULES: readonly OptionRule[] = [
   aliasRule("compare", "if when compares comparisons condition conditions cmp and"),
   aliasRule("success", "then onSuccess ops operations steps requests actions commands do"),
   aliasRule("failure", "else otherwise onFailure fail"),
 ];
 
 /** For the properties of a membership change. */
-export const CHANGE_RULES: readonly Misreading[] = [
+export const CHANGE_RULES: readonly OptionRule[] = [
   aliasRule("asLearner", "learner isLearner nonVoter"),
   unsupported("voter", "pass asLearner: true", { when: isFalse, unless: ["asLearner"] }),
 ];
 
-export const CHANGE_OPTION_RULES: readonly Misreading[] = [
+export const CHANGE_OPTION_RULES: readonly OptionRule[] = [
   unsupported("learner isLearner", 'set asLearner in the change, beside kind: "add"'),
 ];

@@ -4,8 +4,8 @@ import { RequestError } from "../runtime/request-error.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Limits a rule ({@link Misreading}) to the cases in which ignoring the property would do harm. */
-interface Scope {
+/** Limits an {@link OptionRule} to the cases in which ignoring the property would do harm. */
+interface RuleScope {
   /** Which values trigger the rule. Default: all truthy ones. */
   readonly when?: (value: unknown) => boolean;
   /** Supported options with the same meaning. If one of them is also set, the rule does not apply. */
@@ -16,7 +16,7 @@ interface Scope {
  * A rule that rejects option names which a call would silently ignore, although the caller clearly
  * expects an effect.
  */
-export interface Misreading extends Scope {
+export interface OptionRule extends RuleScope {
   /** Normalized with {@link normalizeName}. */
   readonly names: ReadonlySet<string>;
   readonly error: (argument: string, name: string) => RequestError;
@@ -38,7 +38,7 @@ export function misspelledError(argument: string, name: string, option: string):
 }
 
 /** A rule that rejects `names` (separated by spaces), which are other clients' names for `option`. */
-export function aliasRule(option: string, names: string, scope: Scope = {}): Misreading {
+export function aliasRule(option: string, names: string, scope: RuleScope = {}): OptionRule {
   return {
     ...scope,
     names: parseNames(`${option} ${names}`),
@@ -48,7 +48,7 @@ export function aliasRule(option: string, names: string, scope: Scope = {}): Mis
 }
 
 /** A rule that rejects `names` (separated by spaces). `advice` says what to do instead. */
-export function unsupported(names: string, advice: string, scope: Scope = {}): Misreading {
+export function unsupported(names: string, advice: string, scope: RuleScope = {}): OptionRule {
   return {
     ...scope,
     names: parseNames(names),
@@ -60,7 +60,7 @@ export function unsupported(names: string, advice: string, scope: Scope = {}): M
 }
 
 /** Makes a rule apply to every value, including `false` and 0. */
-export const ANY_VALUE: Scope = { when: () => true };
+export const ANY_VALUE: RuleScope = { when: () => true };
 
 /** The properties of `fields` that are set, but not `known`. */
 export function unknownNames(fields: Fields, known: readonly string[]): string[] {
@@ -72,13 +72,14 @@ export function enforceOptionRules(
   argument: string,
   fields: Fields,
   known: readonly string[],
-  rules: readonly Misreading[],
+  rules: readonly OptionRule[],
 ): void {
-  const isRead = (option: string): boolean => known.includes(option) && isSet(fields[option]);
+  const isKnownAndSet = (option: string): boolean =>
+    known.includes(option) && isSet(fields[option]);
   for (const name of unknownNames(fields, known)) {
-    const plain = normalizeName(name);
+    const normalized = normalizeName(name);
     for (const { names, when = Boolean, unless = [], error } of rules) {
-      if (!names.has(plain) || !when(fields[name]) || unless.some(isRead)) continue;
+      if (!names.has(normalized) || !when(fields[name]) || unless.some(isKnownAndSet)) continue;
       throw error(argument, name);
     }
   }

@@ -1,8 +1,10 @@
 import { hashComparisonKey, hashVersionOf, type NodeStatus } from "@quorate/wire";
 
 /**
- * `sound`: no sign of divergence. `outvoted`: a majority has another state. `disputed`: its state
- * differs from another member's, and no majority shows which is right.
+ * How a node's state compares with that of the other members.
+ * - `sound`: there is no sign of divergence.
+ * - `outvoted`: a majority has a different state.
+ * - `disputed`: it differs from another member's state, and no majority shows which is right.
  */
 export type StateAgreement = "sound" | "disputed" | "outvoted";
 
@@ -19,9 +21,14 @@ export function classifyState(node: NodeStatus, statuses: readonly NodeStatus[])
   const hasMajority = (one: NodeStatus): boolean =>
     peers.filter((other) => !differ(one, other)).length > node.members.length / 2;
   if (hasMajority(node)) {
-    // Two followers that both differ from the leader may also differ from each other.
-    const equals = peers.filter((other) => isComparable(node, other) && !differ(node, other));
-    return !hasAlarm(node) || equals.length > node.members.length / 2 ? "sound" : "disputed";
+    // A node with an alarm is sound only if a majority has the same hashes. Equal alarms are not
+    // enough: two followers that both differ from the leader may also differ from each other.
+    const peersWithSameHashes = peers.filter(
+      (other) => isComparable(node, other) && !differ(node, other),
+    );
+    return !hasAlarm(node) || peersWithSameHashes.length > node.members.length / 2
+      ? "sound"
+      : "disputed";
   }
   const differing = peers.filter((other) => differ(node, other));
   if (differing.some(hasMajority)) return "outvoted";

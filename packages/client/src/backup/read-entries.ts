@@ -26,7 +26,7 @@ export function readEntries(
   const request = callRequest("ReadEntries", {
     verb: "log read",
     fields: () => ({ after }),
-    // The records are a view of the connection's read buffer.
+    // Copy the records, because they are a view of the connection's read buffer.
     read: (reply) => ({ ...reply, records: Buffer.from(reply.records) }),
   });
   const limits = { timeoutMs: timeoutMs ?? calls.timeoutMs, signal };

@@ -23,9 +23,15 @@ import { JoinedSignal } from "../runtime/joined-signal.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import { classifyState } from "./majority-state.ts";
 
-/** Chunks in flight. They hide the round trip, and bound the memory of both sides. */
+/**
+ * The number of chunk requests in flight. Pipelining hides the round-trip time, and the limit
+ * bounds memory use on both sides.
+ */
 const WINDOW = 4;
-/** Closing is best effort: the node also drops a backup with its connection, or after a minute. */
+/**
+ * Closing is best effort: the node also releases an open backup when the connection closes, or
+ * after a minute.
+ */
 const CLOSE_TIMEOUT_MS = 1000;
 
 /** A file's path, or a function that takes each chunk. A promise that it returns is awaited. */
@@ -59,11 +65,11 @@ const OPTIONS = [...LIMIT_OPTIONS, "consistency", "endpoint", "onProgress"];
 /** A backup starts again at most this many times, in case every attempt fails in the same way. */
 const RESTARTS_MAX = 2;
 /**
- * The timeout for the nodes' statuses when choosing a source, and so the delay that an unresponsive
- * node causes. It grows with each round.
+ * How long to wait for the nodes' statuses when choosing a source. An unresponsive node delays the
+ * backup by this much. It is multiplied by the number of the retry round.
  */
 const STATUS_TIMEOUT_MS = 1000;
-const LAST_ROUND_MS = 250;
+const STATUS_TIMEOUT_MIN_MS = 250;
 const ROUND_PAUSE_MS = 100;
 
 /** Errors that are not retried, because no other node would answer differently. */
@@ -112,7 +118,7 @@ export class BackupSaver {
     this.#target = target;
     this.#content = keepsHistory ? {} : { omitsHistory: true };
     this.#limits = calls.limitsOf(passed);
-    this.#isStale = passed.word("consistency", ["linearizable", "stale"]) === "stale";
+    this.#isStale = passed.oneOf("consistency", ["linearizable", "stale"]) === "stale";
     this.#endpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
     this.#onProgress = onProgress as (progress: BackupProgress) => void;
     if (this.#endpoint !== null) calls.context.nodes.trust(this.#endpoint);
@@ -186,9 +192,9 @@ export class BackupSaver {
   async #open(): Promise<BackupTransfer> {
     const { stack } = this.#calls.context.platform;
     const beganMs = stack.nowMs();
-    const left = limitsLeft(stack, this.#limits);
+    const remainingLimits = limitsLeft(stack, this.#limits);
     for (let round = 1; ; round++) {
-      const { endpoints, failures } = await this.#sources(round, left());
+      const { endpoints, failures } = await this.#sources(round, remainingLimits());
       const refusals: RequestError[] = [];
       for (const endpoint of endpoints) {
         try {
@@ -215,12 +221,16 @@ export class BackupSaver {
     }
   }
 
-  async #sources(round: number, left: RequestLimits): Promise<BackupSources> {
+  async #sources(round: number, remainingLimits: RequestLimits): Promise<BackupSources> {
     if (this.#endpoint !== null) return { endpoints: [this.#endpoint], failures: [] };
-    // Even the last round needs time for replies, which explain the failure.
-    const lastMs = Math.min(this.#limits.timeoutMs, LAST_ROUND_MS);
-    const timeoutMs = Math.min(Math.max(left.timeoutMs, lastMs), round * STATUS_TIMEOUT_MS);
-    const limits = { signal: left.signal, timeoutMs };
+    // Allow some time for replies even when the deadline is near, so that the final error can say
+    // why each node failed.
+    const minTimeoutMs = Math.min(this.#limits.timeoutMs, STATUS_TIMEOUT_MIN_MS);
+    const timeoutMs = Math.min(
+      Math.max(remainingLimits.timeoutMs, minTimeoutMs),
+      round * STATUS_TIMEOUT_MS,
+    );
+    const limits = { signal: remainingLimits.signal, timeoutMs };
     const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
     const answers = statuses.map(([, status]) => status);
     this.#disputed = statuses
@@ -235,7 +245,10 @@ export class BackupSaver {
   }
 }
 
-/** Has the code of the first error, which is that of the most suitable node. */
+/**
+ * `errors` is ordered by the nodes' suitability as a source. The result takes its code from the
+ * first one.
+ */
 function noSourceError(errors: readonly RequestError[]): RequestError {
   const [first] = errors;
   return new RequestError(first?.code ?? "unreachable", "notApplied", {
@@ -253,7 +266,7 @@ function canceled(): RequestError {
 interface BackupSources {
   /** Endpoints that belong to the client's own cluster, the most suitable first. */
   readonly endpoints: readonly string[];
-  /** Why others gave no status. */
+  /** The errors of the endpoints that returned no status. */
   readonly failures: readonly RequestError[];
 }
 
@@ -263,7 +276,8 @@ interface BackupSources {
  * that has applied the most entries is preferred.
  */
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
-  // Of two disputed states, prefer the leader's: its replies were the acknowledged ones.
+  // Prefer a node without a divergence alarm. It agrees with the leader, whose state produced the
+  // replies that clients saw.
   const byDivergence = Number(hasDivergenceAlarm(a)) - Number(hasDivergenceAlarm(b));
   const byProgress = b.lastApplied - a.lastApplied;
   const byRole = roleRank(a) - roleRank(b);
@@ -373,11 +387,12 @@ class BackupTransfer {
     const request = callRequest("ReadBackup", {
       verb: "backup",
       fields: () => ({ handle: this.#handle }),
-      // The data is a view of the connection's read buffer.
+      // Copy the data, because it is a view of the connection's read buffer.
       read: (reply) => ({ ...reply, data: Buffer.from(reply.data) }),
     });
     const reading = this.#call({ timeoutMs: Infinity, signal }, request);
-    // Reads behind the first failure, or behind the last chunk, are never awaited.
+    // Avoid unhandled rejections: reads queued after a failed read or after the last chunk are
+    // never awaited.
     reading.catch(() => undefined);
     return reading;
   }

@@ -16,10 +16,13 @@ export interface CallRequest<Result> {
   /** Extracts the result. Null: the reply does not match this request. */
   read(reply: ClientReply): Result | null;
   /**
-   * A `read` has no effect and a `once` is deduplicated by its session, so both may be resent any
-   * number of times. A `write` may not.
+   * Determines whether the request may be resent.
+   * - `read`: has no effect, so it may be resent.
+   * - `once`: a write that its session deduplicates, so it may be resent.
+   * - `write`: a write without deduplication, which is not safe to resend.
    */
   readonly effect: "read" | "write" | "once";
+  /** Which kind of node can serve the request. */
   readonly need: NodeNeed;
   /** Sends the request only to this endpoint, without failover. */
   readonly pinnedTo: string | null;

@@ -27,16 +27,16 @@ const READ_ATTEMPT_FRACTION = 0.25;
 const READ_ATTEMPT_MIN_MS = 250;
 
 /**
- * The same for a write in a session. Larger, because another node helps only if the leader is
- * stuck.
+ * Fraction of a session write's timeout that one node gets. It is larger than for reads, because
+ * trying another node helps only if the leader is stuck.
  */
 const WRITE_ATTEMPT_FRACTION = 0.4;
 const WRITE_ATTEMPT_MIN_MS = 1000;
 
 /**
- * A node that is silent for this long may be frozen or partitioned, and deposed: this is the
- * default minimum election timeout. A request that is safe to resend then starts looking for
- * another node.
+ * After this much silence from a node, a request that is safe to resend starts looking for another
+ * node. This is the default minimum election timeout, so a frozen or partitioned leader may have
+ * been replaced by then.
  */
 const SUSPECT_AFTER_MS = 300;
 
@@ -120,7 +120,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #trace: RequestTrace | null;
   readonly #log: AttemptLog = new AttemptLog();
   /** This call's key in {@link InFlightCalls}. */
-  #number = 0;
+  #callId = 0;
   #deadlineMs = Infinity;
   #onAbort: (() => void) | null = null;
   #attempt: CurrentAttempt | null = null;
@@ -129,8 +129,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #retryCount = 0;
   /** Endpoints that rejected the request or were abandoned since the last retry. Null: none. */
   #visited: string[] | null = null;
-  #failedAt: string | null = null;
-  #lastAnswer: AnswerError | null = null;
+  #lastFailedEndpoint: string | null = null;
+  #lastErrorReply: AnswerError | null = null;
   /** Whether an earlier attempt may have taken effect, or still may. */
   #mayHaveEffect = false;
   #settled = false;
@@ -150,7 +150,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { timeoutMs, signal } = this.#options;
     const nowMs = platform.stack.nowMs();
     this.#deadlineMs = nowMs + timeoutMs;
-    this.#number = inFlight.add(this);
+    this.#callId = inFlight.add(this);
     inFlight.expect(this.#deadlineMs, nowMs);
     if (signal !== null) {
       this.#onAbort = () =>
@@ -162,7 +162,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       }
     }
     try {
-      this.#next(nowMs);
+      this.#startAttempt(nowMs);
     } catch (error) {
       this.#settle();
       throw error;
@@ -179,8 +179,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#deadlineMs += extraMs;
     if (this.#deadlineMs <= nowMs) {
       this.#deadlineMs = Infinity;
-      // After this process stalls, the reply may already be in the socket. Two event loop turns
-      // read it.
+      // Wait two event loop turns before timing out: if this process has stalled, the reply may
+      // already be in the socket, and is read in the meantime.
       const { stack } = this.#context.platform;
       stack.soon(() => stack.soon(() => this.#timeOut()));
     }
@@ -208,7 +208,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#owner.failed(error);
   }
 
-  #next(nowMs?: number): void {
+  #startAttempt(nowMs?: number): void {
     this.#pause = null;
     this.#visited = null;
     const endpoint = this.#request.pinnedTo ?? this.#choose();
@@ -219,7 +219,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { search } = this.#context;
     this.#stopWaiting = search.wait({
       need: this.#request.need,
-      avoid: this.#failedAt,
+      avoid: this.#lastFailedEndpoint,
       onFound: (found) => {
         this.#log.merge(search.answers());
         this.#stopWaiting = null;
@@ -235,13 +235,13 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #choose(): string | null {
     const { need } = this.#request;
     return need === "any"
-      ? this.#context.nodes.anyConnected(this.#failedAt)
+      ? this.#context.nodes.anyConnected(this.#lastFailedEndpoint)
       : this.#context.nodes.leader;
   }
 
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
-    // Reading `aborted` on a lock's signal checks its deadline, which may abort it and so end this
-    // call.
+    // Check the signal before sending. A lock's signal checks the lock's deadline whenever
+    // `aborted` is read, so this read can itself abort the signal and end the call.
     if (this.#options.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
@@ -289,7 +289,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #onErrorReply(endpoint: string, reply: ErrorReply): void {
     const error = new AnswerError(reply);
-    this.#lastAnswer = error;
+    this.#lastErrorReply = error;
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     if (!this.#mayRetry(reply)) {
       this.#fail(reply.code, this.#outcomeOf(reply), reply.message, error);
@@ -328,7 +328,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   #redirectTarget({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
-    const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
+    const endpoint = this.#context.nodes.followRedirect(leaderId, leaderAddress);
     if (endpoint === null) return null;
     if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
     if (this.#visited?.includes(endpoint) !== true) return endpoint;
@@ -342,8 +342,10 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return null;
     }
     const { nodes } = this.#context;
-    const others = nodes.endpoints.filter((other) => this.#visited?.includes(other) !== true);
-    return others[this.#retryCount % others.length] ?? null;
+    const untriedEndpoints = nodes.endpoints.filter(
+      (other) => this.#visited?.includes(other) !== true,
+    );
+    return untriedEndpoints[this.#retryCount % untriedEndpoints.length] ?? null;
   }
 
   connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
@@ -352,7 +354,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#endAttempt();
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
-    this.#failedAt = endpoint;
+    this.#lastFailedEndpoint = endpoint;
     if (sent) this.#mayHaveEffect = true;
     if (sent && this.#effect === "write") {
       const why = `${describe(this.#log)}; the node may have received the ${this.#request.verb}`;
@@ -427,7 +429,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         onReply: (reply) => {
           cancelTimer();
           if (reply.type === "StatusReply") {
-            this.#context.search.leaveIfStuck(attempt.endpoint, reply.status);
+            this.#context.search.reconnectIfStuck(attempt.endpoint, reply.status);
           }
         },
         // The read has its own handler for a broken connection.
@@ -459,7 +461,10 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     });
   }
 
-  /** The node still claims to lead. It may be slow, or partitioned and about to step down. */
+  /**
+   * Checks the silent node again later. It still claims to lead, so it may be just slow, or
+   * partitioned and about to step down.
+   */
   #scheduleRecheck(attempt: CurrentAttempt): void {
     const nowMs = this.#context.platform.stack.nowMs();
     attempt.checkAtMs = Math.min(attempt.checkAtMs, nowMs + (nowMs - attempt.beganMs) / 4);
@@ -480,19 +485,19 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#trace?.retry(endpoint, error.kind);
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
-    this.#failedAt = endpoint;
+    this.#lastFailedEndpoint = endpoint;
     this.#endAttempt();
   }
 
   #retry(): void {
     this.#retryCount += 1;
     if (this.#retryCount === 1) {
-      this.#next();
+      this.#startAttempt();
       return;
     }
     const { stack, random } = this.#context.platform;
     const pauseMs = retryPauseMs(this.#retryCount, random());
-    this.#pause = stack.after(pauseMs, () => this.#next());
+    this.#pause = stack.after(pauseMs, () => this.#startAttempt());
   }
 
   #endAttempt(): void {
@@ -514,9 +519,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       const error = this.#context.nodes.link(attempt.endpoint).timedOut(this.#whyNoAnswer(attempt));
       this.#log.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
     }
-    const after = `${this.#request.verb} gave up after ${timeoutMs} ms`;
+    const summary = `${this.#request.verb} gave up after ${timeoutMs} ms`;
     return new RequestError(this.#timeOutCode(), this.#currentOutcome(), {
-      message: `${after}: ${describe(this.#log)}`,
+      message: `${summary}: ${describe(this.#log)}`,
       attempts: this.#log.list(),
     });
   }
@@ -533,7 +538,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (attempt !== null && this.#context.nodes.link(attempt.endpoint).isConnected) {
       return "timeout";
     }
-    const { code } = this.#lastAnswer ?? {};
+    const { code } = this.#lastErrorReply ?? {};
     if (code !== undefined && REQUEST_ERRORS[code].retry === "later") return code;
     const wasAnswered = this.#log.list().some(({ error }) => error instanceof AnswerError);
     return wasAnswered ? "noLeader" : "unreachable";
@@ -553,7 +558,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #settle(): void {
     this.#settled = true;
-    this.#context.inFlight.delete(this.#number);
+    this.#context.inFlight.delete(this.#callId);
     if (this.#onAbort !== null) removeAbortListener(this.#options.signal, this.#onAbort);
     this.#pause?.cancel();
     this.#stopWaiting?.();

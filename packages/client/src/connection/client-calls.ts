@@ -36,7 +36,7 @@ export interface ClientCallsOptions {
 }
 
 /** A long-lived object that ends when the client closes, such as a watch or a lease. */
-export interface ClientPart {
+export interface ClientResource {
   /** The client was closed. */
   end(error: RequestError): void;
   /** Present if the object needs an open client in order to stop. Called before `end`. */
@@ -67,10 +67,13 @@ export class CallRunner {
   readonly context: CallContext;
   readonly #baseTimeoutMs: number;
   readonly #isDefaultTimeout: boolean;
-  readonly #resources: Set<ClientPart> = new Set();
+  readonly #resources: Set<ClientResource> = new Set();
   #sessions: Sessions | null;
-  /** The lineage changed while nothing was in flight: the next request or watch reports it. */
-  #unreported: RequestError | null = null;
+  /**
+   * Set if the cluster was rebuilt, restored or recovered while nothing was in flight. The next
+   * request or watch fails with this error.
+   */
+  #unreportedHistoryError: RequestError | null = null;
   #outstanding = 0;
   #outstandingBytes = 0;
   #checkedAtMs = -Infinity;
@@ -93,7 +96,7 @@ export class CallRunner {
     return this.context.nodes.lineage.revision;
   }
 
-  saw(revision: number): void {
+  observeRevision(revision: number): void {
     const { lineage } = this.context.nodes;
     if (revision > lineage.revision) lineage.revision = revision;
   }
@@ -106,7 +109,7 @@ export class CallRunner {
     const resources = [...this.#resources].filter(
       (resource) => resource.historyChanged !== undefined,
     );
-    this.#unreported = resources.length === 0 ? error : null;
+    this.#unreportedHistoryError = resources.length === 0 ? error : null;
     this.#sessions?.abandon(error);
     this.#sessions &&= this.#createSessions();
     this.context.inFlight.historyChanged(why);
@@ -115,16 +118,16 @@ export class CallRunner {
 
   /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
   takeUnreported(): RequestError | null {
-    const error = this.#unreported;
-    this.#unreported = null;
+    const error = this.#unreportedHistoryError;
+    this.#unreportedHistoryError = null;
     return error;
   }
 
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     const limits = options.limits(this.timeoutMs);
-    const isFinal = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
-    if (isFinal || options.get("timeoutMs") !== null) return limits;
+    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
+    if (isTimeoutKnown || options.get("timeoutMs") !== null) return limits;
     return { ...limits, extraMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
 
@@ -135,7 +138,7 @@ export class CallRunner {
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(build(() => null)) : null;
-    if (this.#unreported !== null) return rejected(this.takeUnreported(), trace);
+    if (this.#unreportedHistoryError !== null) return rejected(this.takeUnreported(), trace);
     if (limits.signal !== null) this.#checkDeadlines();
     const sessions = this.#sessions;
     return this.#admit(sizeBytes, trace, (owner) => {
@@ -171,7 +174,7 @@ export class CallRunner {
     request: CallRequest<Result>,
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(request) : null;
-    if (this.#unreported !== null && request.pinnedTo === null) {
+    if (this.#unreportedHistoryError !== null && request.pinnedTo === null) {
       return rejected(this.takeUnreported(), trace);
     }
     return this.#admit(sizeBytes, trace, (owner) =>
@@ -185,12 +188,12 @@ export class CallRunner {
   }
 
   /** Registers `resource` to be ended when the client closes. @throws RequestError `closed`. */
-  add(resource: ClientPart): void {
+  add(resource: ClientResource): void {
     if (this.#closed) throw closedError();
     this.#resources.add(resource);
   }
 
-  remove(resource: ClientPart): void {
+  remove(resource: ClientResource): void {
     this.#resources.delete(resource);
   }
 
@@ -206,7 +209,7 @@ export class CallRunner {
    */
   close(): void {
     this.#closed = true;
-    this.#unreported = null;
+    this.#unreportedHistoryError = null;
     for (const resource of this.#resources) resource.end(closedError());
     this.#resources.clear();
     this.#sessions?.close();
@@ -215,8 +218,9 @@ export class CallRunner {
   }
 
   /**
-   * Expires overdue leases before a write is sent. A lease's own signal checks the clock when it is
-   * read, but one derived from it, as by `AbortSignal.any`, does not.
+   * Expires overdue leases before a write is sent. A lease's own abort signal checks the deadline
+   * whenever it is read, but a derived signal (from `AbortSignal.any`) does not, and could let a
+   * write through after the lease has expired.
    */
   #checkDeadlines(): void {
     const nowMs = this.context.platform.stack.nowMs();
@@ -290,7 +294,7 @@ export class CallRunner {
         failed: (error: unknown): void => {
           end();
           if (error instanceof RequestError && error.code === "historyChanged") {
-            this.#unreported = null;
+            this.#unreportedHistoryError = null;
           }
           trace?.failed(error);
           resolve(rejectionForCaller(error));
@@ -417,7 +421,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
   readonly #stack: NetworkStack;
   readonly #spec: WriteSpec<Result>;
   readonly #beganMs: number;
-  /** Null until a slot is assigned. */
+  /** The session and serial number of this write. Null until they are assigned. */
   #slot: Slot | null = null;
 
   constructor(sessions: Sessions, stack: NetworkStack, spec: WriteSpec<Result>) {
@@ -460,7 +464,8 @@ class SessionWrite<Result> implements CallOwner<Result> {
       this.#spec.owner.failed(error);
       return;
     }
-    // A write that was still waiting for a slot has made no attempt.
+    // Trace the retry only if a node rejected the write. A write that was still waiting for a slot
+    // has made no attempt.
     const refused = error.attempts.find((attempt) => attempt.error === error.cause);
     if (refused !== undefined) this.#spec.trace?.retry(refused.endpoint, error.code);
     this.begin(this.#limitsLeft());

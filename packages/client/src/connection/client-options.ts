@@ -16,9 +16,9 @@ export interface QuorateClientOptions extends SecurityOptions {
    */
   readonly endpoints?: readonly string[];
   /**
-   * Rejects any cluster with a different id. Default: the one in `credentials`. Without one, the
-   * client uses the cluster at its endpoints, and later any cluster that replaces it at its
-   * members' addresses.
+   * Rejects any cluster with a different id. Default: the id in `credentials`. Without an id, the
+   * client uses the cluster that it finds at its endpoints. If another cluster later takes over the
+   * members' addresses, the client switches to that one.
    */
   readonly clusterId?: string;
   /**
@@ -87,9 +87,9 @@ export interface ChangeMembersResult {
   /** Human-readable steps that were taken, or would be in a dry run. */
   readonly steps: readonly string[];
   /**
-   * False for a dry run, and if the departing member has not left yet: its replacement is catching up,
-   * or the wait ended with a timeout (at most the client's), the signal or `close()`.
-   * Stop no node until it has left.
+   * Whether the change has finished. False for a dry run. Also false if the departing member has
+   * not left yet, because its replacement is still catching up, or because a timeout (at most the
+   * client's), the signal or `close()` ended the wait. Do not stop a node until it has left.
    */
   readonly isComplete: boolean;
 }
@@ -139,8 +139,8 @@ export interface MoveLeaderResult {
 
 export interface StatusOptions extends RequestOptions {
   /**
-   * Has the node fetch and return this member's status instead. For members that the client cannot
-   * reach.
+   * The member whose status to return. The contacted node fetches it, which helps if the client
+   * cannot reach that member.
    */
   readonly member?: NodeId | null;
   /**

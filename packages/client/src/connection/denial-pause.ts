@@ -3,8 +3,8 @@ import { addAbortListener, removeAbortListener } from "../runtime/abort-listener
 import type { CallContext } from "./call.ts";
 
 /**
- * The pause before retrying after an authentication or permission error is usually between this and
- * twice this.
+ * The minimum pause before retrying after an authentication or permission error. Jitter can double
+ * it.
  */
 const PAUSE_MIN_MS = 1000;
 /**
@@ -28,8 +28,9 @@ interface Backoff {
 const pauses = new WeakMap<CallContext, Backoff>();
 
 /**
- * Calls `retry` after a pause, for background work that was denied. All such work of a client resumes
- * at once, so that it shares one handshake and one login at each node. The returned function cancels it.
+ * Calls `retry` after a pause, for background work that was denied access. All of a client's
+ * waiting retries run together, so that they share one handshake and one login at each node.
+ * Returns a function that cancels the retry.
  */
 export function retryAfterDenial(context: CallContext, retry: () => void): () => void {
   const { stack, random } = context.platform;

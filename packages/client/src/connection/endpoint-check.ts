@@ -20,7 +20,7 @@ const WAIT_FOR_MINORITY_MS = 100;
 
 export interface EndpointCheckOptions {
   readonly clusterId: ClusterId | null;
-  /** The client's request timeout, most of which must remain for the request. */
+  /** The client's request timeout. The check waits for at most a quarter of it. */
   readonly timeoutMs: number;
   readonly platform: ClientPlatform;
 }
@@ -37,7 +37,7 @@ export class EndpointCheck {
   readonly #statuses = new Map<NodeLink, NodeStatus>();
   #beganMs: number | null = null;
   #hasPassed = false;
-  #wasMixed = false;
+  #sawSeveralClusters = false;
   #hasWarned = false;
 
   /**
@@ -58,20 +58,20 @@ export class EndpointCheck {
     return this.#hasPassed;
   }
 
-  /** Whether requests must still wait for {@link judge} to pass. */
+  /** Whether requests must still wait for the check to pass. */
   get isPending(): boolean {
     return !this.#hasPassed && this.#configured.length > 1;
   }
 
   /** The configured endpoints that have no status on their current connection. */
-  get unheard(): NodeLink[] {
+  get linksWithoutStatus(): NodeLink[] {
     return this.#configured.filter((link) => !this.#statuses.has(link));
   }
 
   /** Records the status of a configured endpoint or of a voter's address. */
   note(link: NodeLink, status: NodeStatus): void {
-    // Older nodes report their origin (the unique id from their cluster's creation) only in the
-    // handshake, not in their status.
+    // Take the origin (the unique id from the cluster's creation) from the handshake, because older
+    // nodes do not report it in their status.
     this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
     if (this.#hasPassed) this.#warnOnce(this.#describeMixed());
   }
@@ -105,10 +105,11 @@ export class EndpointCheck {
     const endpoints = this.#configured.map(({ endpoint }) => endpoint);
     const candidates = groups.filter((group) => !isMisplacedGroup(group, groups.flat(), endpoints));
     const isMixed = candidates.length > 1;
-    this.#wasMixed ||= groups.length > 1;
+    this.#sawSeveralClusters ||= groups.length > 1;
     // Keep waiting if the nodes disagree, too. That may be temporary, because the nodes of a new
     // cluster learn its origin one by one.
-    const isUndecided = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
+    const isUndecided =
+      isMixed || this.linksWithoutStatus.some(({ isUnreachable }) => !isUnreachable);
     if (this.isPending && isUndecided && !hasWaited && this.#mayKeepWaiting(eligible.length)) {
       return null;
     }
@@ -117,8 +118,8 @@ export class EndpointCheck {
       return new RequestError("mixedClusters", "notApplied", { message });
     }
     this.#hasPassed = true;
-    const working = candidates.flat().filter(hasLeader);
-    if (this.#wasMixed) this.#onResolved(working.map(({ address }) => address));
+    const nodesWithLeader = candidates.flat().filter(hasLeader);
+    if (this.#sawSeveralClusters) this.#onResolved(nodesWithLeader.map(({ address }) => address));
     this.#warnOnce(this.#describeMixed() ?? this.#describeSilentNonMembers());
     return null;
   }
@@ -127,7 +128,7 @@ export class EndpointCheck {
     const { platform, timeoutMs } = this.#options;
     const nowMs = platform.stack.nowMs();
     this.#beganMs ??= nowMs;
-    const isAgreed = !this.#wasMixed && 2 * replies > this.#configured.length;
+    const isAgreed = !this.#sawSeveralClusters && 2 * replies > this.#configured.length;
     return (
       nowMs - this.#beganMs < Math.min(isAgreed ? WAIT_FOR_MINORITY_MS : WAIT_MS, timeoutMs / 4)
     );
@@ -167,9 +168,10 @@ export class EndpointCheck {
   #describeSilentNonMembers(): string | null {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
       const addresses = new Set(members.map(({ address }) => address));
-      // Addresses prove nothing behind a proxy, or after a recovery has dropped most members.
+      // Skip nodes whose member list cannot be compared with the endpoints: those behind a proxy,
+      // and those of a recovered cluster, which may have dropped most members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
-      const nonMembers = this.unheard
+      const nonMembers = this.linksWithoutStatus
         .map((link) => link.endpoint)
         .filter((one) => !addresses.has(one));
       if (2 * nonMembers.length <= this.#configured.length) return null;
@@ -190,12 +192,13 @@ function hasLeader({ status }: StatusAt): boolean {
 }
 
 /**
- * Whether these nodes have no leader, and only occupy members' addresses in a cluster that has one. The
- * endpoints are then right, and a host has started with the wrong volume.
+ * Whether `group` has no leader, and its nodes merely occupy member addresses of another cluster
+ * that does have a leader. The endpoints are then correct, and a host has started with the wrong
+ * data volume.
  */
 function isMisplacedGroup(
   group: readonly StatusAt[],
-  all: readonly StatusAt[],
+  allNodes: readonly StatusAt[],
   endpoints: readonly string[],
 ): boolean {
   if (group.some(hasLeader)) return false;
@@ -204,7 +207,7 @@ function isMisplacedGroup(
   const groupEndpoints = endpoints.filter((endpoint) =>
     group.some(({ status }) => hasMemberAt(status, endpoint)),
   );
-  return all
+  return allNodes
     .filter(hasLeader)
     .some(
       ({ status }) =>
@@ -218,8 +221,9 @@ function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
 }
 
 /**
- * Two networks may use the same addresses, so an advertised address counts only if the cluster
- * reports a refused handshake with that member.
+ * Whether `node` occupies the address of a member of the given cluster. A match of its advertised
+ * address alone counts only if the cluster reports a refused handshake with that member, because
+ * two networks may use the same addresses.
  */
 function usesMemberAddress(node: StatusAt, { members, peers }: NodeStatus): boolean {
   return members.some(

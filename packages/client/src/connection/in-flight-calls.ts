@@ -13,7 +13,7 @@ export interface Interruptible {
 
 /** A call with deadlines, driven by the shared timer. */
 export interface TimedCall extends Interruptible {
-  /** When to wake the call next, on the stack's clock. Infinity: never. */
+  /** When to wake the call next, in `NetworkStack.nowMs` time. Infinity: never. */
   readonly dueMs: number;
   /** Called once `dueMs` has passed. */
   wake(nowMs: number): void;
@@ -24,14 +24,14 @@ export interface TimedCall extends Interruptible {
 const PAUSE_MIN_MS = 1;
 
 /**
- * The in-flight calls of one client. They share one timer, because two timers per call would cost
- * more than sending the request. The timer does not keep the process alive; whatever a call waits
- * for does.
+ * The in-flight calls of one client. They share one timer, because separate timers for each call
+ * would cost more than sending the request. The timer does not keep the process alive. The sockets
+ * and timers that a call waits on do that.
  */
 export class InFlightCalls {
   readonly #stack: NetworkStack;
   readonly #calls = new SequenceMap<TimedCall>();
-  #lastNumber = 0;
+  #lastCallId = 0;
   #timer: StackTimer | null = null;
   #timerMs = Infinity;
 
@@ -41,13 +41,13 @@ export class InFlightCalls {
 
   /** Returns the key for {@link delete}. */
   add(call: TimedCall): number {
-    this.#lastNumber += 1;
-    this.#calls.set(this.#lastNumber, call);
-    return this.#lastNumber;
+    this.#lastCallId += 1;
+    this.#calls.set(this.#lastCallId, call);
+    return this.#lastCallId;
   }
 
-  delete(number: number): void {
-    this.#calls.delete(number);
+  delete(callId: number): void {
+    this.#calls.delete(callId);
   }
 
   /** Makes sure that the timer fires by `dueMs`. */
@@ -75,10 +75,10 @@ export class InFlightCalls {
     this.#timer = null;
     const nowMs = this.#stack.nowMs();
     let nextMs = Infinity;
-    for (const [number, call] of this.#calls.entries()) {
-      // One call may end another.
-      if (call.dueMs <= nowMs && this.#calls.get(number) === call) call.wake(nowMs);
-      if (this.#calls.get(number) === call) nextMs = Math.min(nextMs, call.dueMs);
+    for (const [callId, call] of this.#calls.entries()) {
+      // Check that the call is still registered, because waking one call may end another.
+      if (call.dueMs <= nowMs && this.#calls.get(callId) === call) call.wake(nowMs);
+      if (this.#calls.get(callId) === call) nextMs = Math.min(nextMs, call.dueMs);
     }
     this.expect(nextMs, nowMs);
   }

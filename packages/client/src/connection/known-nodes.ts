@@ -30,7 +30,7 @@ export class KnownNodes {
   isSlow: boolean | undefined = undefined;
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
-  readonly #inOrder: NodeLink[] = [];
+  readonly #linkList: NodeLink[] = [];
   /**
    * Node ids by endpoint. Only for nodes of the client's lineage: its cluster, since the last
    * creation, restore or recovery.
@@ -42,13 +42,16 @@ export class KnownNodes {
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
   #leader: string | null = null;
-  /** Set while `#leader` is a follower that forwards: the leader that this client cannot reach. */
+  /**
+   * If `#leader` is a follower that forwards requests, the id of the real leader, which this client
+   * cannot reach. Otherwise null.
+   */
   #forwardsTo: NodeId | null = null;
   /** The highest term known to have a leader. A leader of an earlier term is stale. */
   #leaderTerm: Term = 0;
   /**
-   * The latest epoch number of the nodes that `#leaderTerm` was learned from. Each new leader
-   * commits an epoch, which reveals a rollback of the cluster's data.
+   * The epoch in which `#leaderTerm` was seen. Every new leader commits a numbered epoch, so that a
+   * rollback of the cluster's data can be detected.
    */
   #leaderEpoch = 0;
   #roundRobinIndex = 0;
@@ -56,7 +59,7 @@ export class KnownNodes {
   constructor(options: KnownNodesOptions) {
     this.#options = options;
     this.#guard = new LineageGuard(options, {
-      links: () => this.#inOrder,
+      links: () => this.#linkList,
       voters: () => this.#voters,
       voterLinks: () => this.#voterLinks(),
       expectedNodeId: (endpoint) => this.#nodeIds.get(endpoint),
@@ -119,7 +122,7 @@ export class KnownNodes {
       onLost: () => this.#onConnectionLost(endpoint),
     });
     this.#links.set(endpoint, link);
-    this.#inOrder.push(link);
+    this.#linkList.push(link);
     return link;
   }
 
@@ -128,7 +131,7 @@ export class KnownNodes {
    */
   anyConnected(avoid: string | null = null): string | null {
     if (this.check.isPending) return null;
-    const links = this.#inOrder;
+    const links = this.#linkList;
     let avoided: string | null = null;
     for (let left = links.length; left > 0; left -= 1) {
       this.#roundRobinIndex = (this.#roundRobinIndex + 1) % links.length;
@@ -177,7 +180,7 @@ export class KnownNodes {
       this.#voters = status.members.filter(({ voter }) => voter);
     }
     this.#guard.recheckUnproven();
-    for (const link of this.#inOrder) this.#probeIfUnproven(link);
+    for (const link of this.#linkList) this.#probeIfUnproven(link);
     const hasLeader = status.role === "leader" || status.leaderId !== null;
     if (hasLeader) this.#learnTerm(this.link(endpoint), status.currentTerm);
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
@@ -203,16 +206,20 @@ export class KnownNodes {
    */
   #stillForwards(endpoint: string, status: NodeStatus): boolean {
     if (this.#leader !== endpoint || this.#forwardsTo !== status.leaderId) return false;
-    const direct = this.unreachedLeader(status);
-    direct?.warm();
-    return direct !== null;
+    const leaderLink = this.unreachedLeader(status);
+    leaderLink?.startConnecting();
+    return leaderLink !== null;
   }
 
-  /** The link to the leader that a follower is connected to, if this client is not. Otherwise null. */
+  /**
+   * Given a follower's status, returns the link to its leader if the follower is connected to that
+   * leader and this client is not. Otherwise null.
+   */
   unreachedLeader({ role, leaderId, currentTerm, members, peers }: NodeStatus): NodeLink | null {
     const leader = members.find(({ id }) => id === leaderId);
     if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
-    // A user without the role monitor may see no peers.
+    // Skip this check if the peer list is empty: it may be hidden from a user without the `monitor`
+    // role.
     if (peers.length > 0 && !peers.some(({ id, connected }) => id === leaderId && connected)) {
       return null;
     }
@@ -250,7 +257,7 @@ export class KnownNodes {
   }
 
   /** Follows a redirect. Returns the endpoint to try; null: that address has never worked from here. */
-  leaderNamed(leaderId: NodeId | null, address: string): string | null {
+  followRedirect(leaderId: NodeId | null, address: string): string | null {
     const endpoint = leaderId === null ? address : this.#endpointOf(leaderId, address);
     const { isUnreachable, wasEverConnected } = this.link(endpoint);
     if (isUnreachable && !wasEverConnected) return null;
@@ -286,9 +293,9 @@ export class KnownNodes {
 
   /**
    * Requests the status of a voter that has not yet proved its membership, as soon as it connects.
-   * If the cluster has no origin (unique creation id), a rebuild shows only as a changed data
-   * directory of a node that was accepted earlier, so voters are checked before any request needs
-   * them.
+   * This matters for a cluster without an origin (unique creation id): the client detects a rebuild
+   * only when an accepted node returns with a different data directory, so it must accept the
+   * voters early.
    */
   #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;
@@ -347,6 +354,6 @@ export class KnownNodes {
     this.check.forget(this.link(endpoint));
     if (this.#leader !== endpoint) return;
     this.#setLeader(null, null);
-    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.warm();
+    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.startConnecting();
   }
 }

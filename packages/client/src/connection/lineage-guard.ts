@@ -113,20 +113,23 @@ export class LineageGuard {
       return unproven;
     }
     if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
-    const found = link.mismatch;
-    if (found?.kind === "unproven") link.renewHello();
-    return found;
+    const linkMismatch = link.mismatch;
+    if (linkMismatch?.kind === "unproven") link.renewHello();
+    return linkMismatch;
   }
 
-  /** Drops a lineage that came from a wrong endpoint, unless the program has read from it explicitly. */
+  /**
+   * Chooses the lineage again, from the `chosen` endpoints, because the current one may have come
+   * from a wrong endpoint. Does nothing if the program has explicitly read from an endpoint.
+   */
   chooseAgain(chosen: readonly string[]): void {
     if (this.#trusted.size > 0) return;
     this.#lineage.reopen(this.#options.clusterId);
     this.#view.reset();
     const links = this.#view.links();
     // The first link that is checked decides the lineage.
-    const first = links.filter(({ endpoint }) => chosen.includes(endpoint));
-    for (const link of [...first, ...links]) this.#check(link);
+    const chosenLinks = links.filter(({ endpoint }) => chosen.includes(endpoint));
+    for (const link of [...chosenLinks, ...links]) this.#check(link);
   }
 
   /** Call after the client has learned the cluster's id, its origin or its members. */
@@ -136,32 +139,36 @@ export class LineageGuard {
     }
   }
 
-  #check(link: NodeLink, hasOwnMembers = false): void {
+  #check(link: NodeLink, hasMatchingMembers = false): void {
     const { endpoint, nodeHello } = link;
     if (nodeHello === null) return;
-    const found = this.#findMismatch(endpoint, nodeHello, hasOwnMembers);
-    if (found === null) {
+    const linkMismatch = this.#findMismatch(endpoint, nodeHello, hasMatchingMembers);
+    if (linkMismatch === null) {
       this.#lineage.accept(nodeHello);
       this.#view.onAccepted(endpoint, nodeHello.from);
     } else {
       this.#view.onRejected(endpoint);
     }
-    link.setMismatch(found);
+    link.setMismatch(linkMismatch);
   }
 
-  #findMismatch(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
+  #findMismatch(endpoint: string, hello: Hello, hasMatchingMembers: boolean): Mismatch | null {
     const lineage = this.#lineage;
-    if (lineage.isOpen && !this.#mayPinLineage(endpoint)) {
+    if (lineage.isUnpinned && !this.#mayPinLineage(endpoint)) {
       return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
     }
-    const found = lineage.compare(hello);
-    if (found !== null || hasOwnMembers || lineage.recognizes(hello)) return found;
+    const linkMismatch = lineage.compare(hello);
+    if (linkMismatch !== null || hasMatchingMembers || lineage.recognizes(hello)) {
+      return linkMismatch;
+    }
     // Neither the client nor the node has an origin to compare. A node of another cluster may have
     // a member's name and address, so these are accepted as proof only for a node of release 0.1,
     // whose cluster may never get an origin.
-    const isOld = !hello.capabilities.includes(HISTORY_CAPABILITY);
-    const isNamed = isOld && this.#view.expectedNodeId(endpoint) === hello.from;
-    if ((isNamed || this.#trusted.has(endpoint)) && hello.origin === undefined) return null;
+    const isOldRelease = !hello.capabilities.includes(HISTORY_CAPABILITY);
+    const isExpectedOldNode = isOldRelease && this.#view.expectedNodeId(endpoint) === hello.from;
+    if ((isExpectedOldNode || this.#trusted.has(endpoint)) && hello.origin === undefined) {
+      return null;
+    }
     return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
   }
 
@@ -179,10 +186,11 @@ export class LineageGuard {
     const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
-      // A rebuilt cluster has the same member list, so that list counts as proof only if the node's
-      // hello does not list its peers' data directories.
+      // A matching member list is weak proof, because a rebuilt cluster has the same list. Use it
+      // only if the hello lacks the stronger proof, the ids of the peers' data directories
+      // (`acquaintances`).
       link.nodeHello?.acquaintances === undefined &&
-      this.#hasOwnMembers(status) &&
+      this.#hasMatchingMembers(status) &&
       !this.#looksRebuilt()
     ) {
       this.#check(link, true);
@@ -197,8 +205,8 @@ export class LineageGuard {
    * Whether a new hello might prove the node's membership. Its first hello may predate its contact
    * with its peers.
    */
-  #mayHaveStaleHello({ nodeHello: hello, mismatch: found }: NodeLink): boolean {
-    if (found?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
+  #mayHaveStaleHello({ nodeHello: hello, mismatch: linkMismatch }: NodeLink): boolean {
+    if (linkMismatch?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
     return !this.#lineage.recognizes(hello) && !this.#reconnectedBootIds.has(hello.bootId);
   }
 
@@ -229,9 +237,9 @@ export class LineageGuard {
     this.#follow(next, `${hello.from} belongs to a restore or recovery of this cluster`);
   }
 
-  #hasOwnMembers({ members }: NodeStatus): boolean {
+  #hasMatchingMembers({ members }: NodeStatus): boolean {
     const voters = this.#view.voters();
-    if (voters.length === 0) return !this.#hasOwnNode();
+    if (voters.length === 0) return !this.#hasAcceptedNode();
     const shared = voters.filter((voter) =>
       members.some(({ id, address }) => id === voter.id && address === voter.address),
     );
@@ -245,39 +253,40 @@ export class LineageGuard {
   #looksRebuilt(): boolean {
     const isReplaced = ({ nodeHello }: NodeLink): boolean =>
       nodeHello !== null && this.#lineage.knewOtherDirectory(nodeHello);
-    return !this.#hasOwnNode() && this.#view.voterLinks().some(isReplaced);
+    return !this.#hasAcceptedNode() && this.#view.voterLinks().some(isReplaced);
   }
 
-  #hasOwnNode(): boolean {
+  #hasAcceptedNode(): boolean {
     return this.#view.links().some((link) => link.isConnected && link.mismatch === null);
   }
 
   /**
-   * `link` leads to a working cluster of another lineage. The client follows it only if its own lineage
-   * can no longer have a quorum: the other one replies at the addresses of a majority of the voters.
+   * Called when `link` leads to a working cluster of another lineage. The client switches to it
+   * only if its own lineage can no longer form a quorum, because the other cluster has taken over
+   * the addresses of most voters.
    */
   #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
     if (this.#view.isChoosing()) return;
-    const { nodeHello, mismatch: found } = link;
+    const { nodeHello, mismatch: linkMismatch } = link;
     const voterLinks = this.#view.voterLinks();
-    if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
+    if (nodeHello === null || linkMismatch === null || !voterLinks.includes(link)) return;
     const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
     if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
-    const hasOwnNode = this.#hasOwnNode();
+    const hasAcceptedNode = this.#hasAcceptedNode();
     const replacedLinks = voterLinks.filter((one) => {
       const { nodeHello: hello, mismatch: other } = one;
       if (hello === null || other === null || this.#mayHaveStaleHello(one)) return false;
-      if (other.kind === "unproven" && hasOwnNode) return false;
+      if (other.kind === "unproven" && hasAcceptedNode) return false;
       const isMember = members.some(({ id }) => id === hello.from);
       return isMember && next.compare(hello)?.kind !== "foreign";
     });
-    // One `superseded` node is enough: members reject a node that was restored alone, so if it has
-    // a leader, they all share its lineage.
-    if (found.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
-      this.#follow(next, found.refusal.message);
+    // A single `superseded` node is enough to switch. The members would reject a node that was
+    // restored alone, so if this node has a leader, the whole cluster shares its lineage.
+    if (linkMismatch.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
+      this.#follow(next, linkMismatch.refusal.message);
     } else {
-      for (const one of voterLinks) one.warm();
+      for (const one of voterLinks) one.startConnecting();
     }
   }
 

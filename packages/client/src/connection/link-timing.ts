@@ -38,8 +38,9 @@ export class LinkTiming {
   }
 
   /**
-   * Doubles the timeout, but not for a host that never accepted the connection: that would delay
-   * noticing that it is back.
+   * Doubles the connect timeout after a handshake has timed out. It stays unchanged if the host
+   * never accepted the connection, because a longer timeout would delay noticing that the host is
+   * back.
    */
   notConnected({ kind, accepted }: ConnectionError): void {
     if (kind !== "timeout" || !accepted) return;

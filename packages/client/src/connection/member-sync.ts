@@ -43,7 +43,7 @@ export class MemberSync {
       else this.#poll(endpoint, () => this.#pollAll());
       // Also poll the configured endpoints that have not replied yet, to detect one that leads to
       // another cluster.
-      for (const link of this.#nodes.check.unheard) this.#poll(link.endpoint);
+      for (const link of this.#nodes.check.linksWithoutStatus) this.#poll(link.endpoint);
     });
     this.#timer.unref();
   }
@@ -56,15 +56,15 @@ export class MemberSync {
   #poll(endpoint: string, onUnreliable?: () => void): void {
     if (this.#inFlight.has(endpoint)) return;
     this.#inFlight.add(endpoint);
-    const end = (status: NodeStatus | null): void => {
+    const onResult = (status: NodeStatus | null): void => {
       // Another cluster may have taken the address of a former member.
       const isOurs = status !== null && this.#nodes.learn(endpoint, status) === null;
       if (!isOurs || status.retired || status.leaderId === null) onUnreliable?.();
       this.#inFlight.delete(endpoint);
     };
     this.#nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {
-      onReply: (reply) => end(reply.type === "StatusReply" ? reply.status : null),
-      onFailure: () => end(null),
+      onReply: (reply) => onResult(reply.type === "StatusReply" ? reply.status : null),
+      onFailure: () => onResult(null),
     });
   }
 }

@@ -39,8 +39,9 @@ const UNWRITTEN_MAX_BYTES = 256 * 1024;
 const LARGE_VALUE_BYTES = 16 * 1024;
 
 /**
- * A node stops reading a connection with 4 MiB of uncommitted puts, and would then not see its
- * keep-alives. So a client that holds a lease has less than that in flight.
+ * A client that holds a lease keeps at most this many bytes of writes in flight. A node stops
+ * reading from a connection at 4 MiB of uncommitted puts, and would then miss the lease's
+ * keep-alives.
  */
 const LEASE_HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
 
@@ -107,7 +108,10 @@ export class NodeLink {
   readonly #unsent: Set<LinkRequest> = new Set();
   /** When the node last replied to a request of each type. */
   readonly #answeredAtMs: Map<ClientRequest["type"], number> = new Map();
-  /** The type last timestamped in this batch of replies. Saves reading the clock for each reply. */
+  /**
+   * The request type whose `#answeredAtMs` entry was last updated in this batch of replies. It
+   * avoids reading the clock for every reply.
+   */
   #lastTimestampedType: ClientRequest["type"] | null = null;
   #connection: Connection | null = null;
   #nodeHello: Hello | null = null;
@@ -186,8 +190,8 @@ export class NodeLink {
   }
 
   /**
-   * A node of an earlier release sends no hello updates, so only a new handshake shows that it has
-   * caught up.
+   * Reconnects to get an up-to-date hello (handshake message), if the node runs an earlier release
+   * that sends no hello updates.
    */
   renewHello(): void {
     if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) this.reconnect();
@@ -234,13 +238,13 @@ export class NodeLink {
     this.#lastRequestId += 1;
     const request = new LinkRequest(this, build(this.#lastRequestId), handlers);
     this.#requests.set(request.requestId, request);
-    if (this.#connection === null) this.warm();
+    if (this.#connection === null) this.startConnecting();
     else this.#transmit(this.#connection, request);
     return request;
   }
 
   /** Starts connecting, unless already connected or connecting. */
-  warm(): void {
+  startConnecting(): void {
     if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
     const { endpoint, hello, keepAlive, dialer } = this.#options;
     this.timing.dialed();
@@ -309,11 +313,11 @@ export class NodeLink {
   }
 
   #notConnected(error: unknown): void {
-    const isChange = !this.#isUnreachable && !this.#closed;
+    const becameUnreachable = !this.#isUnreachable && !this.#closed;
     this.#isUnreachable = true;
     this.#dialing = null;
     if (!(error instanceof ConnectionError)) throw error;
-    if (isChange) this.#trace("unreachable", error);
+    if (becameUnreachable) this.#trace("unreachable", error);
     this.#wasAccepted = error.accepted;
     this.timing.notConnected(error);
     this.#options.onLost(error);
@@ -351,19 +355,21 @@ export class NodeLink {
       return;
     }
     if (!isSupportedBy(connection, request.message)) {
-      // The node would close the connection on an unknown request, failing all the others too.
+      // Fail the request locally. The node would close the connection on an unknown request,
+      // failing all the others too.
       const message = `this node runs a release that does not support ${request.message.type}`;
       this.#options.stack.soon(() => this.#failUnsent(request, "notUpgraded", message));
       return;
     }
     const isLarge = writtenBytesOf(request.message) >= LARGE_VALUE_BYTES;
-    if (isLarge && !this.#isNextLarge(connection, request)) {
+    if (isLarge && !this.#maySendLargeWrite(connection, request)) {
       this.#unsent.add(request);
       return;
     }
     if (isLarge) this.#unsent.delete(request);
     try {
-      // On a slow link, the large writes ahead of a keep-alive can take longer than its lease lasts.
+      // Keep-alives skip the queue, because on a slow link the large writes ahead of them could
+      // outlast the lease.
       if (request.message.type === "LeaseKeepAlive") connection.sendUrgent(request.message);
       // No copy is needed for sending: the client has already copied the caller's keys and values.
       else connection.sendShared(request.message);
@@ -382,7 +388,7 @@ export class NodeLink {
   }
 
   /** Whether a large write may be sent now. They are sent in order. */
-  #isNextLarge(connection: Connection, request: LinkRequest): boolean {
+  #maySendLargeWrite(connection: Connection, request: LinkRequest): boolean {
     const [first = request] = this.#unsent;
     if (!hasCapacity(connection) || first !== request) return false;
     if (!this.#options.holdsLeases()) return true;
@@ -407,7 +413,8 @@ export class NodeLink {
 
   #updateHello({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
-    // A follower that forwards also relays its leader's updates, which may be ahead of its own.
+    // Keep the newer epochs. Updates can arrive out of order, because a forwarding follower also
+    // relays its leader's updates, which may be ahead of its own.
     const isOutdated = lastNumberOf(epochs) < lastNumberOf(this.#nodeHello.epochs);
     this.#nodeHello = {
       ...this.#nodeHello,

@@ -9,7 +9,10 @@ import { AnswerError, type Attempt, type RequestError } from "../runtime/request
 import { deniedError, denialCode } from "../security/denial.ts";
 
 /**
- * Which node a request needs: the leader, a node that knows the leader, or any node that answers.
+ * Which node a request needs.
+ * - `leader`: the leader.
+ * - `led`: a node that knows the leader.
+ * - `any`: any node that answers.
  */
 export type NodeNeed = "leader" | "led" | "any";
 
@@ -19,8 +22,8 @@ export type NodeNeed = "leader" | "led" | "any";
 const LEAD_WAIT_MS = 50;
 
 /**
- * An election takes a few hundred ms, so poll quickly for this long. It matters for nodes that are
- * down or do not support the long poll.
+ * For this long after a search starts, nodes are polled quickly, because an election takes a few
+ * hundred ms. The interval matters only for nodes that are down or do not support the long poll.
  */
 const FAST_PHASE_MS = 1000;
 const FAST_PAUSE_MS = 10;
@@ -114,14 +117,14 @@ export class NodeSearch {
 
   /** Like {@link answers}, plus the nodes that have not replied yet. */
   attempts(): Attempt[] {
-    const all = new AttemptLog();
-    all.merge(this.answers());
+    const combinedLog = new AttemptLog();
+    combinedLog.merge(this.answers());
     for (const [endpoint, probe] of this.#probes) {
-      if (probe.request === null || all.has(endpoint)) continue;
+      if (probe.request === null || combinedLog.has(endpoint)) continue;
       const error = this.#nodes.link(endpoint).timedOut("no answer yet");
-      all.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
+      combinedLog.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
     }
-    return all.list();
+    return combinedLog.list();
   }
 
   #start(): void {
@@ -185,13 +188,14 @@ export class NodeSearch {
     const isTls = error instanceof ConnectionError && error.tlsFailure !== null;
     probe.denials = denialCode(error) === null ? 0 : probe.denials + 1;
     const mayReachOtherNode = isTls && this.#probes.size === 1 && probe.denials < BALANCER_TRIES;
-    const isCostly =
+    const isRetryCostly =
       !mayReachOtherNode && (probe.denials > 0 || error.cause instanceof AnswerError);
-    // A node that is down will not lead soon, and redialing costs more than polling another.
+    // Poll a failed node less often: it will not become leader soon, and each poll needs a new
+    // connection.
     this.#schedulePoll(
       endpoint,
       probe,
-      this.#pauseMs(isCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS),
+      this.#pauseMs(isRetryCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS),
       {},
     );
     const denied = !mayReachOtherNode && this.#isDenied() ? deniedError(this.answers()) : null;
@@ -228,12 +232,12 @@ export class NodeSearch {
   #isDenied(): boolean {
     const { endpoints } = this.#nodes;
     const denials = (endpoint: string): number => this.#probes.get(endpoint)?.denials ?? 0;
-    const others = endpoints.filter((endpoint) => denials(endpoint) === 0);
+    const nonDenying = endpoints.filter((endpoint) => denials(endpoint) === 0);
     const mayServe = (endpoint: string): boolean =>
       this.#nodes.link(endpoint).isConnected || !this.#log.has(endpoint);
-    if (others.length === endpoints.length || others.some(mayServe)) return false;
-    const down = others.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
-    const denying = endpoints.length - others.length;
+    if (nonDenying.length === endpoints.length || nonDenying.some(mayServe)) return false;
+    const down = nonDenying.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
+    const denying = endpoints.length - nonDenying.length;
     return denying > down.length || this.#nodes.isMajority(denying);
   }
 
@@ -262,8 +266,8 @@ export class NodeSearch {
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
       // A node without data cannot prove which cluster it belongs to. Report its status instead,
       // which says why it is waiting.
-      const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
-      this.#logFailure(endpoint, isBlank ? notLeaderError(status) : error);
+      const hasNoData = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
+      this.#logFailure(endpoint, hasNoData ? notLeaderError(status) : error);
       return;
     }
     if (this.#nodes.check.isPending) {
@@ -295,7 +299,7 @@ export class NodeSearch {
    * Reconnects if a follower's disk keeps it from applying entries. It would serve neither reads nor watches,
    * and behind a load balancer the client has no other node to turn to.
    */
-  leaveIfStuck(endpoint: string, status: NodeStatus): void {
+  reconnectIfStuck(endpoint: string, status: NodeStatus): void {
     if (status.role !== "leader" && status.storageState !== "ok") this.#reconnect(endpoint, status);
   }
 
@@ -303,7 +307,7 @@ export class NodeSearch {
   #reconnectIfUnusable(endpoint: string, status: NodeStatus): void {
     const isSearchOverdue = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
     if (isSearchOverdue) this.#reconnect(endpoint, status);
-    else this.leaveIfStuck(endpoint, status);
+    else this.reconnectIfStuck(endpoint, status);
   }
 
   /**
@@ -329,13 +333,13 @@ export class NodeSearch {
 
   #shouldForward(status: NodeStatus): boolean {
     if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
-    const direct = this.#nodes.unreachedLeader(status);
-    if (direct === null) return false;
+    const leaderLink = this.#nodes.unreachedLeader(status);
+    if (leaderLink === null) return false;
     const searchedMs = this.#searchedMs();
-    if (direct.wasEverConnected || this.#nodes.leader !== null) {
+    if (leaderLink.wasEverConnected || this.#nodes.leader !== null) {
       return searchedMs >= FORWARD_AFTER_MS;
     }
-    return direct.isUnreachable || searchedMs >= CONNECT_GRACE_MS;
+    return leaderLink.isUnreachable || searchedMs >= CONNECT_GRACE_MS;
   }
 }
 
@@ -361,12 +365,12 @@ function notLeaderError(status: NodeStatus, isBehind = false): AnswerError {
   const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOther = leaderId !== null && leaderId !== nodeId;
-  const asLeader = isBehind
+  const leaderMessage = isBehind
     ? `leads term ${currentTerm}, but has not reached the revision that this client has seen`
     : `is a stale leader of term ${currentTerm}`;
   const message =
     role === "leader"
-      ? asLeader
+      ? leaderMessage
       : knowsOther
         ? `follows ${leaderId} in term ${currentTerm}`
         : (waiting?.text ?? describeLoss(status) ?? `knows no leader in term ${currentTerm}`);

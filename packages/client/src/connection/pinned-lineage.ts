@@ -33,7 +33,10 @@ type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
 export class PinnedLineage {
   /** The highest revision in any reply. No read may return an older one. */
   revision = 0;
-  /** The same for the application: the highest log index in the reply to a command or a query. */
+  /**
+   * The highest log index in any reply to a command or query of the user's state machine. No query
+   * may return an older state.
+   */
   applicationIndex = 0;
   /**
    * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
@@ -43,9 +46,9 @@ export class PinnedLineage {
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
   /**
-   * Consecutive epochs. Each new leader commits an epoch with a random id, which reveals a
-   * rollback. Every revision that the client has seen belongs to the last epoch here, or to an
-   * earlier one.
+   * The known epochs, in order and without gaps. Each new leader commits an epoch with a random id,
+   * so different ids for one epoch number reveal a rollback. The client has seen no revision from
+   * after the last epoch in this list.
    */
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
@@ -55,10 +58,10 @@ export class PinnedLineage {
    */
   readonly #knownIncarnations = new Set<string>();
   /**
-   * By boot id, the last epoch of each node whose reply has shown that its history has diverged
-   * from the client's.
+   * The nodes whose replies showed that their history has diverged from the client's. Maps each
+   * one's boot id to its last epoch number at that time.
    */
-  readonly #forkedIn = new Map<string, number>();
+  readonly #divergedAtEpoch = new Map<string, number>();
   /**
    * The revision that each node must reach before it is sent writes: the highest that the client
    * had seen when it first met that node's current process.
@@ -80,7 +83,7 @@ export class PinnedLineage {
   }
 
   /** Whether no node has been accepted yet. */
-  get isOpen(): boolean {
+  get isUnpinned(): boolean {
     return this.#directories.size === 0;
   }
 
@@ -115,7 +118,7 @@ export class PinnedLineage {
    * directory that both the client and the node know.
    */
   recognizes(node: Hello): boolean {
-    if (this.isOpen || this.#origin !== null) return true;
+    if (this.isUnpinned || this.#origin !== null) return true;
     return directoriesKnownTo(node).some((known) => this.#knownIncarnations.has(known));
   }
 
@@ -156,9 +159,10 @@ export class PinnedLineage {
   }
 
   /**
-   * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses the
-   * node from now on. A node announces an epoch before any of its revisions. So if a node that has not
-   * announced the next epoch is past that epoch's start, it is on a branch that a rollback has cut off.
+   * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses
+   * the node from now on. A node announces each epoch before it returns revisions from that epoch.
+   * So if it returns a revision beyond the start of an epoch that it has not announced, its history
+   * is one that a rollback has discarded.
    */
   admitsReply(node: Hello, reply: object): boolean {
     const last = lastNumberOf(node.epochs);
@@ -167,7 +171,7 @@ export class PinnedLineage {
     const next = epochAt(this.#epochs, last + 1) ?? this.#epochs[0];
     if (next === undefined || revision <= next.revision) return true;
     if (!node.capabilities.includes(HISTORY_CAPABILITY)) return true;
-    this.#forkedIn.set(node.bootId, last);
+    this.#divergedAtEpoch.set(node.bootId, last);
     return false;
   }
 
@@ -201,8 +205,8 @@ export class PinnedLineage {
       // cluster without an origin, and then learned the origin of the cluster that replaced it.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", otherDataMessage(node));
     }
-    // Prefer epochs to boot numbers: the process seen earlier may have run on a copy of the data
-    // directory, and been refused by the members.
+    // Compare boot numbers only if there are no epochs. Boot numbers can mislead: the process seen
+    // earlier may have run on a copy of the data directory, and been refused by the members.
     const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
     if (hasEpochs || !isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);
@@ -210,7 +214,7 @@ export class PinnedLineage {
 
   /** Epochs are committed entries, so two nodes of one lineage never disagree on one. */
   #compareEpochs({ from, bootId, epochs = [] }: Hello): Mismatch | null {
-    if (this.#forkedIn.get(bootId) === lastNumberOf(epochs)) {
+    if (this.#divergedAtEpoch.get(bootId) === lastNumberOf(epochs)) {
       return mismatch(
         "foreign",
         `${from} has changes that were undone when the cluster went back to an earlier state`,
@@ -218,16 +222,18 @@ export class PinnedLineage {
     }
     const ownLast = lastNumberOf(this.#epochs);
     const common = Math.min(ownLast, lastNumberOf(epochs));
-    const forked = `${from} has a lineage that went back to an earlier state, and lacks what this client has seen`;
+    const forkedMessage = `${from} has a lineage that went back to an earlier state, and lacks what this client has seen`;
     if (common > 0) {
       const [own, other] = [epochAt(this.#epochs, common), epochAt(epochs, common)];
-      const apart = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their lineages`;
-      if (own === undefined) return mismatch("unproven", apart);
-      if (other === undefined) return mismatch("foreign", apart);
-      if (own.id !== other.id) return mismatch("foreign", forked);
+      const tooFarApartMessage = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their lineages`;
+      if (own === undefined) return mismatch("unproven", tooFarApartMessage);
+      if (other === undefined) return mismatch("foreign", tooFarApartMessage);
+      if (own.id !== other.id) return mismatch("foreign", forkedMessage);
     }
     const next = epochAt(epochs, ownLast + 1);
-    return next !== undefined && next.revision < this.revision ? mismatch("foreign", forked) : null;
+    return next !== undefined && next.revision < this.revision
+      ? mismatch("foreign", forkedMessage)
+      : null;
   }
 }
 

@@ -11,6 +11,7 @@ export interface OpenedSession {
   readonly sessionId: number;
   /** The session expires after this long without activity, on the cluster's clock. */
   readonly ttlMs: number;
+  /** Whether the session also deduplicates the commands of a user's state machine. */
   readonly coversCommands?: boolean;
 }
 
@@ -239,12 +240,19 @@ export class Session {
     return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
   }
 
-  /** Calls `keep` periodically, with whether any write was in flight since the previous call. */
-  startKeepAlive(stack: NetworkStack, intervalMs: number, keep: (wasUsed: boolean) => void): void {
+  /**
+   * Calls `onInterval` periodically. Its argument says whether any write was in flight since the
+   * previous call.
+   */
+  startKeepAlive(
+    stack: NetworkStack,
+    intervalMs: number,
+    onInterval: (wasUsed: boolean) => void,
+  ): void {
     const firstUnanswered = this.#ackedBelow;
     this.#timer = afterLong(stack, intervalMs, () => {
-      this.startKeepAlive(stack, intervalMs, keep);
-      keep(this.#lastSerial >= firstUnanswered);
+      this.startKeepAlive(stack, intervalMs, onInterval);
+      onInterval(this.#lastSerial >= firstUnanswered);
     });
     this.#timer.unref();
   }

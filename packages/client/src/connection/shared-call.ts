@@ -18,17 +18,17 @@ export interface StartedCall<Result> {
 export class SharedCall<Result> {
   readonly #stack: NetworkStack;
   readonly #started: StartedCall<Result>;
-  #waiting = 0;
+  #waiterCount = 0;
   #isOver = false;
 
   constructor(stack: NetworkStack, started: StartedCall<Result>) {
     this.#stack = stack;
     this.#started = started;
-    const over = started.promise.finally(() => {
+    const settled = started.promise.finally(() => {
       this.#isOver = true;
     });
-    // Each waiting caller gets the error from `wait`.
-    over.catch(() => undefined);
+    // Ignore a rejection here: each waiting caller gets the error from `wait`.
+    settled.catch(() => undefined);
   }
 
   /** Whether it has ended, or all callers have given up. A new caller then needs a new call. */
@@ -46,14 +46,14 @@ export class SharedCall<Result> {
     const timer = atTimeout(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs())));
     addAbortListener(signal, onAbort);
     if (signal?.aborted === true) onAbort();
-    this.#waiting += 1;
+    this.#waiterCount += 1;
     try {
       return await Promise.race([promise, gaveUp]);
     } finally {
       timer.cancel();
       removeAbortListener(signal, onAbort);
-      this.#waiting -= 1;
-      if (this.#waiting === 0) {
+      this.#waiterCount -= 1;
+      if (this.#waiterCount === 0) {
         this.#isOver = true;
         call.interrupt("canceled", "all callers stopped waiting");
       }

@@ -39,13 +39,15 @@ export async function surveyNodes(
       failures.push(error);
     }
   };
-  const given = nodes.endpoints;
-  await Promise.all(given.map(fetchStatus));
+  const initialEndpoints = nodes.endpoints;
+  await Promise.all(initialEndpoints.map(fetchStatus));
   await Promise.all(
-    nodes.endpoints.filter((endpoint) => !given.includes(endpoint)).map(fetchStatus),
+    nodes.endpoints.filter((endpoint) => !initialEndpoints.includes(endpoint)).map(fetchStatus),
   );
   const refusal = nodes.check.judge(true);
   if (refusal !== null) throw refusal;
-  const own = [...statuses].filter(([endpoint]) => nodes.link(endpoint).mismatch === null);
-  return { statuses: own, failures };
+  const ownClusterStatuses = [...statuses].filter(
+    ([endpoint]) => nodes.link(endpoint).mismatch === null,
+  );
+  return { statuses: ownClusterStatuses, failures };
 }

@@ -78,7 +78,10 @@ export class RequestTrace {
     this.#end(null);
   }
 
-  /** Any error but a `RequestError` comes from a request that could not be built. */
+  /**
+   * An error other than a `RequestError` means that the request could not be built, so it is
+   * reported as `invalid`.
+   */
   failed(error: unknown): void {
     const { code, outcome } =
       error instanceof RequestError ? error : ({ code: "invalid", outcome: "notApplied" } as const);

@@ -1,6 +1,7 @@
 /*
- * A contender for a lock or an election puts the key `name/ID` with its lease ID, as etcd's clients do. No
- * other key below the name is a contender: neither an application's own, nor those of the lock `name/sub`.
+ * A contender for a lock or an election creates the key `name/LEASE-ID`, attached to that lease, as
+ * etcd's clients do. Other keys under `name/` are not contenders, such as an application's own keys
+ * or those of the lock `name/sub`.
  */
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { ByteSource } from "../arguments/byte-argument.ts";

@@ -121,12 +121,12 @@ export async function getLeader(
   options: OrDefault<RequestOptions>,
 ): Promise<StoredRecord | null> {
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-  const left = limitsLeft(calls.context.platform.stack, limits);
+  const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
   const { leader } = await readLeader(reads, new Contenders(name), {
     ...options,
     // Each read gets the time that remains of the timeout.
     get timeoutMs(): number {
-      return left().timeoutMs;
+      return remainingLimits().timeoutMs;
     },
   });
   return leader;
@@ -142,10 +142,10 @@ async function readLeader(
     const [first] = contenders;
     if (first === undefined) return { leader: null, revision };
     // No candidate can get ahead of the first, so it leads for as long as its key exists.
-    const now = await reads.list(first.key, options);
-    const [leader] = now.kvs;
+    const current = await reads.list(first.key, options);
+    const [leader] = current.kvs;
     if (leader?.createRevision === first.createRevision && queue.has(leader)) {
-      return { leader, revision: now.revision };
+      return { leader, revision: current.revision };
     }
   }
 }

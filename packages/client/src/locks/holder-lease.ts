@@ -1,7 +1,7 @@
 /*
- * A lease grant and a revocation each take a log entry of their own, while a delete shares one with
- * other writes. So a client that takes a lock in a loop reuses its lease from one acquisition to
- * the next.
+ * A client that takes a lock in a loop reuses its lease from one acquisition to the next, and
+ * releases the lock by deleting its key. This is cheaper: granting and revoking a lease each need a
+ * separate log entry, whereas a delete is batched with other writes.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import type { LeaseId } from "@quorate/wire";
@@ -211,9 +211,9 @@ export class HolderLease {
   };
 
   /**
-   * The cluster keeps a lease through an outage, so a contender that gave up meanwhile would block
-   * the queue afterwards. Unlike an application's requests, this one does not consume a pending
-   * `historyChanged` error.
+   * Revokes the lease as soon as the cluster is reachable again. Leases survive an outage, so a
+   * contender that gave up during one would otherwise block the queue afterwards. Unlike an
+   * application's requests, this one does not consume a pending `historyChanged` error.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {

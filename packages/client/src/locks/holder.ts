@@ -1,6 +1,6 @@
 /*
  * etcd's recipe for locks and elections: the contender with the oldest key is the holder. In a
- * semaphore, the `limit` oldest are.
+ * semaphore, the contenders with the `limit` oldest keys are the holders.
  */
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
@@ -38,11 +38,12 @@ export interface AcquireOptions {
   /** For a permit: the semaphore's limit, which is stored as the key's value. */
   readonly limit?: number;
   readonly ttlMs: number;
-  /** Applied to the wait. */
+  /** The timeout and abort signal for the wait. */
   readonly limits: RequestLimits;
   /**
-   * Called with each failure after which the contender starts again. With it, the requests that join the
-   * queue have a timeout, so that they cannot be retried silently for ever.
+   * Called with each failure that makes the contender start again. If it is set, the requests that
+   * join the queue get a timeout, so that their failures are reported instead of being retried
+   * silently forever.
    */
   readonly onRetry?: (error: RequestError) => void;
   /** Called each time the contender's key has been stored. */
@@ -74,13 +75,13 @@ const FINAL_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "history
  * The delay before a holder watches its own key for deletion, so that a briefly held lock needs no
  * watch. The watch starts from an earlier revision, so it misses nothing.
  */
-const GUARD_DELAY_MS = 50;
+const KEY_MONITOR_DELAY_MS = 50;
 
 /** Resolves when this client is a holder. */
 export function acquire(deps: LockParts, options: AcquireOptions): Promise<Holder> {
   return contend(deps, options, async (attempt, lease) => {
     const holder = await enqueue(attempt, lease);
-    const onUnwatched = (revision: number): void => guardLater(deps, holder, revision);
+    const onUnwatched = (revision: number): void => scheduleKeyMonitor(deps, holder, revision);
     const ticket = { key: holder.key, token: holder.token, onUnwatched };
     return requireAdmitted(
       attempt,
@@ -90,37 +91,46 @@ export function acquire(deps: LockParts, options: AcquireOptions): Promise<Holde
   }).catch(rethrowToCaller);
 }
 
-/** Null if this client would have to wait. Its key is gone by then, if it created one. */
+/**
+ * Acquires without waiting. Returns null if this client would have to wait, after removing any key
+ * that it created.
+ */
 export async function tryAcquire(deps: LockParts, options: AcquireOptions): Promise<Holder | null> {
-  const left = limitsLeft(deps.calls.context.platform.stack, options.limits);
+  const remainingLimits = limitsLeft(deps.calls.context.platform.stack, options.limits);
   // Read first, so that polling a held lock causes no writes.
-  const before = await WaitQueue.read(
+  const initialQueue = await WaitQueue.read(
     deps.reads,
     new Contenders(options.name),
     admissionOf(options),
     toRequestOptions(options.limits),
   );
-  if (before.otherValue !== null) throw limitMismatchError(options, before.otherValue);
-  if (!before.hasCapacity) return null;
-  const tried = await contend(deps, { ...options, limits: left() }, async (attempt, lease) => {
-    const { contenders, admission, limits } = attempt;
-    const holder = await enqueue(attempt, lease);
-    const queue = await WaitQueue.read(deps.reads, contenders, admission, limits);
-    const result = queue.resultFor(holder, true);
-    if (result?.kind === "admitted") guardLater(deps, holder, queue.revision);
-    return { lease, holder: result === null ? null : requireAdmitted(attempt, holder, result) };
-  });
+  if (initialQueue.otherValue !== null) throw limitMismatchError(options, initialQueue.otherValue);
+  if (!initialQueue.hasCapacity) return null;
+  const outcome = await contend(
+    deps,
+    { ...options, limits: remainingLimits() },
+    async (attempt, lease) => {
+      const { contenders, admission, limits } = attempt;
+      const holder = await enqueue(attempt, lease);
+      const queue = await WaitQueue.read(deps.reads, contenders, admission, limits);
+      const result = queue.resultFor(holder, true);
+      if (result?.kind === "admitted") scheduleKeyMonitor(deps, holder, queue.revision);
+      return { lease, holder: result === null ? null : requireAdmitted(attempt, holder, result) };
+    },
+  );
   // The result is known, so a revocation that does not finish in time goes on in the background.
-  if (tried.holder === null) {
-    await tried.lease.revoke(toRequestOptions(left())).catch(() => void tried.lease.abandon());
+  if (outcome.holder === null) {
+    await outcome.lease
+      .revoke(toRequestOptions(remainingLimits()))
+      .catch(() => void outcome.lease.abandon());
   }
-  return tried.holder;
+  return outcome.holder;
 }
 
 /**
- * Runs `body` with a lease of its own. A client that gives up revokes it, so it blocks no others.
- * If an outage ends the lease or leaves a write's outcome unknown, it starts again at the end of
- * the queue.
+ * Runs `body` with its own lease. If the attempt fails, the lease is revoked so that it does not
+ * block other contenders. If an outage ends the lease or leaves a write's outcome unknown, the
+ * contender starts again at the end of the queue.
  */
 async function contend<Result>(
   deps: LockParts,
@@ -132,17 +142,17 @@ async function contend<Result>(
   const contenders = new Contenders(options.name);
   const admission = admissionOf(options);
   const endMs = stack.nowMs() + limits.timeoutMs;
-  const left = limitsLeft(stack, limits);
+  const remainingLimits = limitsLeft(stack, limits);
   for (let retry = 1; ; retry++) {
     let lease: HolderLease | null = null;
     try {
       lease = await HolderLease.take(deps, ttlMs, {
-        ...toRequestOptions(left()),
+        ...toRequestOptions(remainingLimits()),
         ...joinTimeout(deps, options),
       });
       return await runWithLimits(
         { parts: deps, options, contenders, admission },
-        left(),
+        remainingLimits(),
         lease,
         body,
       );
@@ -200,7 +210,10 @@ function isOutageError(error: unknown, lease: HolderLease | null): error is Requ
   return error.outcome === "unknown" || error.code === "unreachable" || error.code === "noLeader";
 }
 
-/** Keeps the code of `cause`, which tells an unreachable cluster from a lock that stayed held. */
+/**
+ * The error keeps the code of `cause`, so that the caller can distinguish an unreachable cluster
+ * from a lock that was never released.
+ */
 function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): RequestError {
   const overdue = `${describeHolder(options)} was not acquired within ${options.limits.timeoutMs} ms`;
   if (cause === undefined) return new RequestError("timeout", "notApplied", { message: overdue });
@@ -232,9 +245,11 @@ async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
   return { key, token, lease };
 }
 
-function guardLater(deps: LockParts, holder: Holder, seenRevision: number): void {
+function scheduleKeyMonitor(deps: LockParts, holder: Holder, seenRevision: number): void {
   const { stack } = deps.calls.context.platform;
-  stack.after(GUARD_DELAY_MS, () => void monitorHolderKey(deps, holder, seenRevision)).unref();
+  stack
+    .after(KEY_MONITOR_DELAY_MS, () => void monitorHolderKey(deps, holder, seenRevision))
+    .unref();
 }
 
 /**

@@ -17,8 +17,8 @@ import type { OrDefault } from "../arguments/or-default.ts";
 export interface LockOptions {
   /**
    * How long the lock stays held after its holder dies, in ms. At least 2,000; default 10,000. A
-   * live holder renews it automatically for as long as it likes. `lock` and `campaign` raise a
-   * shorter TTL, and the other calls refuse it.
+   * live holder renews it automatically. `lock` and `campaign` raise a shorter TTL to the minimum,
+   * and the other calls reject it.
    */
   readonly ttlMs?: number;
   /**
@@ -97,7 +97,7 @@ export function lockArgument(
   };
 }
 
-/** Refuses a TTL below the shortest lease. */
+/** Rejects a TTL below the minimum lease TTL. */
 export function readStrictTtl(passed: PassedOptions): number {
   return ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
 }
@@ -117,7 +117,7 @@ export class HeldLock implements Lock {
 
   constructor(holder: Holder) {
     this.#holder = holder;
-    // An own property, as in 0.1, so that `{ ...lock }` has it.
+    // `key` is an own property, as in release 0.1, so that `{ ...lock }` copies it.
     Object.defineProperty(this, "key", { enumerable: true, get: () => revealKey(holder) });
     this.token = holder.token;
   }

@@ -22,8 +22,8 @@ const NEAR_PLACES = 4;
 /** A client stops watching all keys if its first waiter is this many places back. */
 const FAR_PLACES = 32;
 /**
- * A waiter far back in the queue needs one single-key watch per permit. Above this limit, clients
- * always watch all keys instead.
+ * The largest semaphore limit for which single keys are watched, since a waiter needs one watch per
+ * permit. With a higher limit, clients always watch the whole queue.
  */
 const SINGLE_WATCHES_MAX = 16;
 /**
@@ -67,12 +67,13 @@ export function waitInQueue(
   ticket: WatchedTicket,
   signal: AbortSignal,
 ): Promise<WaitResult> {
-  const open = watchers.get(deps) ?? new Map<string, QueueWatcher>();
-  watchers.set(deps, open);
+  const watchersById = watchers.get(deps) ?? new Map<string, QueueWatcher>();
+  watchers.set(deps, watchersById);
   const id = contenders.keyOf(admission.value ?? "").toString("latin1");
   const watcher =
-    open.get(id) ?? new QueueWatcher(deps, contenders, admission, () => open.delete(id));
-  open.set(id, watcher);
+    watchersById.get(id) ??
+    new QueueWatcher(deps, contenders, admission, () => watchersById.delete(id));
+  watchersById.set(id, watcher);
   return watcher.wait(ticket, signal);
 }
 
@@ -86,12 +87,12 @@ class QueueWatcher {
   /** Aborting it ends the current read or watches. If waiters remain, the queue is read again. */
   #round: AbortController | null = null;
   /** The queue, while a watch keeps it current. */
-  #followed: WaitQueue | null = null;
+  #watchedQueue: WaitQueue | null = null;
   /**
-   * While only single keys are watched: the token of the waiter whose predecessors they are.
-   * Otherwise 0.
+   * The token of the waiter whose predecessors' keys are being watched one by one. 0 if no single
+   * keys are watched.
    */
-  #parkedToken = 0;
+  #singleWatchToken = 0;
   #isSettleDue = false;
   #leaderCheck: StackTimer | null = null;
   #isNoisy = false;
@@ -135,8 +136,8 @@ class QueueWatcher {
       else if (this.#round === null) void this.#run();
       // This waiter is ahead of the one whose predecessors are watched, because the reply to its
       // put was late. Read the queue again.
-      else if (token < this.#parkedToken) this.#round.abort();
-      else if (this.#parkedToken > 0) unwatch(waiter, token);
+      else if (token < this.#singleWatchToken) this.#round.abort();
+      else if (this.#singleWatchToken > 0) unwatch(waiter, token);
       else this.#settleSoon();
     });
   }
@@ -157,8 +158,8 @@ class QueueWatcher {
         if (round.signal.aborted || isCompacted(error)) continue;
         for (const waiter of this.#waiters) waiter.reject(error);
       } finally {
-        this.#followed = null;
-        this.#parkedToken = 0;
+        this.#watchedQueue = null;
+        this.#singleWatchToken = 0;
         this.#leaderCheck?.cancel();
         round.abort();
       }
@@ -170,7 +171,7 @@ class QueueWatcher {
     const queue = await WaitQueue.read(this.#deps.reads, this.#contenders, this.#admission, limits);
     this.#settle(queue);
     const token = this.#firstToken();
-    // Nobody is left, or only waiters that came during the read.
+    // Nothing to watch: no waiter remains, or all remaining ones joined after the read.
     if (token > queue.revision) return;
     this.#checkLeaderLater(this.#deps.calls.context.nodes.leader);
     const watch = (keys: Keys): Watch =>
@@ -183,13 +184,13 @@ class QueueWatcher {
     const ahead = queue.aheadOf(token);
     const end = ahead.length - (this.#isNoisy ? 0 : NEAR_PLACES);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
-    this.#parkedToken = token;
+    this.#singleWatchToken = token;
     for (const waiter of this.#waiters) unwatch(waiter, Math.max(waiter.token, queue.revision));
     await Promise.race(watched.map(({ key, lease }) => untilWithdrawn(watch(key), lease)));
   }
 
   async #follow(queue: WaitQueue, watch: Watch): Promise<void> {
-    this.#followed = queue;
+    this.#watchedQueue = queue;
     let noiseBytes = 0;
     for await (const change of watch) {
       if (queue.apply(change)) {
@@ -206,11 +207,11 @@ class QueueWatcher {
    * may delete a waiter's own key.
    */
   #settleSoon(): void {
-    if (this.#followed === null || this.#isSettleDue) return;
+    if (this.#watchedQueue === null || this.#isSettleDue) return;
     this.#isSettleDue = true;
     this.#deps.calls.context.platform.stack.soon(() => {
       this.#isSettleDue = false;
-      const queue = this.#followed;
+      const queue = this.#watchedQueue;
       if (queue === null) return;
       this.#settle(queue);
       if (this.#isBehind(queue, this.#firstToken(), FAR_PLACES)) this.#round?.abort();
@@ -245,11 +246,12 @@ class QueueWatcher {
    * Restarts the watches when the Raft leader changes. The old leader may be frozen or cut off, and
    * watches on it would take seconds to notice.
    */
-  #checkLeaderLater(watchedAt: string | null): void {
+  #checkLeaderLater(watchedEndpoint: string | null): void {
     const { nodes, platform } = this.#deps.calls.context;
     this.#leaderCheck = platform.stack.after(LEADER_CHECK_MS, () => {
-      if (nodes.leader === null || nodes.leader === watchedAt) this.#checkLeaderLater(watchedAt);
-      else this.#round?.abort();
+      if (nodes.leader === null || nodes.leader === watchedEndpoint) {
+        this.#checkLeaderLater(watchedEndpoint);
+      } else this.#round?.abort();
     });
   }
 }

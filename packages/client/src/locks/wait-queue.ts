@@ -29,7 +29,12 @@ interface Contender extends Ticket {
   readonly value: string | null;
 }
 
-/** The outcome of a wait. `disagrees`: the semaphore is in use with another limit, or as a lock. */
+/**
+ * The outcome of a wait.
+ * - `admitted`: the contender is now a holder.
+ * - `gone`: its key is no longer in the queue.
+ * - `disagrees`: the semaphore is in use with another limit, or as a lock.
+ */
 export type WaitResult =
   | { readonly kind: "admitted" | "gone" }
   | { readonly kind: "disagrees"; readonly otherValue: string };
@@ -72,7 +77,7 @@ export class WaitQueue {
     return this.#revision;
   }
 
-  /** The oldest contender's value, if it differs from the admission's. Otherwise null. */
+  /** The oldest contender's value, if it encodes a different limit from ours. Otherwise null. */
   get otherValue(): string | null {
     const [first] = this.#byKey.values();
     return first === undefined || first.value === this.#admission.value ? null : first.value;
@@ -106,15 +111,15 @@ export class WaitQueue {
   apply({ revision, events }: WatchChange): boolean {
     this.#revision = revision;
     this.#lastAdmitted = null;
-    let hasMoved = false;
+    let hasChanged = false;
     for (const { type, kv } of events) {
-      const isMove =
+      const isJoinOrLeave =
         type === "put" && this.#contenders.has(kv)
           ? this.#add(kv)
           : this.#byKey.delete(toLatin1(kv.key));
-      hasMoved ||= isMove;
+      hasChanged ||= isJoinOrLeave;
     }
-    return hasMoved;
+    return hasChanged;
   }
 
   #findLastAdmitted(): number {
@@ -134,8 +139,8 @@ export class WaitQueue {
     const value = this.#admission.value === null ? null : toLatin1(bytes);
     this.#byKey.set(toLatin1(key), { key, token, lease, value });
     if (this.#byKey.size === size) return false;
-    // Restore the order by token: an old key becomes a contender late if it is then attached to the
-    // lease that it is named after.
+    // Sort by token again, because this contender is older than the newest one. That happens when
+    // an existing key `name/LEASE-ID` is attached to its lease only later.
     if (token < this.#newestToken) {
       this.#byKey = new Map([...this.#byKey].sort(([, a], [, b]) => a.token - b.token));
     } else this.#newestToken = token;

@@ -26,10 +26,10 @@ export async function monitorHolderKey(
     for (let revision = seenRevision; !signal.aborted;) {
       const watch = watches.watch(key, { startRevision: revision + 1, signal }, "leader");
       if (await untilWithdrawn(watch, lease.id)) break;
-      const now = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });
-      const [found] = now.kvs;
+      const current = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });
+      const [found] = current.kvs;
       if (found?.createRevision !== token || found.lease !== lease.id) break;
-      ({ revision } = now);
+      ({ revision } = current);
     }
   } catch (error) {
     // Give up the lock if access is denied: a holder that cannot watch its key would not notice
@@ -46,8 +46,8 @@ export function keyLost(key: Uint8Array): RequestError {
 }
 
 /**
- * True if the watched key was deleted, or put without its lease. False if its history was
- * compacted: read it again.
+ * Resolves with true once the watched key is deleted, or written without its lease. Resolves with
+ * false if its history was compacted, in which case the caller must read the key again.
  */
 export async function untilWithdrawn(watch: Watch, lease: string | null): Promise<boolean> {
   try {

@@ -8,8 +8,8 @@ import { isUnbounded, keysArgument } from "../values/keys.ts";
 const UNBOUNDED: Uint8Array = new Uint8Array([0]);
 
 /**
- * Converts between the keys of a namespace and those of the key space around it. A key is never
- * empty, so the key that equals the prefix lies outside the namespace.
+ * Adds a namespace's prefix to keys, and removes it. Keys cannot be empty, so the key that equals
+ * the prefix is not part of the namespace.
  */
 export class KeyPrefix {
   readonly bytes: Uint8Array;

@@ -9,25 +9,25 @@ import { KeyPrefix } from "./key-prefix.ts";
 import type { SessionOperation } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import type { CallRequest } from "../connection/call-request.ts";
-import { type ClientCalls, type ClientPart, orRejected } from "../connection/client-calls.ts";
+import { type ClientCalls, type ClientResource, orRejected } from "../connection/client-calls.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 import { addToRequest, removeFromReply } from "./translation.ts";
 
 /**
- * The dependencies of the key space under the prefix `given`. They hold no state of their own, so a
+ * The dependencies of the key space under `rawPrefix`. They hold no state of their own, so a
  * program can create a namespace for each request that it serves.
  *
  * @throws RequestError `invalid` or `tooLarge`.
  */
-export function namespaceDependencies(outer: LockParts, given: unknown): LockParts {
-  const prefix = new KeyPrefix(given);
+export function namespaceDependencies(outer: LockParts, rawPrefix: unknown): LockParts {
+  const prefix = new KeyPrefix(rawPrefix);
   const calls = new PrefixedCalls(outer.calls, prefix);
   return {
     calls,
     reads: new Reads(calls),
     writes: new Writes(calls, outer.writes.ttlLeases),
-    leases: outer.leases.through(calls),
+    leases: outer.leases.withCalls(calls),
     watches: {
       watch: (keys, options, ...rest) => {
         const watch = outer.watches.watch(
@@ -79,7 +79,7 @@ class PrefixedCalls implements ClientCalls {
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
-    return this.#checked(
+    return this.#checkAndSend(
       build(() => null),
       () => this.#outer.write(sizeBytes, limits, (session) => this.#translated(build(session))),
     );
@@ -90,13 +90,13 @@ class PrefixedCalls implements ClientCalls {
     limits: RequestLimits,
     request: CallRequest<Result>,
   ): Promise<Result> {
-    return this.#checked(request, () =>
+    return this.#checkAndSend(request, () =>
       this.#outer.call(sizeBytes, limits, this.#translated(request)),
     );
   }
 
   callUnthrottled<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
-    return this.#checked(request, () =>
+    return this.#checkAndSend(request, () =>
       this.#outer.callUnthrottled(limits, this.#translated(request)),
     );
   }
@@ -110,8 +110,8 @@ class PrefixedCalls implements ClientCalls {
     return this.#outer.revision;
   }
 
-  saw(revision: number): void {
-    this.#outer.saw(revision);
+  observeRevision(revision: number): void {
+    this.#outer.observeRevision(revision);
   }
 
   takeUnreported(): RequestError | null {
@@ -122,11 +122,11 @@ class PrefixedCalls implements ClientCalls {
     return this.#outer.limitsOf(options);
   }
 
-  add(resource: ClientPart): void {
+  add(resource: ClientResource): void {
     this.#outer.add(resource);
   }
 
-  remove(resource: ClientPart): void {
+  remove(resource: ClientResource): void {
     this.#outer.remove(resource);
   }
 
@@ -134,7 +134,10 @@ class PrefixedCalls implements ClientCalls {
    * Builds the request once before sending, because the prefix can make a key too long. The real
    * request is built only when a connection is ready, where nobody could catch that error.
    */
-  #checked<Result>(request: CallRequest<Result>, send: () => Promise<Result>): Promise<Result> {
+  #checkAndSend<Result>(
+    request: CallRequest<Result>,
+    send: () => Promise<Result>,
+  ): Promise<Result> {
     return orRejected(() => {
       addToRequest(request.build(0), this.#prefix);
       return send();

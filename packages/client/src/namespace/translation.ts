@@ -50,7 +50,8 @@ const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
     transactionBytes(transaction);
     return { transaction };
   },
-  // The first page starts after the prefix itself, which skips the lease's keys below it.
+  // For the first page `keysAfter` is empty. Adding the prefix then skips the lease's keys that
+  // sort before the namespace.
   LeaseTimeToLive: ({ keysAfter }, prefix) => ({
     keysAfter: keysAfter === undefined ? undefined : prefix.add(keysAfter),
   }),
@@ -71,10 +72,13 @@ const REPLIES: Table<ReplyTo<CallType>> = {
   }),
   TxnReply: ({ answer }, prefix) => ({ answer: removeFromAnswers(answer, prefix) }),
   LeaseTimeToLiveReply: ({ keys, hasMoreKeys = false }, prefix) => {
-    const own = keys.filter((key) => prefix.has(key)).map((key) => prefix.remove(key));
+    const namespaceKeys = keys.filter((key) => prefix.has(key)).map((key) => prefix.remove(key));
     // The keys are sorted, so once a key outside the namespace appears, later pages have no key of
     // the namespace.
-    return { keys: own, hasMoreKeys: hasMoreKeys && own.length === keys.length };
+    return {
+      keys: namespaceKeys,
+      hasMoreKeys: hasMoreKeys && namespaceKeys.length === keys.length,
+    };
   },
 };
 

@@ -1,6 +1,6 @@
 import type { Outcome } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
-import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
 import { denialPause } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
@@ -39,7 +39,7 @@ export interface Wait {
  * work after each failure, reports its state, and ends when the caller's signal aborts or the
  * client closes.
  */
-export class BackgroundTask<State extends string> implements ClientPart {
+export class BackgroundTask<State extends string> implements ClientResource {
   readonly #calls: ClientCalls;
   readonly #options: BackgroundTaskOptions<State>;
   readonly #controller: AbortController = new AbortController();
@@ -100,7 +100,8 @@ export class BackgroundTask<State extends string> implements ClientPart {
   succeeded(state: State): void {
     this.#failures = 0;
     this.#report(state, null);
-    // The result reaches the caller through promises, which all settle before this timer fires.
+    // Flush the notifications on a timer, so that the caller first receives its mirror or
+    // registration: promises settle before timers fire.
     if (!this.#hasStarted) {
       this.#calls.context.platform.stack.soon(() => this.#flushNotifications());
     }
@@ -204,8 +205,9 @@ export class BackgroundTask<State extends string> implements ClientPart {
     if (this.#state === "closed") return;
     // A cluster restore invalidates the revisions that the program knows, and denied access needs
     // an operator. So both are reported even during an outage, when the state does not change.
-    const becomes = (test: typeof isRestore): boolean => test(error) && !test(this.#cause);
-    const shouldNotify = state !== this.#state || becomes(isRestore) || becomes(isDenied);
+    const isNewErrorKind = (test: typeof isRestore): boolean => test(error) && !test(this.#cause);
+    const shouldNotify =
+      state !== this.#state || isNewErrorKind(isRestore) || isNewErrorKind(isDenied);
     this.#state = state;
     this.#cause = error;
     if (!shouldNotify || !this.#hasStarted) return;

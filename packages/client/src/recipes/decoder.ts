@@ -61,7 +61,8 @@ export function validatorArgument<Value, Input>(
   validator: Validator<Value, Input> | null | undefined,
 ): Check<Value> {
   if (validator === undefined || validator === null) return (value) => value as Value;
-  // Some schemas are also functions, which return their errors instead of throwing them.
+  // Test for a schema first. Some schemas are also functions, which return their errors instead of
+  // throwing them.
   if (isSchema(validator)) {
     return (value) => mapMaybeAsync(validator["~standard"].validate(value), unwrapSchemaResult);
   }
@@ -117,8 +118,10 @@ function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
   const shown = issues.slice(0, ISSUES_SHOWN).map(({ message, path = [] }) => {
-    const place = Array.from(path, (part) => String(typeof part === "object" ? part.key : part));
-    return place.length === 0 ? message : `${place.join(".")}: ${message}`;
+    const pathSegments = Array.from(path, (part) =>
+      String(typeof part === "object" ? part.key : part),
+    );
+    return pathSegments.length === 0 ? message : `${pathSegments.join(".")}: ${message}`;
   });
   if (issues.length > ISSUES_SHOWN) shown.push(`and ${issues.length - ISSUES_SHOWN} more`);
   throw new Error(shown.join("; "), { cause: issues });
@@ -140,7 +143,7 @@ function mapMaybeAsync<Given, Result>(
   return isThenable(value) ? Promise.resolve(value).then(convert) : convert(value);
 }
 
-/** Not `instanceof`: a test runner's sandbox has a `Promise` of its own. */
+/** Avoids `instanceof Promise`, because a test runner's sandbox has its own `Promise` class. */
 export function isThenable<Value>(value: Value | Promise<Value>): value is Promise<Value> {
   return typeof (value as Partial<Promise<Value>> | null)?.then === "function";
 }

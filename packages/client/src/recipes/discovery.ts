@@ -110,7 +110,7 @@ class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]>
 }
 
 function areSameInstances(a: readonly ServiceInstance<unknown>[], b: typeof a): boolean {
-  const isSame = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
+  const matchesInstanceAt = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
     id === b[at]?.id && Buffer.compare(record.value, b[at].record.value) === 0;
-  return a.length === b.length && a.every(isSame);
+  return a.length === b.length && a.every(matchesInstanceAt);
 }

@@ -82,7 +82,7 @@ export interface JsonWatchOptions extends WatchOptions, InvalidValueOptions {}
 
 export type JsonPutOptions = Omit<PutOptions, "ignoreValue">;
 
-/** Without `lease` or `ttlMs`, the key keeps its lease, and so expires when it would have. */
+/** Without `lease` or `ttlMs`, the key keeps its lease, so its expiry is unchanged. */
 export interface JsonUpdateOptions extends TransactOptions, Pick<PutOptions, "lease" | "ttlMs"> {}
 
 type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
@@ -108,16 +108,16 @@ export class JsonValues<Value, Input = Value> {
   /** Reads a key. */
   async get(key: ByteSource, options: OrDefault<GetOptions> = {}): Promise<JsonGetResult<Value>> {
     const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
-    const known = Object.fromEntries(READ_OPTIONS.map((name) => [name, passed.get(name)]));
-    // Unlike a get, a list returns the key's lease.
-    const { kvs, revision } = await this.#deps.reads.list(keyArgument(key), known);
+    const readOptions = Object.fromEntries(READ_OPTIONS.map((name) => [name, passed.get(name)]));
+    // Use `list`, because `get` does not return the key's lease.
+    const { kvs, revision } = await this.#deps.reads.list(keyArgument(key), readOptions);
     return { found: await this.#decodeRecord(kvs[0] ?? null, null), revision };
   }
 
   /** Reads a set of keys into memory. */
   async list(keys: Keys, options: OrDefault<JsonListOptions> = {}): Promise<JsonListResult<Value>> {
-    const [onInvalid, others] = splitOptions(options);
-    const listed = await this.#deps.reads.list(keys, others);
+    const [onInvalid, readOptions] = splitOptions(options);
+    const listed = await this.#deps.reads.list(keys, readOptions);
     const kvs = await Promise.all(
       listed.kvs.map((record) => this.#decodeRecord(record, onInvalid)),
     );
@@ -133,7 +133,8 @@ export class JsonValues<Value, Input = Value> {
     const keyBytes = keyArgument(key);
     const text = losslessJson(value);
     const checked = this.#validateText(keyBytes, text);
-    // Awaiting only when necessary keeps puts in order, and reads the options during the call.
+    // Await only an asynchronous validator. Otherwise the put starts synchronously, which keeps
+    // puts in order and reads the options before the call returns.
     if (isThenable(checked)) await checked;
     return await this.#deps.writes.put(keyBytes, text, options);
   }
@@ -170,8 +171,8 @@ export class JsonValues<Value, Input = Value> {
    * @throws RequestError `invalid`, or `closed`.
    */
   watch(keys: Keys, options: OrDefault<JsonWatchOptions> = {}): Watch<JsonChange<Value>> {
-    const [onInvalid, others] = splitOptions(options);
-    const watch = this.#deps.watches.watch(keys, others);
+    const [onInvalid, readOptions] = splitOptions(options);
+    const watch = this.#deps.watches.watch(keys, readOptions);
     return new MappedWatch(watch, (change) => this.#decodeChange(change, onInvalid));
   }
 
@@ -228,7 +229,7 @@ function splitOptions<Options extends OrDefault<InvalidValueOptions>>(
   if (typeof options !== "object" || options === null || !("onInvalid" in options)) {
     return [null, options];
   }
-  const { onInvalid = null, ...others } = options;
-  if (onInvalid === null || typeof onInvalid === "function") return [onInvalid, others];
+  const { onInvalid = null, ...readOptions } = options;
+  if (onInvalid === null || typeof onInvalid === "function") return [onInvalid, readOptions];
   throw invalidArgument("onInvalid", onInvalid, "a function");
 }

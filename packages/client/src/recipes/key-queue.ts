@@ -17,8 +17,8 @@ import type { StoredRecord } from "../values/stored-record.ts";
  */
 const CHAIN_MAX_TURNS = 64;
 /**
- * A shorter chain under contention: of the clients that race for a key, all but one waste their
- * whole chain, and load the cluster.
+ * The maximum length of a chain after a conflict. It is shorter because, when several clients
+ * compete for a key, all but one waste their whole chain and load the cluster.
  */
 const CONTESTED_MAX_TURNS = 8;
 /**
@@ -60,12 +60,17 @@ export interface Turn {
 }
 
 interface Waiter {
+  /** The call's position in the queue. Lower tickets go first. */
   readonly ticket: number;
+  /** Whether the attempt may start from the previous attempt's uncommitted value. */
   readonly mayFollow: boolean;
   readonly start: (turn: Turn) => void;
 }
 
-/** Attempts that descend from one read of the key. */
+/**
+ * A sequence of attempts. The first reads the key, and each later one starts from the value that
+ * its predecessor is writing.
+ */
 interface Chain {
   /**
    * The newest ticket when the chain's read began. Later calls must not join the chain, because
@@ -82,16 +87,16 @@ interface Chain {
 }
 
 export class KeyQueue {
-  /** The calls that have joined and not left. */
+  /** The number of calls in the queue. */
   size = 0;
-  /** The chains that met a conflict since the last commit. */
+  /** The number of chains that had a conflict since the last commit. */
   conflicts = 0;
   readonly #platform: ClientPlatform;
   /** Sorted by ticket. */
   readonly #waiters: Waiter[] = [];
   /**
-   * When the queue advanced for the calls behind each ticket. This restarts their timeouts. Sorted
-   * by both ticket and time.
+   * Each record says that at `atMs` the queue advanced for all calls with a higher ticket, which
+   * restarts their timeouts. Sorted by both ticket and time.
    */
   readonly #progress: { readonly ticket: number; readonly atMs: number }[] = [];
   #lastTicket = 0;
@@ -217,9 +222,9 @@ export class KeyQueue {
   }
 
   /**
-   * The backoff before a retry. A busy competing client nearly always has a commit in flight, so a
-   * retry at a random time would lose. Right after a conflict, however, both clients start their
-   * next attempt together. Half of the retries therefore do not back off.
+   * The backoff before a retry. Half of the retries do not back off: a busy competitor nearly
+   * always has a commit in flight, so a retry at a random time would lose, whereas an immediate
+   * retry starts together with the competitor's next attempt.
    */
   #pauseMs(): number {
     const { random } = this.#platform;

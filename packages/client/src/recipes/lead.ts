@@ -2,7 +2,7 @@ import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-a
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { listenerOption, PassedOptions } from "../arguments/options-argument.ts";
 import { unsupported } from "../arguments/option-rules.ts";
-import type { ClientPart } from "../connection/client-calls.ts";
+import type { ClientResource } from "../connection/client-calls.ts";
 import { HeldLeadership, type Leadership } from "../locks/election.ts";
 import { acquire, type AcquireOptions, type Holder, type LockParts } from "../locks/holder.ts";
 import { readStrictTtl } from "../locks/lock.ts";
@@ -40,7 +40,7 @@ export type LeaderWork = (leading: Leading) => unknown;
 const LEAD_OPTIONS = ["ttlMs", "signal", "onError"];
 const LEAD_RULES = [unsupported("timeoutMs timeout", "the call lasts until its signal aborts")];
 
-/** The pause before the next campaign doubles with each short attempt. */
+/** The pause before the next campaign. It doubles after each attempt that ends quickly. */
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 2000;
 
@@ -60,8 +60,11 @@ export async function lead(
   await new Candidate(deps, election, work, passed).ended;
 }
 
-/** Campaigns, runs the function and resigns, in a loop. So its runs never overlap. */
-class Candidate implements ClientPart {
+/**
+ * Campaigns, runs the application's function and resigns, in a loop. Runs of the function therefore
+ * never overlap.
+ */
+class Candidate implements ClientResource {
   readonly ended: Promise<void>;
   readonly #deps: LockParts;
   readonly #options: AcquireOptions;
@@ -138,8 +141,8 @@ class Candidate implements ClientPart {
   }
 
   /**
-   * Whether `error` ends the call. Denied access does so if the candidate has never entered the
-   * election: it is probably misconfigured, and must not retry silently.
+   * Whether `error` ends the call. Denied access ends it if the candidate has never entered the
+   * election, because the candidate is then probably misconfigured and must not retry silently.
    */
   #isFinal(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
@@ -168,7 +171,7 @@ class Candidate implements ClientPart {
     try {
       if (!sources.some(({ aborted }) => aborted)) await this.#work(leading);
     } catch (error) {
-      // Throwing is a usual way to end after an abort.
+      // After an abort, the function may well end by throwing, so that does not fail the call.
       if (!leading.signal.aborted) throw error;
       if (!isAbortError(error, signal)) this.#onError(error);
     } finally {

@@ -11,7 +11,10 @@ export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 /** New rows by their ids. Undefined deletes a row. */
 type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
 
-/** The rows of a mirror. It goes from one revision's state to another's synchronously. */
+/**
+ * The rows of a mirror (a local copy of keys). Updates are applied synchronously, so readers always
+ * see one complete revision.
+ */
 export class MirrorTable<Value> {
   readonly differences: Set<Difference<Value>> = new Set();
   readonly #decode: Decoder<Value>;
@@ -42,7 +45,7 @@ export class MirrorTable<Value> {
   /** The row for a record: the present one if the record is the same, or else a new one. */
   async decodeRow(stored: StoredRecord): Promise<Row<Value>> {
     const present = this.#rows.get(toLatin1(stored.key));
-    if (present !== undefined && isSame(present.record, stored)) return present;
+    if (present !== undefined && isSameRecord(present.record, stored)) return present;
     const record = readOnlyRecord(stored);
     const key = record.keyText();
     try {
@@ -85,7 +88,10 @@ export class MirrorTable<Value> {
   }
 }
 
-/** What has changed in a table since one reader last looked: at most two rows per key. */
+/**
+ * The changes to a table that one reader has not read yet. For each key it keeps only the original
+ * row and the latest row.
+ */
 export class Difference<Value> {
   historyChanged = false;
   readonly #rows = new Map<string, Readonly<Record<"before" | "after", Row<Value> | undefined>>>();
@@ -121,7 +127,7 @@ function toMirrorEvent<Value>(before?: Row<Value>, after?: Row<Value>): MirrorEv
 }
 
 /** Compares the values as well as the revisions, because a restored cluster reuses revision numbers. */
-function isSame(a: StoredRecord, b: StoredRecord): boolean {
+function isSameRecord(a: StoredRecord, b: StoredRecord): boolean {
   return (
     a.modRevision === b.modRevision &&
     a.createRevision === b.createRevision &&

@@ -68,9 +68,9 @@ export interface MirrorChangeStream<Value>
 
 /**
  * A local copy of a set of keys, with synchronous reads. It always equals the store at
- * {@link revision}, so a transaction appears whole to reads that have no `await` between them. It
- * follows the store through failovers, restarts, compactions and restores until it is closed. All
- * readers get the same values, so these are read-only.
+ * {@link revision}, so reads with no `await` between them see all of a transaction or none of it.
+ * It follows the store through failovers, restarts, compactions and restores until it is closed.
+ * All readers get the same values, so these are read-only.
  */
 export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /**

@@ -76,8 +76,11 @@ export class LiveMirror<Value> implements Mirror<Value> {
    * lineage. Null before the first load.
    */
   #lineage: PinnedLineage | null = null;
-  /** The mirror has caught up with its node from this revision on. Infinity while it has no node. */
-  #currentFrom = Infinity;
+  /**
+   * The revision that the mirror must reach to have caught up with its node. Infinity while it is
+   * not connected.
+   */
+  #catchUpRevision = Infinity;
 
   /** @param defaultDecoder decodes the values unless the option `json` is set. */
   constructor(
@@ -219,7 +222,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
       for (const difference of this.#table.differences) difference.historyChanged = true;
     }
     this.#lineage = lineage;
-    this.#currentFrom = 0;
+    this.#catchUpRevision = 0;
     this.#age.loaded(lineage, began);
     this.#revision = records.revision;
     // The first load always resolves `start`, even if it took so long that the data is no longer
@@ -233,7 +236,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const { calls, watches } = this.#deps;
     const { signal } = this.#task;
     const onDisconnect = (error: RequestError): void => {
-      this.#currentFrom = Infinity;
+      this.#catchUpRevision = Infinity;
       this.#task.failed(error);
     };
     const watch = watches.watch(this.#keys, {
@@ -243,12 +246,12 @@ export class LiveMirror<Value> implements Mirror<Value> {
       signal,
       onDisconnect,
       onConnect: (revision) => {
-        opening.cancel();
-        if (this.#task.state !== "current") this.#currentFrom = revision;
+        openTimer.cancel();
+        if (this.#task.state !== "current") this.#catchUpRevision = revision;
         this.#advanceTo(this.#revision);
       },
     });
-    const opening = calls.context.platform.stack.after(OPEN_MAX_MS, () => {
+    const openTimer = calls.context.platform.stack.after(OPEN_MAX_MS, () => {
       const message = `no node has opened the mirror's watch within ${OPEN_MAX_MS} ms`;
       onDisconnect(new RequestError("unreachable", "notApplied", { message }));
     });
@@ -260,8 +263,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
         this.#advanceTo(revision);
       }
     } finally {
-      opening.cancel();
-      this.#currentFrom = Infinity;
+      openTimer.cancel();
+      this.#catchUpRevision = Infinity;
     }
   }
 
@@ -271,10 +274,13 @@ export class LiveMirror<Value> implements Mirror<Value> {
     this.#task.wake();
   }
 
-  /** Sets the state of a mirror that has caught up with its node, which may itself lag. */
+  /**
+   * Once the mirror has caught up with its node, sets the state by the mirror's age. The age
+   * matters because that node may itself lag behind the cluster.
+   */
   #updateState(): void {
     const task = this.#task;
-    if (task.state === "closed" || this.#revision < this.#currentFrom) return;
+    if (task.state === "closed" || this.#revision < this.#catchUpRevision) return;
     if (this.#age.check()) {
       if (task.state !== "current") task.succeeded("current");
     } else if ((task.error as RequestError | null)?.code !== "tooStale") {
@@ -310,26 +316,29 @@ class MirrorAge {
   readonly #updateState = (): void => this.#mirror.updateState();
   /** The revisions confirmed as current in the mirror's lineage. Null before the first load. */
   #confirmations: Confirmations | null = null;
-  #upToDate: ClockReading;
+  #lastUpToDateAt: ClockReading;
   #timer: StackTimer | null = null;
 
   constructor(platform: ClientPlatform, source: AgeSource) {
     this.#platform = platform;
     this.#mirror = source;
-    this.#upToDate = readClock(platform);
+    this.#lastUpToDateAt = readClock(platform);
   }
 
-  /** Computed on each read, because a process that was paused gets here before its timers fire. */
+  /**
+   * The age is computed on each read, because after a process pause the program may read it before
+   * any timer has fired.
+   */
   get ms(): number {
-    const known = this.#upToDate;
-    this.#upToDate = this.#confirmations?.latest(this.#mirror.revision(), known) ?? known;
-    return Math.ceil(elapsedMs(this.#upToDate, this.#platform));
+    const known = this.#lastUpToDateAt;
+    this.#lastUpToDateAt = this.#confirmations?.latest(this.#mirror.revision(), known) ?? known;
+    return Math.ceil(elapsedMs(this.#lastUpToDateAt, this.#platform));
   }
 
   /** The copy was replaced with the result of a linearizable read, which began at `began`. */
   loaded(lineage: PinnedLineage, began: ClockReading): void {
     this.stop();
-    this.#upToDate = began;
+    this.#lastUpToDateAt = began;
     this.#confirmations = Confirmations.of(lineage);
   }
 

@@ -95,7 +95,8 @@ export function frozenCopy<Root extends object>(root: Root): Root {
       for (const value of source) copy.add(copyValue(value));
     }
     for (const name of mutatorsOf(copy)) Object.defineProperty(copy, name, THROWING_METHOD);
-    // Defining each element would make a large array slow, and several times as large.
+    // Copy plain arrays with `push`. Using `defineProperty` for each element would be slow, and
+    // take several times as much memory.
     if (Array.isArray(source) && isPlainList(source)) {
       for (const element of source) (copy as unknown[]).push(copyValue(element));
       Object.freeze(copy);
@@ -149,7 +150,8 @@ function isPlainList(list: readonly unknown[]): boolean {
  */
 function emptyCopyOf(source: object): object | null {
   if (types.isProxy(source)) return null;
-  // Not `instanceof`: a test runner's sandbox has built-in classes of its own.
+  // Inspect the prototype chain instead of using `instanceof`, because a test runner's sandbox has
+  // its own built-in classes.
   const prototype = Reflect.getPrototypeOf(source);
   const parent = prototype === null ? null : Reflect.getPrototypeOf(prototype);
   if (parent === null) return Object.create(prototype) as object;

@@ -33,7 +33,8 @@ const ROOT = "services/";
 /**
  * - `registered`: the key is in the store, with a lease that this client keeps alive.
  * - `registering`: the key or its lease is gone, or may be. The client is registering again.
- * - `superseded`: another process has registered the same id. This one returns if that one leaves.
+ * - `superseded`: another process has registered the same id. This client registers again if that
+ * process leaves.
  * - `closed`: it was deregistered, or its client was closed.
  */
 export type RegistrationState = "registered" | "registering" | "superseded" | "closed";
@@ -120,7 +121,10 @@ class LiveRegistration implements Registration {
   #wanted: { readonly value: Uint8Array; readonly version: number };
   #storedVersion = 0;
   #lease: Lease | null = null;
-  /** The leases that may hold the key. The cluster can keep one that this client has given up. */
+  /**
+   * This registration's leases to which the key may be attached. A lease that the client has given
+   * up may still exist in the cluster.
+   */
   readonly #ownLeases = new Set<LeaseId>();
   /**
    * The cluster lineage in which this instance last owned the key. A restore or recovery starts a
@@ -246,8 +250,9 @@ class LiveRegistration implements Registration {
 
   /**
    * Whether to leave the key to another process. Only a newly started process takes the key from
-   * another lease, so two live processes never fight over it. After a cluster restore the key's
-   * owner acts as newly started, because the restore can bring back a dead predecessor's key.
+   * another lease, so two live processes never fight over it. The exception is a cluster restore,
+   * which can bring back a dead predecessor's key: the process that owned the key before the
+   * restore then takes it back.
    */
   #yieldsTo({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;

@@ -23,15 +23,15 @@ export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttemp
  */
 const RESERVE_FRACTION = 0.1;
 /**
- * How long the queue waits for the application's function before later calls overtake it, in
- * addition to twice the time of its previous run.
+ * Later calls in the key's queue may overtake a call whose function runs for longer than this plus
+ * twice the duration of its previous run.
  */
 const OVERTAKE_AFTER_MS = 100;
 /**
  * After this many lost conflicts, a call no longer keeps its queue position, and gets no extra time
  * for its function.
  */
-const PRIORITY_LOSSES = 3;
+const PRIORITY_MAX_LOSSES = 3;
 /**
  * A call counts as starving only after this many consecutive conflicts, because competing clients
  * with busy queues take turns at winning.
@@ -44,7 +44,7 @@ const TOLERATED_CONFLICTS = 100;
  */
 const QUEUES = new WeakMap<object, Map<string, KeyQueue>>();
 
-/** An attempt certainly had no effect, and another may succeed. */
+/** The result of an attempt that certainly had no effect, and may be retried. */
 export class Conflict {
   readonly code: "conflict" | "compacted";
   /** The key at whose queue the next attempt waits. */
@@ -118,13 +118,13 @@ export class RetriedCall {
 
   /** The limits for a request of the call. */
   remainingLimits(): RequestLimits {
-    return limitsAfter(this.#limits, this.#nowMs() - this.#timedFromMs());
+    return limitsAfter(this.#limits, this.#nowMs() - this.#timeoutStartMs());
   }
 
   /** Runs the application's function, unless the call ends first. */
   async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
-    const extraMs = this.#losses < PRIORITY_LOSSES ? 2 * this.#functionMs : 0;
+    const extraMs = this.#losses < PRIORITY_MAX_LOSSES ? 2 * this.#functionMs : 0;
     const overtakeAfterMs = Math.min(OVERTAKE_AFTER_MS + extraMs, this.#calls.timeoutMs / 2);
     const timer = this.#turn?.overtakeAfter(overtakeAfterMs);
     try {
@@ -182,7 +182,8 @@ export class RetriedCall {
   }
 
   async #takeTurn({ queue, ticket }: QueuePosition, isUpdate: boolean): Promise<void> {
-    // The last attempt must not depend on whether another call's commit succeeds.
+    // An update may start from the previous update's uncommitted value, except in its last attempt,
+    // which must not depend on another call's commit.
     const mayFollow = isUpdate && this.attempt < this.#maxAttempts;
     const turn = await this.#scope.race(
       () =>
@@ -215,7 +216,7 @@ export class RetriedCall {
     this.recordReply();
     // Move this call to the back of the queue: the calls behind it may succeed where it keeps
     // conflicting.
-    if (isLoss && (isSlow || this.#losses >= PRIORITY_LOSSES) && position.queue.size > 1) {
+    if (isLoss && (isSlow || this.#losses >= PRIORITY_MAX_LOSSES) && position.queue.size > 1) {
       position.ticket = position.queue.rejoin();
       if (!this.#isStarving(position.queue)) position.deadlineTicket = position.ticket;
     }
@@ -224,7 +225,7 @@ export class RetriedCall {
   #isStarving({ conflicts, size }: KeyQueue): boolean {
     return (
       this.#losses > TOLERATED_CONFLICTS ||
-      conflicts > TOLERATED_CONFLICTS + PRIORITY_LOSSES * size ||
+      conflicts > TOLERATED_CONFLICTS + PRIORITY_MAX_LOSSES * size ||
       // A slow function is likely to lose every time, and its caller should learn that soon.
       (this.#losses + 1) * this.#functionMs >= effectiveTimeoutMs(this.#limits)
     );
@@ -251,13 +252,13 @@ export class RetriedCall {
   }
 
   #deadlineMs(): number {
-    return this.#timedFromMs() + effectiveTimeoutMs(this.#limits);
+    return this.#timeoutStartMs() + effectiveTimeoutMs(this.#limits);
   }
 
-  #timedFromMs(): number {
+  #timeoutStartMs(): number {
     const position = this.#hasOwnTimeout ? null : this.#position;
-    const movedMs = position?.queue.progressMs(position.deadlineTicket) ?? -Infinity;
-    return Math.max(this.#startMs, movedMs);
+    const lastProgressMs = position?.queue.progressMs(position.deadlineTicket) ?? -Infinity;
+    return Math.max(this.#startMs, lastProgressMs);
   }
 
   /**
@@ -283,11 +284,11 @@ export class RetriedCall {
       (this.#position?.queue.conflicts ?? 0) > 0
         ? ", which other writers keep changing: raise timeoutMs, or have all writers hold a lock"
         : ": check that the cluster is available, or raise timeoutMs";
-    const where =
+    const queueReason =
       isWaiting && this.#position !== null
         ? `, because it waited behind this client's other writes of ${quotedKey(this.#position.key)}${advice}`
         : "";
-    const message = `the transaction did not finish within ${effectiveTimeoutMs(this.#limits)} ms${where}`;
+    const message = `the transaction did not finish within ${effectiveTimeoutMs(this.#limits)} ms${queueReason}`;
     return new RequestError("timeout", "notApplied", { message });
   }
 

@@ -37,10 +37,10 @@ export interface Semaphore {
 
 /** @throws RequestError `invalid` or `tooLarge`. */
 export function createSemaphore(deps: LockParts, name: ByteSource, limit: number): Semaphore {
-  const { name: ownName } = new Contenders(name);
+  const { name: nameBytes } = new Contenders(name);
   const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
   const permitArgument = (options: OrDefault<LockOptions>, timeoutMs: number): AcquireOptions => ({
-    ...lockArgument(ownName, options, timeoutMs),
+    ...lockArgument(nameBytes, options, timeoutMs),
     kind: "permit",
     value,
     limit,

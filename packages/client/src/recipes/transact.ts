@@ -25,20 +25,24 @@ import { keyId, TxReads } from "./tx-reads.ts";
 import { ttlOption } from "../store/ttl-leases.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** No cluster allows more conditions or operations. The leader checks its own `max-txn-ops`. */
+/**
+ * The most conditions or operations that any cluster allows in a transaction. The leader also
+ * enforces its own `max-txn-ops`.
+ */
 const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_RULES = [...VALUE_RULES, ...UNCONDITIONAL_RULES];
 /**
- * Larger commits omit the probes (reads that identify the conflicting keys), because those repeat
- * the keys of the conditions.
+ * Commits up to this size include probes: reads that identify the conflicting keys if the commit
+ * fails. Larger commits omit them, because they repeat every key of the conditions.
  */
 const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
   /**
    * Timeout in ms for all attempts together, including the time that the function takes. Default:
-   * the client's `timeoutMs`, which starts again while the call moves up in a hot key's queue.
+   * the client's `timeoutMs`, which restarts whenever the call advances in the client's queue for a
+   * contended key.
    */
   readonly timeoutMs?: number;
   /** How often the function may run. Default: as often as the timeout allows. */
@@ -164,13 +168,14 @@ class TxAttempt implements Tx {
     const range = keysArgument(keys, options);
     // Copy the buffered writes before awaiting: a write that follows this call must not show in its
     // result.
-    const own = new Map([...this.#writes].filter(([, { key }]) => contains(range, key)));
-    const isKnown = range.rangeEnd.byteLength === 0 && own.size > 0;
-    const deleted = limit === 0 ? 0 : [...own.values()].filter(({ put }) => put === null).length;
-    const wanted = Math.min(limit + deleted, Number.MAX_SAFE_INTEGER);
-    const stored = isKnown ? [] : await this.reads.read(range, wanted);
-    const kvs = stored.filter(({ key }) => !own.has(keyId(key)));
-    for (const { key, put } of own.values()) {
+    const bufferedWrites = new Map([...this.#writes].filter(([, { key }]) => contains(range, key)));
+    const isBufferedKey = range.rangeEnd.byteLength === 0 && bufferedWrites.size > 0;
+    const deletedCount =
+      limit === 0 ? 0 : [...bufferedWrites.values()].filter(({ put }) => put === null).length;
+    const readLimit = Math.min(limit + deletedCount, Number.MAX_SAFE_INTEGER);
+    const stored = isBufferedKey ? [] : await this.reads.read(range, readLimit);
+    const kvs = stored.filter(({ key }) => !bufferedWrites.has(keyId(key)));
+    for (const { key, put } of bufferedWrites.values()) {
       if (put !== null) kvs.push(uncommittedRecord(key, put));
     }
     kvs.sort((a, b) => Buffer.compare(a.key, b.key));
@@ -211,14 +216,14 @@ class TxAttempt implements Tx {
    * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
    */
   prepare(): readonly number[] | null {
-    // With a read still pending, the writes that depend on it would be lost, and the others
-    // committed without them.
+    // Refuse to commit while a read is pending: the writes that depend on that read would be
+    // missing from the commit.
     if (this.reads.pending > 0) throw misuseError("returned before one of its reads had finished");
     const writes = [...this.#writes.values()];
     if (writes.length === 0) return null;
     requireAtMost("tooManyOperations", writes.length, STEPS_MAX, "writes # keys");
-    const reads = "writes, and has read # keys and ranges, counting each key in a range";
-    requireAtMost("tooManyOperations", this.reads.conditions.length, STEPS_MAX, reads);
+    const readsMessage = "writes, and has read # keys and ranges, counting each key in a range";
+    requireAtMost("tooManyOperations", this.reads.conditions.length, STEPS_MAX, readsMessage);
     requireAtMost("tooLarge", sizeOf(writes), ENTRY_DATA_MAX_BYTES, "writes # bytes");
     return writes.flatMap(({ put }) => put?.ttlMs ?? []);
   }
@@ -265,7 +270,10 @@ export function expiryOptions(passed: PassedOptions): Expiry {
   };
 }
 
-/** The client's methods of the same names take options, so a JavaScript program may pass some. */
+/**
+ * Rejects options for `tx.get` and `tx.delete`. A JavaScript program may pass some, because
+ * `client.get` and `client.delete` accept them.
+ */
 function requireNoOptions(options: unknown): void {
   if (options === undefined || options === null) return;
   throw invalidArgument("options", options, "none, because only tx.put and tx.list take options");

@@ -12,7 +12,7 @@ import { quotedKey } from "./decoder.ts";
 import { Conflict, type RetriedCall } from "./retried-call.ts";
 
 const KEYS_SHOWN = 3;
-const ONE_KEY: Uint8Array = new Uint8Array(0);
+const NO_RANGE_END: Uint8Array = new Uint8Array(0);
 const NO_OPTIONS = new PassedOptions(null, []);
 
 interface Snapshot {
@@ -43,7 +43,7 @@ export class TxReads {
   readonly #call: RetriedCall;
   readonly #dependencies = new Map<string, Dependency>();
   /** The read that fixes the snapshot's revision. */
-  #first: Promise<Snapshot> | null = null;
+  #firstRead: Promise<Snapshot> | null = null;
   #revision = 0;
 
   constructor(calls: ClientCalls, call: RetriedCall) {
@@ -51,7 +51,7 @@ export class TxReads {
     this.#call = call;
   }
 
-  /** Together they hold if everything that was read is still the same. */
+  /** The commit's conditions. They all hold if nothing that was read has changed. */
   get conditions(): Compare[] {
     return Array.from(this.#dependencies.values(), ({ condition }) => condition);
   }
@@ -62,22 +62,27 @@ export class TxReads {
     try {
       const { kvs, revision } = await this.#readSnapshot(range, limit);
       this.#revision = revision;
-      // The keys after the last one of a full list cannot change the result.
+      // If the read reached its limit, depend only on the range up to the last returned key. Later
+      // keys cannot change the result.
       const last = limit > 0 && kvs.length === limit ? kvs.at(-1) : undefined;
       const endsAtStart = last !== undefined && Buffer.compare(last.key, range.key) === 0;
       const isOneKey = range.rangeEnd.byteLength === 0 || endsAtStart;
       // The range condition detects any later put in the range. Deletions are detected by the
       // per-key conditions below.
       if (!isOneKey || kvs.length === 0) {
-        const seen = {
+        const readRange = {
           key: range.key,
           rangeEnd: last === undefined ? range.rangeEnd : Uint8Array.from(last.key),
         };
-        this.#addDependency(seen, compare(rangeToKeys(seen), "mod", "<", revision + 1), false);
+        this.#addDependency(
+          readRange,
+          compare(rangeToKeys(readRange), "mod", "<", revision + 1),
+          false,
+        );
       }
       for (const { key, modRevision } of kvs) {
         const condition = compare(key, "mod", "=", modRevision);
-        this.#addDependency({ key: condition.key, rangeEnd: ONE_KEY }, condition, true);
+        this.#addDependency({ key: condition.key, rangeEnd: NO_RANGE_END }, condition, true);
       }
       return kvs;
     } catch (error) {
@@ -90,7 +95,10 @@ export class TxReads {
     }
   }
 
-  /** Reads for the failure branch of the commit, which show {@link conflict} what was changed. */
+  /**
+   * The reads for the commit's failure branch. {@link conflict} uses their results to find the keys
+   * that changed.
+   */
   probes(): Probe[] {
     if (this.#dependencies.size < 2) return [];
     const options = { minModRevision: this.#revision + 1, keysOnly: true, limit: 1 };
@@ -107,7 +115,7 @@ export class TxReads {
     const dependencies = [...this.#dependencies.values()];
     const changed = dependencies.flatMap(({ range, existed }, at) => {
       const key = replies[at]?.kvs[0]?.key;
-      if (key !== undefined) return [{ key, rangeEnd: ONE_KEY }];
+      if (key !== undefined) return [{ key, rangeEnd: NO_RANGE_END }];
       return existed && replies[at]?.count === 0 ? [range] : [];
     });
     const ranges = changed.length > 0 ? changed : dependencies.map(({ range }) => range);
@@ -118,7 +126,7 @@ export class TxReads {
     );
     const shown = [...names].slice(0, KEYS_SHOWN).join(", ");
     const more = names.size > KEYS_SHOWN ? ", …" : "";
-    return new Conflict("conflict", ranges[0]?.key ?? ONE_KEY, shown + more);
+    return new Conflict("conflict", ranges[0]?.key ?? NO_RANGE_END, shown + more);
   }
 
   #addDependency(range: KeyRange, condition: Compare, existed: boolean): void {
@@ -127,21 +135,25 @@ export class TxReads {
   }
 
   async #readSnapshot(range: KeyRange, limit: number): Promise<Snapshot> {
-    if (this.#first === null) {
-      this.#first = this.#readParts(range, limit, null);
-      return await this.#first;
+    if (this.#firstRead === null) {
+      this.#firstRead = this.#readParts(range, limit, null);
+      return await this.#firstRead;
     }
-    const { revision } = await this.#first;
-    // The store was empty. In a request, revision 0 would mean the current one.
+    const { revision } = await this.#firstRead;
+    // At revision 0 the store was empty. Do not send a request, in which revision 0 would mean the
+    // current revision.
     if (revision === 0) return { kvs: [], revision };
     return await this.#readParts(range, limit, revision);
   }
 
-  /** All nodes hold the same data at a given revision, so only a read without one needs a quorum. */
-  async #readParts(range: KeyRange, limit: number, at: number | null): Promise<Snapshot> {
+  /**
+   * Reads a range page by page. Only the read that chooses the revision must be linearizable: all
+   * nodes hold the same data at a given revision.
+   */
+  async #readParts(range: KeyRange, limit: number, atRevision: number | null): Promise<Snapshot> {
     const reading = { maxStalenessMs: null, pinnedTo: null };
     const kvs: StoredRecord[] = [];
-    let [rest, revision] = [range, at];
+    let [rest, revision] = [range, atRevision];
     for (;;) {
       const missing = limit === 0 ? 0 : limit - kvs.length;
       const part = await readPart(

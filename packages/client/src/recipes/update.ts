@@ -37,16 +37,16 @@ export function update<Result>(
 }
 
 async function runOnce<Result>(
-  given: Update<Result>,
+  context: Update<Result>,
   turn: Turn | null,
 ): Promise<{ readonly result: Result } | Conflict> {
-  const { parts: deps, call, key, change } = given;
+  const { parts: deps, call, key, change } = context;
   const basis: BaseState = turn?.basis ?? {
     found: (await deps.reads.list(key, toRequestOptions(call.remainingLimits()))).kvs[0] ?? null,
     committed: null,
   };
   if (basis !== turn?.basis) call.recordReply();
-  // The previous update may have named the key through another namespace.
+  // Use this call's form of the key, because the previous update may have used another namespace.
   const found = basis.found === null ? null : storedRecord({ ...basis.found, key });
   let changed: Awaited<ReturnType<Change<Result>>>;
   try {
@@ -69,7 +69,7 @@ async function runOnce<Result>(
   };
   let succeeded = false;
   try {
-    succeeded = await commit(given, basis, value, () => turn?.pass(next));
+    succeeded = await commit(context, basis, value, () => turn?.pass(next));
     return succeeded ? { result } : new Conflict("conflict", key);
   } finally {
     committed.resolve(succeeded);

@@ -23,8 +23,8 @@ export async function withLock<Result>(
 }
 
 /**
- * Runs `work` while holding a lock or a permit. Losing it takes precedence over any error that the
- * loss may have caused in `work`.
+ * Runs `work` while holding a lock or a permit. If that is lost, the call reports the loss rather
+ * than any error from `work`, which the loss may have caused.
  */
 export async function whileHeld<Result>(
   deps: LockParts,

@@ -15,12 +15,13 @@ export interface PlannedStep extends RevertStep {
 
 type Encoded = Omit<PlannedStep, "key" | "value"> & Readonly<Record<"key" | "value", string>>;
 
-/** Lines of encoded steps, or their place in the file. */
+/** A block of encoded steps: either the lines themselves, or their position in the temporary file. */
 type Block = string | { readonly position: number; readonly sizeBytes: number };
 
 interface Section {
   count: number;
   readonly blocks: Block[];
+  /** The encoded steps that do not fill a block yet. */
   open: string;
 }
 

@@ -6,10 +6,12 @@ export type RevertAction = "create" | "change" | "delete" | "skip";
 
 /**
  * Why a revert leaves a key as it is:
- * - `lock`: it is or was named after its lease, like the key of a lock, an election or a semaphore.
- * - `leased`: it now has a lease that it did not have then, so it may be a lock that is held.
+ * - `lock`: the key's name ends with its current or earlier lease id, like the key of a lock, an
+ * election or a semaphore.
+ * - `leased`: the key has a lease that it did not have at the target revision, so it may be a lock
+ * that is held.
  * - `leaseEnded`: its earlier value belonged to a lease that has ended.
- * - `leaseRefused`: that lease is full, or the user may not use it.
+ * - `leaseRefused`: its earlier lease is full, or the user may not use it.
  * - `conflict`: it changed after the preview.
  */
 export type SkipReason = "lock" | "leased" | "leaseEnded" | "leaseRefused" | "conflict";
@@ -24,7 +26,7 @@ export interface RevertStep {
   readonly lease: LeaseId | null;
 }
 
-/** The two states that a revert compares, and its numbers of keys. */
+/** The two revisions that a revert compares, and the number of keys for each action. */
 export interface RevertSummary {
   /** The revision whose keys are brought back. */
   readonly toRevision: number;

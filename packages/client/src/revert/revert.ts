@@ -34,7 +34,10 @@ const FAILURES_MAX = 1000;
 
 /** Each key takes one nested transaction, so a batch stays within the limit of 128 operations. */
 const BATCH_KEYS_MAX = 100;
-/** Larger batches would delay other clients. A larger key gets a batch of its own. */
+/**
+ * The maximum size of a batch, so that it does not delay other clients. A key and value above this
+ * size are written alone.
+ */
 const BATCH_MAX_BYTES: number = 256 * 1024;
 
 const NO_VALUE: Uint8Array = new Uint8Array(0);
@@ -45,7 +48,8 @@ export async function revert(
   options: RevertOptions,
 ): Promise<RevertResult> {
   const passed = new PassedOptions(options, OPTIONS);
-  // Here `to` is a time, and not a misplaced end of the range.
+  // Hide the option `to`, which is a time here. `keysArgument` would reject it as a misplaced range
+  // end.
   const keys = rangeToKeys(keysArgument(selection, { ...options, to: undefined }));
   const target = targetArgument(passed);
   const confirm = passed.get("confirm") ?? ((): boolean => true);
@@ -53,7 +57,8 @@ export async function revert(
   const onProgress = listenerOption(passed, "onProgress");
   const limits = toRequestOptions(dependencies.calls.limitsOf(passed));
   const { signal = null } = limits;
-  // The scope ends if the cluster is restored, where the plan's conditions would mean nothing.
+  // The scope aborts the revert if the cluster is restored, because the revisions in the plan's
+  // conditions are then invalid.
   const scope = new CallScope(dependencies.calls, { timeoutMs: Infinity, signal }, "the revert");
   const plan = new PlanStore();
   const writer = new BatchWriter(dependencies.writes, limits);
@@ -112,8 +117,8 @@ async function findRevisionAt(
   time: Date,
   limits: RequestOptions,
 ): Promise<number> {
-  // Check for a future time against the cluster's latest revision too: the cluster's clock may be
-  // ahead of this machine's.
+  // A time counts as future only if it is also after the cluster's latest revision, because the
+  // cluster's clock may be ahead of this machine's.
   const latest =
     time.getTime() > Date.now()
       ? await dependencies.reads.revisionAt(END_OF_TIME, limits)
@@ -223,8 +228,8 @@ async function* batchSteps(
 }
 
 /**
- * Adds to `plan` a step for each key that differs between `toRevision` and now. Resolves with the
- * revision that it took as now.
+ * Adds to `plan` a step for each key that differs between `toRevision` and the current revision.
+ * Resolves with that current revision.
  */
 async function makePlan(
   { calls, reads, leases }: LockParts,
@@ -238,13 +243,13 @@ async function makePlan(
     record !== undefined && isLockKey(storedKey(calls, record.key), record.lease);
   try {
     for await (const batch of batchSteps(differences(earlier, current, isLock))) {
-      const ended = new Set<LeaseId | null>();
+      const endedLeases = new Set<LeaseId | null>();
       const lookUp = async (lease: LeaseId): Promise<void> => {
-        if (((await leases.timeToLive(lease, limits)).ttlMs ?? 0) <= 0) ended.add(lease);
+        if (((await leases.timeToLive(lease, limits)).ttlMs ?? 0) <= 0) endedLeases.add(lease);
       };
       await Promise.all([...new Set(batch.flatMap(({ lease }) => lease ?? []))].map(lookUp));
       for (const step of batch) {
-        plan.add(ended.has(step.lease) ? skipStep(step.key, "leaseEnded") : step);
+        plan.add(endedLeases.has(step.lease) ? skipStep(step.key, "leaseEnded") : step);
       }
     }
   } finally {
@@ -262,31 +267,44 @@ async function* differences(
   isLock: (record: KeyRecord | undefined) => boolean,
 ): AsyncGenerator<PlannedStep> {
   let nextOld = (await earlier.next()).value;
-  let nextNow = (await current.next()).value;
+  let nextCurrent = (await current.next()).value;
   for (;;) {
-    const key = firstByKey(nextOld, nextNow)?.key;
+    const key = firstByKey(nextOld, nextCurrent)?.key;
     if (key === undefined) return;
-    const [old, now] = [nextOld, nextNow].map((next) =>
+    const [oldRecord, currentRecord] = [nextOld, nextCurrent].map((next) =>
       next !== undefined && Buffer.compare(next.key, key) === 0 ? next : undefined,
     );
-    if (old !== undefined) nextOld = (await earlier.next()).value;
-    if (now !== undefined) nextNow = (await current.next()).value;
-    if (old !== undefined && now !== undefined && isSame(old, now)) continue;
-    yield isLock(old) || isLock(now) ? skipStep(key, "lock") : planStep(key, old, now);
+    if (oldRecord !== undefined) nextOld = (await earlier.next()).value;
+    if (currentRecord !== undefined) nextCurrent = (await current.next()).value;
+    if (
+      oldRecord !== undefined &&
+      currentRecord !== undefined &&
+      hasSameValueAndLease(oldRecord, currentRecord)
+    ) {
+      continue;
+    }
+    yield isLock(oldRecord) || isLock(currentRecord)
+      ? skipStep(key, "lock")
+      : planStep(key, oldRecord, currentRecord);
   }
 }
 
-function planStep(key: Uint8Array, old?: KeyRecord, now?: KeyRecord): PlannedStep {
-  const { value = NO_VALUE, lease = null } = old ?? {};
-  // Any leased key may be a lock, and its holder would not notice that it has lost it.
-  if (now !== undefined && now.lease !== null && now.lease !== lease) {
+function planStep(key: Uint8Array, oldRecord?: KeyRecord, currentRecord?: KeyRecord): PlannedStep {
+  const { value = NO_VALUE, lease = null } = oldRecord ?? {};
+  // Skip a key that has a new lease: it may be a lock, whose holder would not notice losing it.
+  if (
+    currentRecord !== undefined &&
+    currentRecord.lease !== null &&
+    currentRecord.lease !== lease
+  ) {
     return skipStep(key, "leased");
   }
-  const action = old === undefined ? "delete" : now === undefined ? "create" : "change";
-  return { action, key, reason: null, value, lease, modRevision: now?.modRevision ?? 0 };
+  const action =
+    oldRecord === undefined ? "delete" : currentRecord === undefined ? "create" : "change";
+  return { action, key, reason: null, value, lease, modRevision: currentRecord?.modRevision ?? 0 };
 }
 
-function isSame(a: KeyRecord, b: KeyRecord): boolean {
+function hasSameValueAndLease(a: KeyRecord, b: KeyRecord): boolean {
   return a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
 }
 

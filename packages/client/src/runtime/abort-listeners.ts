@@ -1,6 +1,7 @@
 /*
- * Node.js 20 warns of a leak at a signal's eleventh listener, and programs pass one signal to many calls.
- * So all calls share one listener per signal, which leaves the limit of a program's own signal as it is.
+ * Node.js 20 warns of a leak when a signal has more than ten listeners, and programs pass one
+ * signal to many calls. So all calls share one listener per signal. That avoids the warning without
+ * changing the listener limit of the program's signal.
  */
 import { setMaxListeners } from "node:events";
 import { inThisContext } from "./async-context.ts";

@@ -9,7 +9,10 @@ export interface ClientPlatform {
   readonly random: () => number;
   /** Returns a unique id for this client instance. */
   readonly newBootId: () => string;
-  /** Time since the machine started, in ms. Unlike the stack's clock, it includes suspensions. */
+  /**
+   * Time since the machine started, in ms. Unlike `stack.nowMs`, it includes the time for which the
+   * machine was suspended.
+   */
   readonly uptimeMs?: () => number;
   /** The value of QUORATE_CREDENTIALS. */
   readonly defaultCredentials?: () => string | undefined;
@@ -21,7 +24,8 @@ export interface ClientPlatform {
 
 /** The real network, clock and random source. */
 export const systemPlatform: ClientPlatform = {
-  // Sockets and timers are shared, and outlive the request that happened to create them.
+  // Create sockets and timers in the module's async context. They are shared and long-lived, so
+  // they must not keep the context of the request that happened to create them.
   stack: {
     ...systemStack,
     connect: inThisContext((...args) => systemStack.connect(...args)),
@@ -34,7 +38,8 @@ export const systemPlatform: ClientPlatform = {
     try {
       return process.getBuiltinModule("node:os").uptime() * 1000;
     } catch {
-      // A sandbox may deny it. Suspensions then go unnoticed.
+      // A sandbox may deny access to the uptime. This fallback does not notice when the machine is
+      // suspended.
       return performance.now();
     }
   },
@@ -46,7 +51,10 @@ interface DenoGlobal {
   readonly Deno?: { readonly permissions: { querySync(what: object): { readonly state: string } } };
 }
 
-/** Deno would prompt or throw for a variable that the program was not allowed to read. */
+/**
+ * Reads an environment variable. Under Deno it checks the permission first, because Deno would
+ * otherwise prompt or throw.
+ */
 function environmentVariable(variable: string): string | undefined {
   const permission = (globalThis as DenoGlobal).Deno?.permissions.querySync({
     name: "env",

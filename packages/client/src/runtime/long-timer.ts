@@ -13,8 +13,8 @@ export function afterLong(stack: NetworkStack, delayMs: number, fn: () => void):
 }
 
 /**
- * Like {@link afterLong}, for a reply timeout. After this process stalls, the reply may already be
- * in the socket, so `fn` waits for two event loop turns, which read it.
+ * Like {@link afterLong}, for a reply timeout. `fn` is delayed by two event loop turns, so that a
+ * reply which arrived while this process was stalled is read first.
  */
 export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   return afterLong(stack, delayMs, () => stack.soon(() => stack.soon(fn)));

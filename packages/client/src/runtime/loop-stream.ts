@@ -36,7 +36,8 @@ export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>,
   protected abstract read(signal: AbortSignal): AsyncGenerator<Value, undefined>;
 
   async *#run(signal: AbortSignal | null): AsyncGenerator<Value, undefined> {
-    // Not in the constructor: a stream that is never read would leave its listener on the signal.
+    // Subscribe to the signal only now. Otherwise a stream that is never read would leak its
+    // listener.
     this.#abort = new JoinedSignal(signal);
     try {
       yield* this.read(this.#abort.signal);

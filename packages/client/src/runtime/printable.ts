@@ -11,15 +11,19 @@ const SHOWN_BYTES = 50;
  */
 const SHOWN_DEPTH = 4;
 
-/** Control characters that `JSON.stringify` does not escape, and that no text contains. */
+/**
+ * Control characters that `JSON.stringify` does not escape. Bytes that contain them are treated as
+ * binary.
+ */
 const UNESCAPED_CONTROL = /[\u007f-\u009f]/u;
 
 const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurable: true };
 const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable: true };
 
 /**
- * Makes `console.log` and `JSON.stringify` show the bytes in the fields of `target` as text where
- * they are text. `target` is a result, or the prototype of its class. The fields stay as they are.
+ * Makes `console.log` and `JSON.stringify` show the byte fields of `target` as text if they are
+ * valid UTF-8. `target` is a result, or the prototype of its class. The fields themselves are not
+ * changed.
  */
 export function printable<Target extends object>(target: Target): Target {
   Object.defineProperty(target, "toJSON", TO_JSON);
@@ -40,13 +44,16 @@ function toJSON(this: object): object {
   });
 }
 
-/** Returns text, because Node would shorten an object inside an event or a response to `[Object]`. */
+/**
+ * Formats the object for `console.log`. It returns a string, because Node would abbreviate a nested
+ * object to `[Object]`.
+ */
 function show(this: object, _depth: number, options: InspectOptions): string {
   const shown = withBytes(this, (bytes) => ({ [inspect.custom]: () => showBytes(bytes, options) }));
   return inspect(shown, { ...options, depth: SHOWN_DEPTH });
 }
 
-/** Marked as bytes, so that nobody compares the field with a string. */
+/** Formats bytes as `<Bytes …>`, so that the reader does not mistake the field for a string. */
 function showBytes(bytes: Buffer, { maxStringLength }: InspectOptions): string {
   if (isUtf8(bytes)) {
     const quoted = inspect(bytes.toString("utf8"), { maxStringLength, breakLength: Infinity });

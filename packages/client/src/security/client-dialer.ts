@@ -19,7 +19,10 @@ import type { Credentials } from "./credentials.ts";
 import { AnswerError } from "../runtime/request-error.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** One object for each set of credentials, so that their connections share a TLS context. */
+/**
+ * The TLS material for each set of credentials. It is cached so that their connections share a TLS
+ * context.
+ */
 const materials = new WeakMap<Credentials, TlsMaterial>();
 
 /** A node hashes one password at a time, so a login may wait behind many others. */
@@ -38,7 +41,7 @@ function cachedTlsMaterial(credentials: Credentials): TlsMaterial {
 /** Opens a client's connections. With credentials it never falls back to plaintext. */
 export class ClientDialer extends Dialer {
   readonly #stack: NetworkStack;
-  readonly #current: CurrentCredentials | null;
+  readonly #currentCredentials: CurrentCredentials | null;
   readonly #clusterId: string | null;
   readonly #dialedWith = new WeakMap<Dialing, Credentials>();
 
@@ -46,12 +49,12 @@ export class ClientDialer extends Dialer {
   constructor(stack: NetworkStack, current: CurrentCredentials | null, clusterId: string | null) {
     super({ stack });
     this.#stack = stack;
-    this.#current = current;
+    this.#currentCredentials = current;
     this.#clusterId = clusterId;
   }
 
   override dial(options: Parameters<Dialer["dial"]>[0]): Dialing {
-    const credentials = this.#current?.();
+    const credentials = this.#currentCredentials?.();
     if (credentials === undefined) return super.dial(options);
     const { user, password } = credentials;
     const stack = this.#stack;
@@ -62,8 +65,8 @@ export class ClientDialer extends Dialer {
     const dialing =
       user === undefined || password === undefined
         ? secure.dial(options)
-        : new Login({ address, user, password, stack, handlers }, (own) =>
-            secure.dial({ ...options, handlers: own }),
+        : new Login({ address, user, password, stack, handlers }, (loginHandlers) =>
+            secure.dial({ ...options, handlers: loginHandlers }),
           );
     this.#dialedWith.set(dialing, credentials);
     return dialing;
@@ -78,7 +81,7 @@ export class ClientDialer extends Dialer {
   mayRenew(dialing: Dialing, isRepeated: boolean): boolean {
     const used = this.#dialedWith.get(dialing);
     if (used === undefined) return false;
-    return used !== this.#current?.() || (!isRepeated && used.password !== undefined);
+    return used !== this.#currentCredentials?.() || (!isRepeated && used.password !== undefined);
   }
 }
 

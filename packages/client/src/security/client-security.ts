@@ -39,16 +39,16 @@ export function resolveCredentials(
   }
   const login = parseLogin(passed, source.current());
   if (login === null) return () => source.current();
-  let last: { readonly read: Credentials; readonly used: Credentials } | null = null;
+  let cached: { readonly read: Credentials; readonly used: Credentials } | null = null;
   return () => {
     const read = source.current();
     // Drop the client certificate, which might be the admin's, so that only the password identifies
     // the client.
     const { clusterId, endpoints, ca } = read;
-    if (last?.read !== read) {
-      last = { read, used: createCredentials({ clusterId, endpoints, ca, ...login }) };
+    if (cached?.read !== read) {
+      cached = { read, used: createCredentials({ clusterId, endpoints, ca, ...login }) };
     }
-    return last.used;
+    return cached.used;
   };
 }
 

@@ -57,12 +57,17 @@ export class CredentialsSource {
   }
 }
 
-/** Changes whenever one of the files does. Null: one is missing, or is a pipe, which is read once. */
+/**
+ * A string that changes whenever one of the files does. Null if a file is missing, or is a pipe,
+ * which can be read only once.
+ */
 function filesVersion(paths: readonly string[]): string | null {
   try {
-    const all = paths.map((path) => statSync(path, { bigint: true }));
-    if (!all.every((stats) => stats.isFile())) return null;
-    return all.map(({ ino, size, mtimeNs, ctimeNs }) => [ino, size, mtimeNs, ctimeNs]).join(" ");
+    const fileStats = paths.map((path) => statSync(path, { bigint: true }));
+    if (!fileStats.every((stats) => stats.isFile())) return null;
+    return fileStats
+      .map(({ ino, size, mtimeNs, ctimeNs }) => [ino, size, mtimeNs, ctimeNs])
+      .join(" ");
   } catch {
     return null;
   }
@@ -81,8 +86,9 @@ export function createCredentialsSource(given: unknown): CredentialsSource {
   if (typeof given === "string" && !isContents(given)) {
     if (given.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = absolute(given.trim());
-    // Errors must not show a secret that was passed in place of a path. Resolving the secret would
-    // make it look like a path, so pass it on unresolved.
+    // `given` may be a secret that was passed instead of a path. Errors show only text that looks
+    // like a path, so use the absolute form only if the file exists or `given` already looks like a
+    // path.
     return new CredentialsSource(
       () => readCredentials(existsSync(path) || PATH_PATTERN.test(given) ? path : given),
       [path],
@@ -108,12 +114,12 @@ const TLS_FIELDS = ["ca", "cert", "key"];
 /** The source for the option `tls`. @throws RequestError `invalid`. */
 export function createTlsSource(given: unknown): CredentialsSource {
   const fields = (typeof given === "object" ? { ...given } : {}) as Record<string, unknown>;
-  const other = Object.keys(fields).find((name) => !TLS_FIELDS.includes(name));
-  if (other !== undefined) {
+  const unknownField = Object.keys(fields).find((name) => !TLS_FIELDS.includes(name));
+  if (unknownField !== undefined) {
     const why = "a node is always verified, by the name in its certificate";
     throw credentialsError(
       "tls",
-      `only ca, cert and key have an effect, not ${visibleText(other)}; ${why}`,
+      `only ca, cert and key have an effect, not ${visibleText(unknownField)}; ${why}`,
     );
   }
   const paths: string[] = [];

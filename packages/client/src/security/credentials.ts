@@ -15,7 +15,10 @@ export interface Credentials {
   readonly endpoints: readonly string[];
   /** The PEM certificates of the authorities that sign the nodes' certificates. */
   readonly ca: string;
-  /** The user of `password`. With a certificate it is only a label: the certificate names the user. */
+  /**
+   * The user name that goes with `password`. With a certificate it is only a label: the certificate
+   * names the user.
+   */
   readonly user?: string;
   /** The client's PEM certificate, followed by any intermediate certificates. */
   readonly certificate?: string;

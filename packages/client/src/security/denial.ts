@@ -9,7 +9,7 @@ import {
 /** Failures that last until somebody changes the credentials, the permissions or the nodes. */
 export type DenialCode = "unauthenticated" | "permissionDenied" | "untrustedNode";
 
-/** The denial that `error` is or reports, or null if it is another failure. */
+/** The {@link DenialCode} of `error` or of its cause. Null for any other failure. */
 export function denialCode(error: unknown): DenialCode | null {
   if (error instanceof ConnectionError) {
     const { tlsFailure = null, cause } = error;

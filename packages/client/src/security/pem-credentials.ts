@@ -67,12 +67,12 @@ export function parsePemCredentials(text: string, source: string): Credentials {
     endpoints: [],
     ca: authorities.join(""),
   };
-  const [first] = parsePrivateKeys(text, source);
-  if (first === undefined) return createCredentials(trust);
-  if (authorities.some((each) => each.checkPrivateKey(first.key))) {
+  const [firstKey] = parsePrivateKeys(text, source);
+  if (firstKey === undefined) return createCredentials(trust);
+  if (authorities.some((each) => each.checkPrivateKey(firstKey.key))) {
     return parseAdminCredentials(text, source);
   }
-  const leaf = certificates.find((each) => each.checkPrivateKey(first.key));
+  const leaf = certificates.find((each) => each.checkPrivateKey(firstKey.key));
   if (leaf === undefined) {
     throw credentialsError(source, "its private key matches none of its certificates");
   }
@@ -80,7 +80,7 @@ export function parsePemCredentials(text: string, source: string): Credentials {
   // Put currently valid certificates first: if a CA has several, a node remembers only the first,
   // and revalidates that one later.
   chain.sort((a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())));
-  return createCredentials({ ...trust, certificate: [leaf, ...chain].join(""), key: first.pem });
+  return createCredentials({ ...trust, certificate: [leaf, ...chain].join(""), key: firstKey.pem });
 }
 
 function parseAdminCredentials(text: string, source: string): Credentials {
@@ -96,10 +96,10 @@ function parseAdminCredentials(text: string, source: string): Credentials {
 
 /** Whether the credentials hold the key of their own CA, as those from a cluster key do. */
 export function isClusterKey({ ca, key = "" }: Credentials): boolean {
-  const [first] = parsePrivateKeys(key, "the key");
+  const [firstKey] = parsePrivateKeys(key, "the key");
   return (
-    first !== undefined &&
-    parsePemCertificates(ca, "the CA").some((each) => each.checkPrivateKey(first.key))
+    firstKey !== undefined &&
+    parsePemCertificates(ca, "the CA").some((each) => each.checkPrivateKey(firstKey.key))
   );
 }
 
@@ -112,9 +112,9 @@ export function checkPem({ ca, certificate, key }: Credentials, source: string):
   parsePemCertificates(ca, `${source}, ca`);
   if (certificate === undefined || key === undefined) return;
   const [leaf] = parsePemCertificates(certificate, `${source}, certificate`);
-  const [first] = parsePrivateKeys(key, source);
-  if (first === undefined) throw credentialsError(source, "its key is not a PEM private key");
-  if (leaf?.checkPrivateKey(first.key) !== true) {
+  const [firstKey] = parsePrivateKeys(key, source);
+  if (firstKey === undefined) throw credentialsError(source, "its key is not a PEM private key");
+  if (leaf?.checkPrivateKey(firstKey.key) !== true) {
     throw credentialsError(source, "its private key does not belong to its certificate");
   }
 }

@@ -23,7 +23,7 @@ export interface SecurityOptions {
   readonly credentials?: string | Uint8Array | Credentials | false;
   /** Instead of `credentials`. */
   readonly tls?: TlsOptions;
-  /** The user of `password`. Default: the one in `credentials`. */
+  /** The user name that goes with `password`. Default: the one in `credentials`. */
   readonly user?: string;
   /**
    * Used instead of a certificate. It is sent only to nodes that the CA in `credentials` or `tls`

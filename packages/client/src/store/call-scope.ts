@@ -4,7 +4,7 @@ import {
   publicAbortController,
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
-import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
 import { atTimeout } from "../runtime/long-timer.ts";
 import {
   type RequestLimits,
@@ -20,10 +20,11 @@ import type { RequestOptions } from "../connection/client-options.ts";
  * The scope ends at the timeout, when the caller's signal aborts, when the client closes, or when
  * the cluster is restored or recovered.
  */
-export class CallScope implements ClientPart {
+export class CallScope implements ClientResource {
   /**
-   * The remaining timeout and the signal for a request of the call. Pass these to a write, so that
-   * it fails by itself and reports whether it may have been applied.
+   * The remaining timeout and the signal for a request of the call. Pass these to a write instead
+   * of wrapping it in {@link race}, because only the write's own error says whether it may have
+   * been applied.
    */
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;

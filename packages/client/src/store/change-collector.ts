@@ -3,14 +3,17 @@ import {
   lazilyCopiedRecord,
   type StoredRecord,
   storedRecord,
-  type ValueUse,
+  type ValueAccess,
 } from "../values/stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 
 /** Approximate memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 400;
 
-/** For a message that several watches get: its events, with one copy of each value for them all. */
+/**
+ * Caches the events of a message that goes to several watches, so that each value is copied only
+ * once.
+ */
 const sharedEvents = new WeakMap<WatchEvents, readonly WatchEvent[]>();
 
 /** Groups the events of each revision into one change. They may arrive in several messages. */
@@ -19,9 +22,9 @@ export class ChangeCollector {
   nextRevision: number;
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
-  readonly #use: ValueUse = { wantsBytes: false };
-  readonly #sharingRecord = (record: KeyRecord): StoredRecord =>
-    lazilyCopiedRecord(record, this.#use);
+  readonly #valueUse: ValueAccess = { wantsBytes: false };
+  readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
+    lazilyCopiedRecord(record, this.#valueUse);
   #events: KeyEvent[] = [];
   #bytes = 0;
 
@@ -42,7 +45,7 @@ export class ChangeCollector {
   add(message: WatchEvents): void {
     const { revision, isPart, events, alsoFor } = message;
     if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
-    else for (const event of getSharedEvents(message)) this.#add(event, this.#sharingRecord);
+    else for (const event of getSharedEvents(message)) this.#add(event, this.#toSharedRecord);
     if (isPart) return;
     this.#complete();
     if (revision < this.nextRevision) return;
@@ -63,7 +66,8 @@ export class ChangeCollector {
     this.nextRevision = modRevision;
     const before = prevKv === null ? null : toRecord(prevKv);
     const event = { type, kv: toRecord(kv), prevKv: before };
-    // Most revisions have one event, and a `push` would reserve space for 17.
+    // Start with an array literal: most revisions have one event, and V8 would allocate 17 slots
+    // for a `push` to an empty array.
     if (this.#events.length === 0) this.#events = [event];
     else this.#events.push(event);
     const valueBytes = kv.value.byteLength + (prevKv?.value.byteLength ?? 0);

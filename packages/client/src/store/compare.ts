@@ -13,7 +13,7 @@ export interface CompareOperands {
   readonly create: number;
   /** The revision that last modified the key, or 0 if it does not exist. */
   readonly mod: number;
-  /** Always false for a key that does not exist. */
+  /** The key's value. A comparison with it is always false if the key does not exist. */
   readonly value: ByteSource;
   /** Null means no lease. */
   readonly lease: LeaseReference | null;
@@ -45,19 +45,19 @@ export function compare<Target extends keyof CompareOperands>(
     throw invalidArgument("operator", operator, Object.keys(RESULTS).join(" or "));
   }
   const result = RESULTS[operator];
-  const known: keyof CompareOperands = target;
-  switch (known) {
+  const targetName: keyof CompareOperands = target;
+  switch (targetName) {
     case "version":
     case "create":
     case "mod": {
       const number = wholeNumber("operand", operand, 0, Number.MAX_SAFE_INTEGER);
-      return { key, rangeEnd, result, target: known, operand: number };
+      return { key, rangeEnd, result, target: targetName, operand: number };
     }
     case "value":
-      return { key, rangeEnd, result, target: known, operand: valueArgument(operand) };
+      return { key, rangeEnd, result, target: targetName, operand: valueArgument(operand) };
     case "lease": {
       const lease: LeaseId | null = operand === null ? null : leaseArgument("operand", operand);
-      return { key, rangeEnd, result, target: known, operand: lease };
+      return { key, rangeEnd, result, target: targetName, operand: lease };
     }
     default:
       throw invalidArgument("target", target, '"version", "create", "mod", "value" or "lease"');

@@ -11,7 +11,7 @@ const READS_MAX = 32;
 /** A reading of this client's own clock. */
 export interface ClockReading {
   readonly atMs: number;
-  /** {@link uptimeGapMs} at that time. */
+  /** System uptime minus the monotonic clock at that time. It grows while the machine is suspended. */
   readonly clockGapMs: number;
 }
 
@@ -26,19 +26,19 @@ export function elapsedMs(since: ClockReading, platform: ClientPlatform): number
 }
 
 /**
- * The latest linearizable reads, from which all mirrors of a client compute their staleness. They
- * are kept per cluster lineage, which a restore or recovery ends. A read that was sent at time T
- * and returned revision R proves that a mirror at R has every write acknowledged before T. A watch
- * event or a progress report proves nothing: it may come from a lagging node, or have waited in a
- * socket.
+ * The latest linearizable reads, from which all mirrors of a client compute their staleness. A
+ * restore or recovery of the cluster starts a new lineage, which gets a new list. A read that was
+ * sent at time T and returned revision R proves that a mirror at R has every write acknowledged
+ * before T. A watch event or a progress report proves nothing: it may come from a lagging node, or
+ * have waited in a socket.
  */
 export class Confirmations {
-  static readonly #ALL = new WeakMap<PinnedLineage, Confirmations>();
+  static readonly #BY_LINEAGE = new WeakMap<PinnedLineage, Confirmations>();
 
   static of(lineage: PinnedLineage): Confirmations {
-    const own = Confirmations.#ALL.get(lineage) ?? new Confirmations();
-    Confirmations.#ALL.set(lineage, own);
-    return own;
+    const confirmations = Confirmations.#BY_LINEAGE.get(lineage) ?? new Confirmations();
+    Confirmations.#BY_LINEAGE.set(lineage, confirmations);
+    return confirmations;
   }
 
   /** Called after each new read. */

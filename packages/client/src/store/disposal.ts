@@ -2,10 +2,16 @@ import { pacedMs } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 
-/** Longer than a failover, and short enough for a program that is shutting down. */
+/**
+ * How long disposal waits for a lease or lock to be released. It is longer than a failover, but
+ * short enough for a program that is shutting down.
+ */
 const DISPOSAL_WAIT_MS = 1000;
 
-/** For each client, the number of releases that are in flight after their wait has ended. */
+/**
+ * For each client, the number of releases that are still in flight after `DISPOSAL_WAIT_MS`, or
+ * that were not waited for.
+ */
 const overdueCounts = new WeakMap<CallContext, number>();
 
 /**

@@ -19,7 +19,10 @@ export interface HistoryOptions extends RequestOptions {
   readonly toRevision?: number;
   /** Maximum number of changes. Default 0: no limit. */
   readonly limit?: number;
-  /** Default `newest` first. With `oldest`, the list fails with `compacted` if a compaction overtakes it. */
+  /**
+   * Default: `newest` first. With `oldest`, the stream fails with `compacted` if changes that it
+   * has not reached yet are compacted.
+   */
   readonly order?: "newest" | "oldest";
 }
 
@@ -38,8 +41,8 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
   /** The store's revision when the list began. */
   readonly revision: number;
   /**
-   * Of the changes before this revision, only the values that were still current at it are listed, in
-   * key order. 0 if nothing is compacted.
+   * The history before this revision has been compacted: from that time, only each key's value as
+   * of this revision is listed, in key order. 0 if nothing is compacted.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;
@@ -64,7 +67,7 @@ export function readHistory(
     fromRevision: passed.count("fromRevision", 0) ?? 0,
     toRevision: passed.count("toRevision", 0) ?? 0,
     limit: passed.count("limit", 0) ?? 0,
-    isOldestFirst: passed.word("order", ["newest", "oldest"]) === "oldest",
+    isOldestFirst: passed.oneOf("order", ["newest", "oldest"]) === "oldest",
     cursor: null,
   };
   return new HistoryReader(calls, selection, calls.limitsOf(passed));
@@ -136,7 +139,7 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
       verb: "history",
       fields: () => selection,
       read: (reply) => {
-        this.#calls.saw(reply.revision);
+        this.#calls.observeRevision(reply.revision);
         return reply;
       },
     });

@@ -30,7 +30,10 @@ import type { OrDefault } from "../arguments/or-default.ts";
 const STALE_FRACTION = 1 / 2;
 
 const CHECK_INTERVAL_MS = 1000;
-/** Bounds the load from a client with very many leases, which are checked in rotation. */
+/**
+ * The most leases whose existence is checked per interval. A client with more leases checks them in
+ * rotation.
+ */
 const CHECKS_MAX = 32;
 
 type Renewal = Omit<GrantedLease, "id" | "keepAlive">;
@@ -53,7 +56,7 @@ export class LeaseCalls {
   }
 
   /** Returns a view of the same leases that sends its requests through a namespace's `calls`. */
-  through(calls: ClientCalls): LeaseCalls {
+  withCalls(calls: ClientCalls): LeaseCalls {
     return new LeaseCalls(calls, this.#held);
   }
 
@@ -93,8 +96,8 @@ export class LeaseCalls {
 
   #grant(leaseId: LeaseId, ttlMs: number, limits: RequestLimits): Promise<Renewal> {
     const { platform } = this.#calls.context;
-    // The grant may be retried but takes effect once, so the TTL may be running from the first
-    // attempt.
+    // Count the TTL from the first attempt: the grant may be retried, but an earlier attempt may be
+    // the one that took effect.
     let sinceMs = Infinity;
     const clockGapMs = uptimeGapMs(platform);
     return this.#calls.write(0, limits, (session) =>
@@ -105,7 +108,7 @@ export class LeaseCalls {
           return { leaseId, ttlMs, session: session() };
         },
         read: (reply) => {
-          this.#calls.saw(reply.revision);
+          this.#calls.observeRevision(reply.revision);
           return { ttlMs: reply.ttlMs, sinceMs, clockGapMs };
         },
       }),
@@ -145,7 +148,7 @@ export class LeaseCalls {
           verb: "lease revocation",
           fields: () => ({ leaseId, session: session() }),
           read: (reply) => {
-            this.#calls.saw(reply.revision);
+            this.#calls.observeRevision(reply.revision);
             return true;
           },
         }),

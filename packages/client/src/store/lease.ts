@@ -1,7 +1,7 @@
 import type { LeaseId } from "@quorate/wire";
 import type { StackTimer } from "@quorate/wire/net";
 import { callRequest } from "../connection/call-request.ts";
-import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { expiringAbortController } from "../runtime/abort-listeners.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
@@ -18,7 +18,10 @@ const KEEP_ALIVE_FRACTION = 1 / 3;
  * retry together over one new connection.
  */
 const DENIED_RETRY_STEP_MS = 500;
-/** The fraction of its remaining time that a lease waits at least before such a retry. */
+/**
+ * Before retrying a denied keep-alive, wait for at least this fraction of the lease's remaining
+ * time.
+ */
 const DENIED_RETRY_FRACTION = 1 / 16;
 /**
  * If system uptime gains this much on the monotonic clock, the machine was suspended. It exceeds a
@@ -92,16 +95,22 @@ interface LeaseRequests {
   timeToLive(id: LeaseId, options: OrDefault<TimeToLiveOptions>): Promise<TimeToLive>;
 }
 
-export class ClientLease implements Lease, ClientPart {
+export class ClientLease implements Lease, ClientResource {
   readonly id: LeaseId;
   readonly ttlMs: number;
   readonly #calls: ClientCalls;
   readonly #leases: LeaseRequests;
   readonly #controller: AbortController = expiringAbortController(() => this.#expireIfDue());
-  /** Unlike the signal, this does not check the clock, so a renewal that is read late still counts. */
+  /**
+   * Whether `end` was called. Unlike reading the signal, reading this does not expire an overdue
+   * lease, so a keep-alive reply that is processed late still renews it.
+   */
   #hasEnded = false;
   #endsAtMs = 0;
-  /** Uptime minus the stack's clock when {@link #endsAtMs} was set. It grows while the machine is suspended. */
+  /**
+   * System uptime minus the monotonic clock when {@link #endsAtMs} was set. The difference grows
+   * while the machine is suspended.
+   */
   #clockGapMs = 0;
   #expiryTimer: StackTimer | null = null;
   #keepAliveTimer: StackTimer | null = null;
@@ -142,7 +151,8 @@ export class ClientLease implements Lease, ClientPart {
       this.#revocation = null;
       throw error;
     });
-    // The cluster may end the lease at any moment from now on.
+    // Abort the signal without waiting for the reply, because the revocation may take effect at any
+    // moment.
     this.end(leaseLost(`lease ${this.id} was given up by this client`));
     return this.#revocation;
   }
@@ -176,7 +186,8 @@ export class ClientLease implements Lease, ClientPart {
     this.#clockGapMs = clockGapMs;
     this.#expiryTimer?.cancel();
     this.#expiryTimer = this.#after(this.#endsAtMs - this.#nowMs(), () => {
-      // After a blocked event loop, timers run before the sockets are read: the renewal may be waiting there.
+      // If a keep-alive is in flight, read the sockets before expiring. After a blocked event loop,
+      // timers run first, although the reply may already have arrived.
       if (this.#isKeepAliveInFlight) {
         this.#expiryTimer = this.#calls.context.platform.stack.soon(() => this.#expire());
       } else this.#expire();
@@ -211,7 +222,10 @@ export class ClientLease implements Lease, ClientPart {
     else this.#keepAliveTimer = this.#after(delayMs, () => void this.#sendKeepAlive());
   }
 
-  /** The credentials or the permission may be restored before the lease expires. */
+  /**
+   * Retries a denied keep-alive, because the credentials or the permission may be restored before
+   * the lease expires.
+   */
   #retryAfterDenial(): void {
     const nowMs = this.#nowMs();
     const earliestMs = nowMs + Math.max(1, (this.#endsAtMs - nowMs) * DENIED_RETRY_FRACTION);

@@ -57,24 +57,24 @@ class ListParts {
   nextSelection: RangeSelection;
   readonly #selection: RangeSelection;
   /** The limit plus one, to detect whether there are more records. Infinity without a limit. */
-  readonly #max: number;
+  readonly #fetchLimit: number;
   /** Without a sort order, etcd applies the limit first and sorts only the remaining keys. */
   readonly #sortsAfterLimit: boolean;
   readonly #compare: Compare;
   #kvs: StoredRecord[] = [];
   #count = 0;
-  #first: RangeReply | null = null;
+  #firstPart: RangeReply | null = null;
 
   constructor(selection: RangeSelection) {
     const { limit, sortTarget, sortOrder, keysOnly } = selection;
     const isUnordered = sortOrder === "none" && sortTarget !== "key";
     this.#selection = selection;
-    this.#max = limit === 0 ? Infinity : limit + 1;
+    this.#fetchLimit = limit === 0 ? Infinity : limit + 1;
     this.#sortsAfterLimit = isUnordered && limit > 0 && !hasFilter(selection);
     this.#compare = compareBy(sortTarget, sortOrder === "descend");
     this.nextSelection = {
       ...selection,
-      limit: limit === 0 ? 0 : this.#max,
+      limit: limit === 0 ? 0 : this.#fetchLimit,
       sortOrder: isUnordered && !this.#sortsAfterLimit ? "ascend" : sortOrder,
       sortTarget: this.#sortsAfterLimit ? "key" : sortTarget,
       // Sorting by value needs the values.
@@ -84,28 +84,30 @@ class ListParts {
 
   /** The revision at which all parts are read, or null before the first part. */
   get revision(): number | null {
-    return this.#first === null ? null : this.nextSelection.revision;
+    return this.#firstPart === null ? null : this.nextSelection.revision;
   }
 
   /** Returns the selection for the next request, or null when the list is complete. */
   add(part: RangeReply): RangeSelection | null {
     const { sortTarget, revision } = this.nextSelection;
-    // In descending order, nodes send the last part first.
+    // Parts that are sorted by key need no merge sort, even in descending order, because nodes then
+    // send the last part first.
     const isInKeyOrder = sortTarget === "key";
     this.#count += part.count;
-    // A decoded record is a view of the reply, and is dropped as soon as it is copied. If a garbage
-    // collection finds hundreds of views alive, V8 may allocate all later ones in its old
-    // generation, which doubles the cost of a list.
+    // Copy each record as soon as it is decoded, so that its temporary view of the reply dies at
+    // once. If a garbage collection finds hundreds of views alive, V8 may allocate all later ones
+    // in its old generation, which doubles the cost of a list.
     const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
     if (part.packed === undefined) for (const record of part.kvs) keep(record);
     else visitPackedRecords(part.packed, keep);
-    if (this.#first === null) this.#first = part;
-    else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#max)) {
-      // Sorting after every part would take quadratic time.
-      this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#max);
+    if (this.#firstPart === null) this.#firstPart = part;
+    else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#fetchLimit)) {
+      // Sort only at the end, or at twice the limit. Sorting after every part would take quadratic
+      // time.
+      this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#fetchLimit);
     }
     if (part.rest === null) return null;
-    const missing = isInKeyOrder ? this.#max - this.#kvs.length : this.#max;
+    const missing = isInKeyOrder ? this.#fetchLimit - this.#kvs.length : this.#fetchLimit;
     this.nextSelection = {
       ...this.nextSelection,
       ...part.rest,
@@ -123,11 +125,11 @@ class ListParts {
     const more = limit > 0 && this.#kvs.length > limit;
     const kvs = more ? this.#kvs.slice(0, limit) : this.#kvs;
     return {
-      revision: this.#first?.revision ?? 0,
+      revision: this.#firstPart?.revision ?? 0,
       kvs: keysOnly && !this.nextSelection.keysOnly ? kvs.map(withoutValue) : kvs,
       count: this.#count,
       more,
-      ageMs: this.#first?.ageMs ?? 0,
+      ageMs: this.#firstPart?.ageMs ?? 0,
     };
   }
 }

@@ -6,9 +6,9 @@ export class MappedWatch<Change> implements Watch<Change> {
   readonly #watch: Watch;
   readonly #convert: (change: WatchChange) => Change | null | Promise<Change | null>;
   /** Keeps the changes in order if `next` is called again during a conversion. */
-  #previous: Promise<unknown> = Promise.resolve();
+  #previousNext: Promise<unknown> = Promise.resolve();
   /** The revision of a change that was received but not delivered. */
-  #heldRevision: number | null = null;
+  #undeliveredRevision: number | null = null;
 
   /** @param convert returns null to skip a change. */
   constructor(
@@ -21,12 +21,14 @@ export class MappedWatch<Change> implements Watch<Change> {
   }
 
   get revision(): number {
-    return this.#heldRevision === null ? this.#watch.revision : this.#heldRevision - 1;
+    return this.#undeliveredRevision === null
+      ? this.#watch.revision
+      : this.#undeliveredRevision - 1;
   }
 
   next(): Promise<IteratorResult<Change, undefined>> {
-    const next = this.#previous.then(() => this.#take());
-    this.#previous = next.catch(() => undefined);
+    const next = this.#previousNext.then(() => this.#take());
+    this.#previousNext = next.catch(() => undefined);
     return next;
   }
 
@@ -48,10 +50,10 @@ export class MappedWatch<Change> implements Watch<Change> {
     for (;;) {
       const next = await this.#watch.next();
       if (next.done === true) return next;
-      this.#heldRevision = next.value.revision;
+      this.#undeliveredRevision = next.value.revision;
       try {
         const value = await this.#convert(next.value);
-        this.#heldRevision = null;
+        this.#undeliveredRevision = null;
         if (value !== null) return { done: false, value };
       } catch (error) {
         await this.#watch.return();

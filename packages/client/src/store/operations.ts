@@ -4,7 +4,11 @@
  */
 import { type KeyRange, type LeaseId, type PutOperation, rangeOperation } from "@quorate/wire";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
-import { DELETE_RANGE_RULES, PUT_STEP_RULES, SELECT_RULES } from "../arguments/foreign-options.ts";
+import {
+  DELETE_RANGE_RULES,
+  PUT_STEP_RULES,
+  RANGE_READ_RULES,
+} from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
@@ -113,7 +117,7 @@ export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId):
 
 /** Reads keys. It sees the changes made by earlier steps. */
 export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListAnswer> {
-  const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_RULES);
+  const passed = new PassedOptions(options, SELECT_OPTIONS, RANGE_READ_RULES);
   const selection = selectionArgument(keysArgument(keys, options), passed);
   return new Step(rangeOperation(selection), (answer) =>
     answer.kind === "range" ? printable({ ...answer, kvs: answer.kvs.map(storedRecord) }) : null,

@@ -22,7 +22,10 @@ export interface QueryOptions extends GetOptions {
 
 const QUERY_OPTIONS = [...REQUEST_OPTIONS, "waitMs"];
 
-/** A longer wait takes several requests, so that a lost one is noticed. */
+/**
+ * The longest wait in one request. A longer `waitMs` is split into several requests, so that a lost
+ * request is noticed.
+ */
 const LONG_POLL_MAX_MS = 30_000;
 
 export async function queryApplication(
@@ -49,7 +52,8 @@ export async function queryApplication(
     const request = queryRequest(calls, bytes, readMode, () =>
       Math.min(leftMs(), LONG_POLL_MAX_MS),
     );
-    // Waiters must not use up the client's limit of requests in flight.
+    // Long polls bypass the client's limit on requests in flight, because they could otherwise use
+    // it up.
     ({ answer } = await calls.callUnthrottled(
       { timeoutMs: leftMs() + effectiveTimeoutMs(limits), signal: limits.signal },
       { ...request, attemptBaseMs: effectiveTimeoutMs(limits) },
@@ -78,7 +82,7 @@ function queryRequest(
     }),
     read: (reply) => {
       if (reply.type !== "QueryReply") return null;
-      calls.saw(reply.revision);
+      calls.observeRevision(reply.revision);
       nodes.lineage.sawApplicationAt(reply.appliedIndex);
       return { answer: reply.answer?.slice() ?? null };
     },

@@ -80,7 +80,8 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
       first: this.revision === 0 ? null : this.revision,
       limits: { ...limits, signal },
     });
-    // A failure surfaces only after the program has consumed the previous part.
+    // Avoid an unhandled rejection: this promise is awaited only after the program has consumed the
+    // previous part.
     part.catch(() => undefined);
     return part;
   }
@@ -110,7 +111,7 @@ export function readPart(
       minRevision: first ?? calls.revision,
     }),
     read: (reply) => {
-      calls.saw(reply.revision);
+      calls.observeRevision(reply.revision);
       return reply;
     },
   });

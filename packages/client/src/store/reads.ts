@@ -60,7 +60,7 @@ export class Reads {
   readonly #readGet = (reply: ClientReply): ValueResult | null => {
     if (reply.type !== "GetReply") return null;
     const { found, revision, appliedIndex, ageMs } = reply;
-    this.#calls.saw(revision);
+    this.#calls.observeRevision(revision);
     return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
   };
 

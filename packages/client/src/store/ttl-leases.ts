@@ -15,7 +15,10 @@ import { uptimeGapMs, SUSPENSION_MIN_MS } from "./lease.ts";
 import { newLeaseId } from "./lease-calls.ts";
 
 const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
-/** Below the cluster's maximum lease TTL, even after rounding up to the end of an expiry window. */
+/**
+ * The maximum TTL of a key. It leaves a margin below the cluster's maximum lease TTL, because
+ * expiry times are rounded up.
+ */
 const TTL_MAX_MS = 8e12;
 /**
  * Keys that expire in the same time window share a lease, so a key outlives its TTL by at most one
@@ -116,7 +119,10 @@ export class TtlLeases {
     }
   }
 
-  /** Windows lie on a grid whose width doubles with the TTL, so that varying TTLs share them too. */
+  /**
+   * The expiry window for a key that is put now. Window widths are `WINDOW_MIN_MS` times a power of
+   * two, and windows end at multiples of their width, so keys with different TTLs can share one.
+   */
   #windowFor(ttlMs: number): WindowId {
     const doublings = Math.floor(Math.log2((ttlMs * WINDOW_FRACTION) / WINDOW_MIN_MS));
     const widthMs = WINDOW_MIN_MS * 2 ** Math.max(0, doublings);
@@ -203,9 +209,9 @@ export class TtlLeases {
 }
 
 /**
- * Whether a write had no effect because its lease has ended, is full, or is not this user's to use: it
- * has a key that the user may no longer write, or the credentials have changed. Retrying any other
- * refusal would only use up leases.
+ * Whether a write had no effect because its lease has ended, is full, or may not be used by this
+ * user. The last happens if the lease has a key that the user may no longer write, or if the
+ * credentials have changed. Only these errors are worth a retry with a new lease.
  */
 export function isLeaseRefused(error: unknown): boolean {
   if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;

@@ -2,7 +2,7 @@ import { ConnectionError, type Deferred, deferred, type StackTimer } from "@quor
 import { type ClientReply, type KeyRange, REQUEST_ERRORS } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
-import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
 import { retryAfterDenial, DENIED_MAX_MS } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
@@ -23,7 +23,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 const UNREAD_MAX_BYTES: number = 1024 * 1024;
 const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
-/** For this long, a watch avoids the node that it has just lost. */
+/** After a node stops serving a watch, the watch avoids that node for this long. */
 const AVOID_MS = 1000;
 
 const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "noDelete"].concat(
@@ -49,8 +49,8 @@ export interface ClientWatchOptions extends KeyRange {
   /** Whether `permissionDenied` ends the watch without a retry. */
   readonly endsOnPermissionDenied: boolean;
   /**
-   * How long an opened watch keeps retrying after other denials (authentication or permission
-   * errors).
+   * How long an opened watch keeps retrying after an authentication or permission error, unless
+   * `endsOnPermissionDenied` ends it at once.
    */
   readonly deniedMaxMs: number;
   readonly onConnect: (revision: number) => void;
@@ -59,8 +59,8 @@ export interface ClientWatchOptions extends KeyRange {
   readonly signal: AbortSignal | null;
 }
 
-/** A {@link Watch} that fails over to another node whenever it loses its own. */
-class ClientWatch implements Watch, ClientPart, ServedWatch {
+/** A {@link Watch} that fails over to another node whenever its current node stops serving it. */
+class ClientWatch implements Watch, ClientResource, ServedWatch {
   readonly opened: Promise<number>;
   readonly #opening: Deferred<number> = deferred<number>();
   readonly #calls: ClientCalls;
@@ -79,13 +79,17 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   /** Fires when the watch has been without a node for too long. */
   #deadline: StackTimer | null = null;
   #failedEndpoint: string | null = null;
-  /** The latest denial since a node last served the watch, and when the first one came. */
+  /**
+   * The latest authentication or permission error, and the time of the first one. Reset when a node
+   * serves the watch again.
+   */
   #denial: { readonly error: RequestError; readonly sinceMs: number } | null = null;
   #hasOpened = false;
   #retryCount = 0;
   #readRevision = 0;
   /** The stream was closed in the middle of a revision, which will be sent again from its start. */
   #wasClosedMidRevision = false;
+  /** This watch's share of `SharedWatchState.unreadBytes`. */
   #countedBytes = 0;
   #hasEnded = false;
 
@@ -104,8 +108,8 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     calls.add(this);
     calls.context.members.start();
     addAbortListener(options.signal, this.#onAbort);
-    const unreported = calls.takeUnreported();
-    if (unreported !== null) this.end(unreported);
+    const unreportedError = calls.takeUnreported();
+    if (unreportedError !== null) this.end(unreportedError);
     else if (options.signal?.aborted === true) this.#onAbort();
     else this.#findNode();
   }
@@ -151,10 +155,14 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#finish(error);
   }
 
-  leaveNode(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void {
+  leaveNode(
+    endpoint: string,
+    why: AnswerError | ConnectionError,
+    betterEndpoint: string | null,
+  ): void {
     if (this.#stream === null || this.#endpoint !== endpoint) return;
     this.#closeStream();
-    this.#onNodeLost(why, better);
+    this.#onNodeLost(why, betterEndpoint);
   }
 
   #finish(error: RequestError | null): void {
@@ -181,7 +189,8 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     const { nodes, search, platform } = this.#calls.context;
     this.#stopSearching = null;
     this.#startDeadline();
-    // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
+    // After a failure, choose a node that has a leader: a node without one may be partitioned or
+    // removed.
     const watched = this.#shared.nodes;
     const preferred = this.#options.prefersLeader ? nodes.leader : watched.findNodeWatching(this);
     const connected =
@@ -200,9 +209,9 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     let stopSearch = find(this.#failedEndpoint);
     // The lost node may have restarted, and be the only reachable one that has a leader.
     const avoidTimer = platform.stack.after(AVOID_MS, () => {
-      const stopNarrowSearch = stopSearch;
+      const stopPreviousSearch = stopSearch;
       stopSearch = find(null);
-      stopNarrowSearch();
+      stopPreviousSearch();
     });
     this.#stopSearching = () => {
       avoidTimer.cancel();
@@ -233,7 +242,7 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
       case "WatchCreated":
         this.#onCreated(reply.startRevision);
         this.#options.onConnect(reply.revision);
-        this.#calls.saw(reply.revision);
+        this.#calls.observeRevision(reply.revision);
         if (this.#options.progressNotify) this.#shared.nodes.probeIfDue(this.#endpoint, this);
         break;
       case "WatchEvents":
@@ -246,7 +255,7 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
           break;
         }
         this.#collector.add(reply);
-        this.#calls.saw(reply.revision);
+        this.#calls.observeRevision(reply.revision);
         this.#updateUnreadBytes();
         break;
       case "ErrorReply":
@@ -303,8 +312,8 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#stopSearching = retryAfterDenial(context, () => this.#findNode());
   }
 
-  /** @param next the node to use instead. Null: search for one. */
-  #onNodeLost(error: ConnectionError | AnswerError, next: string | null = null): void {
+  /** @param nextEndpoint the node to use instead. Null: search for one. */
+  #onNodeLost(error: ConnectionError | AnswerError, nextEndpoint: string | null = null): void {
     const { nodes, platform } = this.#calls.context;
     this.#onStreamEnded();
     this.#failedEndpoint = this.#endpoint;
@@ -317,8 +326,8 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     const pauseMs = retryPauseMs(this.#retryCount, platform.random());
     const pause = platform.stack.after(pauseMs, () => {
       this.#startDeadline();
-      if (next === null) this.#findNode();
-      else this.#open(next);
+      if (nextEndpoint === null) this.#findNode();
+      else this.#open(nextEndpoint);
     });
     this.#stopSearching = () => pause.cancel();
   }
@@ -359,8 +368,8 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   /** Backpressure. A reader that is waiting always gets the next change, however large. */
   #hasCapacity(): boolean {
     if (this.#queue.isAwaited) return true;
-    const isOwnFull = this.#countedBytes >= UNREAD_MAX_BYTES;
-    return !isOwnFull && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES;
+    const isWatchFull = this.#countedBytes >= UNREAD_MAX_BYTES;
+    return !isWatchFull && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES;
   }
 
   /** Whether the program has read enough for the stream to be reopened. */
@@ -368,8 +377,8 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     if (this.#hasEnded) return false;
     if (this.#queue.isEmpty) return true;
     if (this.#wasClosedMidRevision) return false;
-    const isOwnLow = this.#countedBytes < UNREAD_MAX_BYTES / 2;
-    return isOwnLow && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES / 2;
+    const isWatchBelowHalf = this.#countedBytes < UNREAD_MAX_BYTES / 2;
+    return isWatchBelowHalf && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES / 2;
   }
 
   #updateUnreadBytes(): void {

@@ -12,16 +12,19 @@ const PROBE_INTERVAL_MS = 2000;
  * election or a blocked event loop can cause it.
  */
 const MISSES_MAX = 2;
-/** A node that is less than this behind another keeps its watches. */
+/** Watches leave a lagging node only if it is at least this far behind another node. */
 const LAG_MIN_MS = 1000;
-/** A comparison takes two intervals: one for the other nodes' revisions, one for the node's own. */
+/**
+ * Comparing a node with the others takes two probe intervals: the first fetches their revisions,
+ * and the second fetches the node's revision.
+ */
 const COMPARISON_ROUNDS = 2;
 /** For this long, new watches prefer other nodes to one that has lagged. */
 const AVOID_LAGGARD_MS = 60_000;
 
 /** A reply older than this says nothing about how its node is doing now. */
 const REPLY_MAX_AGE_MS = 5000;
-/** A probe only counts the key, because its value may be large. */
+/** A probe is a count-only read of one key, which avoids fetching a possibly large value. */
 const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key" | "minRevision"> = {
   rangeEnd: new Uint8Array(0),
   revision: 0,
@@ -43,10 +46,14 @@ export interface ServedWatch {
   /** The start of its range: a key that the client is permitted to read. */
   readonly firstKey: Uint8Array;
   /**
-   * Moves the watch off a node that lags behind the cluster. `better` is a node that does not, if
-   * any is known.
+   * Moves the watch off a node that lags behind the cluster. `betterEndpoint` is a node that does
+   * not lag, if any is known.
    */
-  leaveNode(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void;
+  leaveNode(
+    endpoint: string,
+    why: AnswerError | ConnectionError,
+    betterEndpoint: string | null,
+  ): void;
 }
 
 interface WatchedNode {
@@ -95,8 +102,8 @@ export class WatchedNodes {
   }
 
   /**
-   * A responsive node that already serves a watch from the same key, if any. It sends both watches
-   * the same events in one message, which the client decodes once.
+   * A responsive node that already serves a watch with the same start key, if any. Such a node
+   * sends the events for both watches in one message, which the client decodes once.
    */
   findNodeWatching({ firstKey }: ServedWatch): string | null {
     const key = toLatin1(firstKey);
@@ -164,11 +171,11 @@ export class WatchedNodes {
     node.misses = hasEvents || isReceiving || isCaughtUp ? 0 : node.misses + 1;
     node.comparisons = isCaughtUp ? Math.max(0, node.comparisons - 1) : COMPARISON_ROUNDS;
     if (node.misses >= MISSES_MAX) {
-      const better = this.#probes.bestOther(endpoint, 0)?.endpoint ?? null;
-      const areAllSlow = better === null && hasLeader && this.#reachesOtherNode(endpoint);
+      const betterEndpoint = this.#probes.bestOther(endpoint, 0)?.endpoint ?? null;
+      const areAllSlow = betterEndpoint === null && hasLeader && this.#reachesOtherNode(endpoint);
       if (!areAllSlow) {
         const message = `it has not caught up with the cluster for ${MISSES_MAX * PROBE_INTERVAL_MS} ms`;
-        this.#moveWatches(endpoint, node, message, better);
+        this.#moveWatches(endpoint, node, message, betterEndpoint);
         return;
       }
     }
@@ -178,8 +185,8 @@ export class WatchedNodes {
   #probe(endpoint: string, node: WatchedNode): void {
     const [watch] = node.watches;
     const key = watch?.firstKey ?? Uint8Array.of(0);
-    const probed = node.comparisons > 0 ? this.#context.nodes.endpoints : [endpoint];
-    for (const one of probed) this.#probes.send(one, key);
+    const targets = node.comparisons > 0 ? this.#context.nodes.endpoints : [endpoint];
+    for (const target of targets) this.#probes.send(target, key);
     if (node.comparisons > 0) node.status ??= this.#compare(endpoint, node);
   }
 
@@ -210,19 +217,24 @@ export class WatchedNodes {
 
   #reachesOtherNode(endpoint: string): boolean {
     const { nodes } = this.#context;
-    const own = nodes.nodeIdAt(endpoint);
+    const nodeId = nodes.nodeIdAt(endpoint);
     return nodes.endpoints.some((other) => {
       const { isConnected, mismatch } = nodes.link(other);
-      return isConnected && mismatch === null && nodes.nodeIdAt(other) !== own;
+      return isConnected && mismatch === null && nodes.nodeIdAt(other) !== nodeId;
     });
   }
 
-  #moveWatches(endpoint: string, node: WatchedNode, message: string, better: string | null): void {
+  #moveWatches(
+    endpoint: string,
+    node: WatchedNode,
+    message: string,
+    betterEndpoint: string | null,
+  ): void {
     const untilMs = this.#context.platform.stack.nowMs() + AVOID_LAGGARD_MS;
-    if (better !== null) this.#laggard = { endpoint, untilMs };
+    if (betterEndpoint !== null) this.#laggard = { endpoint, untilMs };
     const why =
       node.refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
-    for (const watch of node.watches) watch.leaveNode(endpoint, why, better);
+    for (const watch of node.watches) watch.leaveNode(endpoint, why, betterEndpoint);
   }
 }
 
@@ -262,7 +274,7 @@ class NodeProbes {
   send(endpoint: string, key: Uint8Array): void {
     if (this.#inFlight.has(endpoint)) return;
     const { nodes, platform } = this.#context;
-    const sent = readClock(platform);
+    const sentAt = readClock(platform);
     // `minRevision` keeps a cluster that was rolled back from confirming a mirror as current, when
     // the mirror holds revisions that the cluster has lost.
     const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.revision };
@@ -276,7 +288,7 @@ class NodeProbes {
           const { revision } = reply;
           const receivedMs = platform.stack.nowMs();
           this.#replies = [...this.#recent(), { endpoint, revision, receivedMs }];
-          Confirmations.of(nodes.lineage).add(sent, revision);
+          Confirmations.of(nodes.lineage).add(sentAt, revision);
         },
         // The watches get their own failure notifications.
         onFailure: () => this.#inFlight.delete(endpoint),
@@ -287,10 +299,13 @@ class NodeProbes {
   /** Whether `endpoint` has replied within the last `withinMs`. */
   hasReplied(endpoint: string, withinMs: number): boolean {
     const sinceMs = this.#context.platform.stack.nowMs() - withinMs;
-    return this.#replies.some((one) => one.endpoint === endpoint && one.receivedMs > sinceMs);
+    return this.#replies.some((reply) => reply.endpoint === endpoint && reply.receivedMs > sinceMs);
   }
 
-  /** Of the recent replies of other nodes that are at least `minAgeMs` old, the most advanced. */
+  /**
+   * The recent reply with the highest revision that is from another node and at least `minAgeMs`
+   * old.
+   */
   bestOther(endpoint: string, minAgeMs: number): ProbeReply | null {
     const untilMs = this.#context.platform.stack.nowMs() - minAgeMs;
     let best: ProbeReply | null = null;

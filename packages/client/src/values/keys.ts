@@ -29,7 +29,7 @@ const EXPECTED = "a key, { prefix }, or { from, to }";
 
 const SELECTORS = ["prefix", "from", "to"];
 const SELECTOR_ADVICE = "select the keys with { prefix } or { from, to } as the first argument";
-/** Options that change the result of a call with a selection. */
+/** Call options that would be silently ignored if they were put into the key selection by mistake. */
 const OPTIONS = [
   ["limit", "revision", "keysOnly", "countOnly", "order", "sortBy", "consistency"],
   ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"],
@@ -37,7 +37,8 @@ const OPTIONS = [
 ].flat();
 
 /**
- * @param options the options of the same call, with which the selection is easily mixed up.
+ * Validates a key selection and converts it to a range.
+ * @param options the call's options, checked for selection fields that were put there by mistake.
  * @throws RequestError `invalid` or `tooLarge`.
  */
 export function keysArgument(keys: unknown, options?: unknown): KeyRange {
@@ -61,7 +62,10 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   return Buffer.compare(key, rangeEnd) < 0 ? withLegalBounds({ key, rangeEnd }) : EMPTY_RANGE;
 }
 
-/** The key of a call on one key. `rangeMethod` names the method that takes a selection instead. */
+/**
+ * Validates the key of a single-key method. If it is a selection of several keys, the error
+ * recommends `rangeMethod`.
+ */
 export function oneKeyArgument(key: unknown, rangeMethod: string): Uint8Array {
   if (!isSelection(key) || !SELECTORS.some((name) => name in key)) return keyArgument(key);
   throw invalidArgument("key", key, `one key (for several, call ${rangeMethod})`);

@@ -27,13 +27,14 @@ export interface StoredRecord extends StoredValue, KeyRecord {
 const CHEAP_COPY_MAX_BYTES = 64;
 
 /** Whether a program has asked for the bytes of any value that one watch delivered. */
-export interface ValueUse {
+export interface ValueAccess {
   wantsBytes: boolean;
 }
 
 /** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
 class CopiedRecord implements StoredRecord {
-  // Only declared, so that the constructor decides what kind of property `value` is.
+  // `declare` emits no field, so the constructor can define `value` as either a data property or a
+  // getter.
   declare readonly key: Uint8Array;
   declare readonly value: Uint8Array;
   declare readonly createRevision: number;
@@ -43,14 +44,14 @@ class CopiedRecord implements StoredRecord {
   /** The value's bytes, shared with other records. Null once reading `value` has copied them. */
   #sharedValue: Uint8Array | null = null;
   #copiedValue: Uint8Array | null = null;
-  readonly #use: ValueUse | null;
+  readonly #valueAccess: ValueAccess | null;
 
   /** An own, enumerable property, so that the record is compared and cloned like any other. */
   static readonly #COPY_ON_ACCESS: PropertyDescriptor = {
     enumerable: true,
     configurable: true,
     get(this: CopiedRecord) {
-      if (this.#use !== null) this.#use.wantsBytes = true;
+      if (this.#valueAccess !== null) this.#valueAccess.wantsBytes = true;
       if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
       this.#sharedValue = null;
       return this.#copiedValue;
@@ -61,11 +62,11 @@ class CopiedRecord implements StoredRecord {
     },
   };
 
-  /** With `use`, the copy of the value is deferred. */
-  constructor(record: KeyRecord, use: ValueUse | null) {
-    this.#use = use;
+  /** If `valueAccess` is not null, the value is copied only when it is first read. */
+  constructor(record: KeyRecord, valueAccess: ValueAccess | null) {
+    this.#valueAccess = valueAccess;
     this.key = new Uint8Array(record.key);
-    if (use !== null) {
+    if (valueAccess !== null) {
       this.#sharedValue = record.value;
       Object.defineProperty(this, "value", CopiedRecord.#COPY_ON_ACCESS);
     } else {
@@ -108,9 +109,9 @@ export function storedRecord(record: KeyRecord): StoredRecord {
  * program has read one `value`, later records are copied eagerly, because it will probably read
  * those too.
  */
-export function lazilyCopiedRecord(record: KeyRecord, use: ValueUse): StoredRecord {
-  const isDeferred = !use.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
-  return new CopiedRecord(record, isDeferred ? use : null);
+export function lazilyCopiedRecord(record: KeyRecord, valueAccess: ValueAccess): StoredRecord {
+  const isDeferred = !valueAccess.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
+  return new CopiedRecord(record, isDeferred ? valueAccess : null);
 }
 
 /**

@@ -20,8 +20,8 @@ import {
 } from "@quorate/wire/backup";
 
 /**
- * An archive's target, read-only. The folder `..` is the one that contains it. An object that cannot
- * be read fails with a BackupError.
+ * Read-only access to the storage location (target) of an archive. The folder `..` is the target's
+ * parent. Reading an unreadable object throws a BackupError.
  */
 export interface ArchiveSource extends ArchiveLister {
   /** The last part of the target's path. */
@@ -61,30 +61,30 @@ export async function findLineages(
   const hasParts = entries.some(({ name }) => name === "full" || name === "log");
   const lineage = hasHead || hasParts ? await readLineage(source, folder, hasHead) : null;
   if (lineage !== null) return [lineage];
-  const found: Lineage[] = [];
+  const lineages: Lineage[] = [];
   for (const { name, isFolder } of depth === 0 ? [] : entries) {
     if (!isFolder || !isIdentifier(name)) continue;
-    found.push(...(await findLineages(source, inFolder(folder, name), depth - 1)));
+    lineages.push(...(await findLineages(source, inFolder(folder, name), depth - 1)));
   }
-  return found;
+  return lineages;
 }
 
 /** The lineages that came after `lineage` through restores, recoveries and forks, newest first. */
-export function successorsOf(lineage: Lineage, all: readonly Lineage[]): Lineage[] {
-  const found = new Set([lineage]);
+export function successorsOf(lineage: Lineage, allLineages: readonly Lineage[]): Lineage[] {
+  const successors = new Set([lineage]);
   // A lineage lists only its last few predecessors, so compute the transitive closure. The loop
   // also visits the lineages that it adds.
-  for (const earlier of found) {
+  for (const earlier of successors) {
     const { origin, fork } = parseLineageName(earlier.name);
-    for (const other of all) {
+    for (const other of allLineages) {
       const parsed = parseLineageName(other.name);
       if (parsed.origin === origin ? parsed.fork > fork : other.replaces.includes(origin)) {
-        found.add(other);
+        successors.add(other);
       }
     }
   }
-  found.delete(lineage);
-  return [...found].toSorted((left, right) => right.end.revision - left.end.revision);
+  successors.delete(lineage);
+  return [...successors].toSorted((left, right) => right.end.revision - left.end.revision);
 }
 
 export function maxPoint(points: readonly ArchivePoint[]): ArchivePoint {
@@ -94,7 +94,7 @@ export function maxPoint(points: readonly ArchivePoint[]): ArchivePoint {
   };
 }
 
-/** Describes a part that failed its checks. Throws other errors. */
+/** Describes an archive object that failed verification with a BackupError. Rethrows other errors. */
 export function toProblem(name: string, index: LogIndex, error: unknown): ArchiveProblem {
   if (!(error instanceof BackupError)) throw error;
   return { name, index, what: error.message };
@@ -115,15 +115,15 @@ async function readLineage(
   const groups = await listGroups(source, folder);
   if (!hasHead && fullBackups.length === 0 && groups.length === 0) return null;
   const ends = [maxPoint(fullBackups), ...("what" in head ? [] : [head])];
-  // Check the last three groups of segments: a paused archiver may have begun the last group
-  // although its successor had already archived further.
+  // Check the last three groups of segments, because the last group may not reach furthest: a
+  // stalled archiver may have created it after its replacement had already archived later entries.
   for (const group of groups.slice(-3)) {
     ends.push(maxPoint(await listSegments(source, folder, group)));
   }
-  const parts = { folder, head, fullBackups, end: maxPoint(ends) };
-  if (!("what" in head)) return { ...parts, name: head.history, replaces: head.replaces };
+  const commonFields = { folder, head, fullBackups, end: maxPoint(ends) };
+  if (!("what" in head)) return { ...commonFields, name: head.history, replaces: head.replaces };
   const name = folder === "" ? source.rootName : baseName(folder);
-  return { ...parts, name, replaces: await readReplacedOrigins(source, fullBackups.at(-1)) };
+  return { ...commonFields, name, replaces: await readReplacedOrigins(source, fullBackups.at(-1)) };
 }
 
 async function readHead(
@@ -148,11 +148,11 @@ async function readHead(
 
 async function readReplacedOrigins(
   source: ArchiveSource,
-  full: ArchivePart | undefined,
+  fullBackup: ArchivePart | undefined,
 ): Promise<readonly OriginId[]> {
   const decoder = new BackupDecoder();
   try {
-    for await (const chunk of full === undefined ? [] : source.stream(full.name)) {
+    for await (const chunk of fullBackup === undefined ? [] : source.stream(fullBackup.name)) {
       decoder.write(chunk);
       if (decoder.header !== null) return decoder.header.replaces;
     }

@@ -31,13 +31,13 @@ const AHEAD_BYTES = 16 * 1024 * 1024;
 export async function readFullBackup(
   source: ArchiveSource,
   lineage: Lineage,
-  full: ArchivePart,
+  fullBackup: ArchivePart,
   restorer: KvRestorer,
 ): Promise<BackupHeader | ArchiveProblem> {
   const decoder = new BackupDecoder((content) => restorer.write(content));
   try {
     let hasData = false;
-    for await (const chunk of source.stream(full.name)) {
+    for await (const chunk of source.stream(fullBackup.name)) {
       hasData = true;
       decoder.write(chunk);
     }
@@ -46,17 +46,17 @@ export async function readFullBackup(
     if (header.origin !== parseLineageName(lineage.name).origin) {
       throw damaged(`it belongs to the lineage ${header.origin}`);
     }
-    checkName(full, header);
+    checkName(fullBackup, header);
     finishBackupContent(restorer, header);
     return header;
   } catch (error) {
-    return toProblem(full.name, full.index, error);
+    return toProblem(fullBackup.name, fullBackup.index, error);
   }
 }
 
 /**
- * Yields the segments that continue the log after `index`, each beginning at or before the end of
- * the last. If the log breaks off before the end of the lineage, the last item says why.
+ * Yields the segments that continue the log after `index` without a gap. They may overlap. If the
+ * log breaks off before the end of the lineage, the last item says why.
  */
 export async function* readLog(
   source: ArchiveSource,
@@ -64,14 +64,18 @@ export async function* readLog(
   index: LogIndex,
 ): AsyncGenerator<(Segment & { readonly name: string }) | ArchiveProblem> {
   let reachedIndex = index;
-  let afterGap: ListedSegment | null = null;
+  let segmentAfterGap: ListedSegment | null = null;
   // After a gap, list once more: a listing that runs during writes may show a segment without the
   // one before it.
-  for (let listings = 0; listings === 0 || (listings === 1 && afterGap !== null); listings += 1) {
-    afterGap = null;
+  for (
+    let listings = 0;
+    listings === 0 || (listings === 1 && segmentAfterGap !== null);
+    listings += 1
+  ) {
+    segmentAfterGap = null;
     for await (const [listed, bytes] of readAhead(source, listLog(source, lineage, reachedIndex))) {
       if (listed.firstIndex > reachedIndex + 1) {
-        afterGap = listed;
+        segmentAfterGap = listed;
         break;
       }
       const segment = await checkSegment(lineage, listed, bytes, reachedIndex);
@@ -81,20 +85,27 @@ export async function* readLog(
     }
   }
   const { head, folder } = lineage;
-  const last = afterGap === null ? ("what" in head ? 0 : head.index) : afterGap.firstIndex - 1;
-  if (last <= reachedIndex) return;
+  const lastMissingIndex =
+    segmentAfterGap === null ? ("what" in head ? 0 : head.index) : segmentAfterGap.firstIndex - 1;
+  if (lastMissingIndex <= reachedIndex) return;
   const next =
-    afterGap === null
+    segmentAfterGap === null
       ? null
-      : await checkSegment(lineage, afterGap, source.get(afterGap.name), reachedIndex);
+      : await checkSegment(
+          lineage,
+          segmentAfterGap,
+          source.get(segmentAfterGap.name),
+          reachedIndex,
+        );
   // The next stored object's `previousIndex` tells whether the missing entries were lost from the
   // archive, or were never archived.
   const nextHeader = next === null ? head : "what" in next ? next : next.header;
-  const lastLost = "what" in nextHeader ? last : Math.min(last, nextHeader.previousIndex);
-  const isGap = lastLost <= reachedIndex;
+  const lastLostIndex =
+    "what" in nextHeader ? lastMissingIndex : Math.min(lastMissingIndex, nextHeader.previousIndex);
+  const isGap = lastLostIndex <= reachedIndex;
   const what = isGap
-    ? `the log entries ${reachedIndex + 1} to ${last} were never archived, because the cluster had already dropped them`
-    : `the segments with the log entries ${reachedIndex + 1} to ${lastLost} are missing`;
+    ? `the log entries ${reachedIndex + 1} to ${lastMissingIndex} were never archived, because the cluster had already dropped them`
+    : `the segments with the log entries ${reachedIndex + 1} to ${lastLostIndex} are missing`;
   yield { name: inFolder(folder, "log"), what, index: reachedIndex, isGap };
 }
 
@@ -110,7 +121,10 @@ export async function* readIntact(
   }
 }
 
-/** The first entry after `index` that the lineage had and no listed segment has, or null. */
+/**
+ * The index of the first entry after `index` that once existed but is in no listed segment. Null if
+ * none is missing.
+ */
 export async function firstMissingIndex(
   source: ArchiveSource,
   lineage: Lineage,
@@ -134,25 +148,29 @@ async function* listLog(
   index: LogIndex,
 ): AsyncGenerator<ListedSegment> {
   const groups = await listGroups(source, folder);
-  // Start two groups early: a paused archiver may have begun a group of segments in the middle of
-  // its successor's group.
+  // Start two groups of segments early, because groups can overlap: a stalled archiver may have
+  // started a group within the range that its replacement had already written.
   const first = Math.max(0, groups.findLastIndex((group) => group <= index + 1) - 2);
   let reachedIndex = index;
-  let afterGap: ListedSegment | null = null;
+  let segmentAfterGap: ListedSegment | null = null;
   for (const group of groups.slice(first)) {
-    if (afterGap !== null && group > afterGap.firstIndex) break;
+    if (segmentAfterGap !== null && group > segmentAfterGap.firstIndex) break;
     for (const segment of await listSegments(source, folder, group)) {
       if (segment.index <= reachedIndex) continue;
       if (segment.firstIndex > reachedIndex + 1) {
-        if (segment.firstIndex < (afterGap?.firstIndex ?? Infinity)) afterGap = segment;
+        if (segment.firstIndex < (segmentAfterGap?.firstIndex ?? Infinity)) {
+          segmentAfterGap = segment;
+        }
         break;
       }
       yield segment;
       reachedIndex = segment.index;
-      if (afterGap !== null && afterGap.firstIndex <= reachedIndex + 1) afterGap = null;
+      if (segmentAfterGap !== null && segmentAfterGap.firstIndex <= reachedIndex + 1) {
+        segmentAfterGap = null;
+      }
     }
   }
-  if (afterGap !== null) yield afterGap;
+  if (segmentAfterGap !== null) yield segmentAfterGap;
 }
 
 async function* readAhead(
@@ -165,7 +183,7 @@ async function* readAhead(
     queue.reduce((sum, [{ sizeBytes }]) => sum + sizeBytes, 0) >= AHEAD_BYTES;
   for await (const segment of segments) {
     const reading = source.get(segment.name);
-    // A failure counts only if the replay gets that far.
+    // Avoid an unhandled rejection. A failed read matters only if the replay reaches this segment.
     reading.catch(() => undefined);
     queue.push([segment, reading]);
     while (isFull()) yield* queue.splice(0, 1);
@@ -200,7 +218,16 @@ async function checkSegment(
   }
 }
 
-function checkName(named: ArchivePosition, { index, revision, timeMs }: ArchivePosition): void {
-  if (named.index === index && named.revision === revision && named.timeMs === timeMs) return;
+function checkName(
+  positionInName: ArchivePosition,
+  { index, revision, timeMs }: ArchivePosition,
+): void {
+  if (
+    positionInName.index === index &&
+    positionInName.revision === revision &&
+    positionInName.timeMs === timeMs
+  ) {
+    return;
+  }
   throw damaged(`its contents do not match its name: they end at index ${index}`);
 }

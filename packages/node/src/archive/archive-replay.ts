@@ -19,7 +19,7 @@ import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.t
 
 /**
  * A store that was loaded from a full backup, and applies the archived log as the members did. It
- * reads no clock, so the same parts and goal always give the same bytes.
+ * reads no clock, so the same archive and target revision or time always give the same bytes.
  */
 export class ArchiveReplay {
   /** Whether an entry on either side of the stopping point has no timestamp. */
@@ -32,15 +32,21 @@ export class ArchiveReplay {
   readonly store: KvStateMachine;
   /** When the keys in the full backup last changed. This replay cannot restore an earlier time. */
   readonly earliestMs: number;
-  /** A time at which the cluster had the keys of the full backup, near to when that was taken. */
+  /**
+   * A time at which the cluster's keys matched the full backup. It is close to the time when the
+   * backup was taken.
+   */
   startMs: number;
   /** The timestamp of the last applied command, or `earliestMs` before the first. */
   stampMs: number;
   readonly #source: ArchiveSource;
   readonly #lineage: Lineage;
   readonly #base: BackupHeader;
-  #last: Pick<BackupHeader, "index" | "term" | "timeMs">;
-  /** The highest time of a change of keys or users, because clocks may go back. */
+  #lastApplied: Pick<BackupHeader, "index" | "term" | "timeMs">;
+  /**
+   * The highest timestamp among the applied changes to keys or users. It need not belong to the
+   * last change, because clocks may go back.
+   */
   #latestMs = 0;
   #accessKnownUntilMs: number;
   /**
@@ -54,10 +60,10 @@ export class ArchiveReplay {
   static async load(
     source: ArchiveSource,
     lineage: Lineage,
-    full: ArchivePart,
+    fullBackup: ArchivePart,
   ): Promise<ArchiveReplay | ArchiveProblem> {
     const store = new KvStateMachine();
-    const base = await readFullBackup(source, lineage, full, store.restore() as KvRestorer);
+    const base = await readFullBackup(source, lineage, fullBackup, store.restore() as KvRestorer);
     return "what" in base ? base : new ArchiveReplay(source, lineage, store, base);
   }
 
@@ -78,7 +84,7 @@ export class ArchiveReplay {
     this.stampMs = this.earliestMs;
     this.startMs = base.timeMs;
     this.#capStartTime("what" in head ? Infinity : head.timeMs);
-    this.#last = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
+    this.#lastApplied = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
     this.#accessKnownUntilMs = base.timeMs;
     this.#hashedPosition = this.reached;
     this.#confirmedPosition = this.reached;
@@ -88,26 +94,29 @@ export class ArchiveReplay {
   get reached(): ArchivePosition {
     if (this.#hasDiverged) return this.#confirmedPosition;
     const timeMs = Math.max(this.startMs, this.#latestMs, this.stampMs);
-    return { index: this.#last.index, revision: this.store.revision, timeMs };
+    return { index: this.#lastApplied.index, revision: this.store.revision, timeMs };
   }
 
   /**
-   * Applies entries until the store has the goal's revision, or the next entry is after its time.
-   * Those up to `earlierIndex` count as before that time.
-   * Returns `end` if the log ends intact before that. Call it once.
+   * Applies entries until the store reaches `goal.revision`, or the next entry is later than
+   * `goal.timeMs`. Entries up to `earlierIndex` are applied whatever their timestamps. Returns
+   * `end` if the log ends intact before the goal. Call it once.
    */
   async run(
     goal: ArchiveGoal & { readonly earlierIndex?: LogIndex },
   ): Promise<"goal" | "end" | ArchiveProblem> {
     const { revision = Infinity, timeMs = Infinity, earlierIndex = 0 } = goal;
-    this.#last = { ...this.#last, timeMs: Math.min(this.#last.timeMs, timeMs) };
+    this.#lastApplied = {
+      ...this.#lastApplied,
+      timeMs: Math.min(this.#lastApplied.timeMs, timeMs),
+    };
     const { store } = this;
     if (store.revision >= revision) return "goal";
     store.stopAt(revision);
-    for await (const segment of readLog(this.#source, this.#lineage, this.#last.index)) {
+    for await (const segment of readLog(this.#source, this.#lineage, this.#lastApplied.index)) {
       if ("what" in segment) return segment;
       for (const { entry, timeMs: atMs, isApproximate } of timedEntries(segment)) {
-        if (entry.index <= this.#last.index) continue;
+        if (entry.index <= this.#lastApplied.index) continue;
         if (atMs !== null) {
           this.#capStartTime(atMs - 1);
           if (atMs > timeMs && entry.index > earlierIndex) {
@@ -131,7 +140,7 @@ export class ArchiveReplay {
   /** The state as a backup file. */
   *backup(): Generator<Uint8Array> {
     const { clusterId, origin, replaces, node } = this.#base;
-    const { index, term, timeMs } = this.#last;
+    const { index, term, timeMs } = this.#lastApplied;
     const point = { clusterId, origin, replaces, node, index, term, timeMs, isStale: false };
     const header = { ...point, accessKnownUntilMs: this.#accessKnownUntilMs };
     const stream = new BackupStream(this.store, header);
@@ -152,18 +161,18 @@ export class ArchiveReplay {
     // Avoid approximate times where possible, so that the resulting backup does not depend on how
     // the log was cut into segments.
     const keepsTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
-    const timeMs = keepsTime ? this.#last.timeMs : atMs;
+    const timeMs = keepsTime ? this.#lastApplied.timeMs : atMs;
     const { access, revision } = store;
     const result = entry.kind === "command" ? applyTo(store, entry) : null;
-    // A node frees compacted history when it is idle, which a replay never is.
+    // Free compacted history here. A node does that when it is idle, but a replay is never idle.
     while (store.isSweepBehind && store.sweep());
-    this.#last = { index: entry.index, term: entry.term, timeMs };
+    this.#lastApplied = { index: entry.index, term: entry.term, timeMs };
     this.stampMs = atMs ?? this.stampMs;
     if (store.revision !== revision || store.access !== access) {
       this.#latestMs = Math.max(this.#latestMs, this.stampMs);
     }
-    // A restored cluster accepts certificates that it has no record of if they were issued after
-    // this time, so the time must advance past every revocation.
+    // Advance `#accessKnownUntilMs` past every access change, including revocations. A restored
+    // cluster accepts unknown certificates that were issued after that time.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
     }

@@ -1,6 +1,7 @@
 /*
- * Finds a time in an archive. Only the timestamps ("stamps") that leaders put on log entries count,
- * as in the store's history. The times in the names of objects are from whichever node sent them.
+ * Finds the log position in an archive that corresponds to a time. Like the store's history, it
+ * uses the timestamps ("stamps") that leaders put on log entries. The times in object names are
+ * less reliable, because they come from the clock of whichever node uploaded them.
  */
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
@@ -14,8 +15,8 @@ import { readIntact } from "./archive-parts.ts";
 const GROUPS_AT_ONCE = 8;
 const CLOCK_SAMPLES = 8;
 /**
- * An archiver may take this long to read a new entry, so smaller clock skew cannot be told from
- * that delay.
+ * An archiver may take this long to read a new entry. Apparent clock skew up to this size is
+ * ignored, because it may be just that delay.
  */
 const READ_DELAY_MS = 1000;
 
@@ -30,7 +31,7 @@ export interface TimedEntry {
   readonly isApproximate: boolean;
 }
 
-/** Consecutive entries that are all later than some time, or none of which is. */
+/** Consecutive entries that are all after a given time (`isLater`), or all at or before it. */
 export interface EntryRun {
   readonly firstIndex: LogIndex;
   lastIndex: LogIndex;
@@ -102,8 +103,8 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
 
 /** When the store's current revision was written. Null if the history does not record that. */
 export function revisionTimeMs({ history, revision }: KvStateMachine): number | null {
-  const part = history.list({ ...ALL_CHANGES, fromRevision: revision, limit: 1 });
-  const [change] = "code" in part ? [] : part.changes;
+  const page = history.list({ ...ALL_CHANGES, fromRevision: revision, limit: 1 });
+  const [change] = "code" in page ? [] : page.changes;
   if (change !== undefined) return change.timeMs;
   // The first revision of a new, restored or recovered cluster has no change to take the time from.
   return history.oldestTimeMs;
@@ -112,11 +113,11 @@ export function revisionTimeMs({ history, revision }: KvStateMachine): number | 
 /** Whether the store remembers a change that is stamped later than `timeMs`. */
 export function hasChangeAfter({ history }: KvStateMachine, timeMs: number): boolean {
   for (let cursor: HistoryCursor | null = null; ;) {
-    const part = history.list({ ...ALL_CHANGES, cursor });
-    if ("code" in part) return false;
-    if (part.changes.some((change) => (change.timeMs ?? 0) > timeMs)) return true;
-    if (part.rest === null) return false;
-    cursor = part.rest;
+    const page = history.list({ ...ALL_CHANGES, cursor });
+    if ("code" in page) return false;
+    if (page.changes.some((change) => (change.timeMs ?? 0) > timeMs)) return true;
+    if (page.rest === null) return false;
+    cursor = page.rest;
   }
 }
 
@@ -137,15 +138,15 @@ function splitSegmentAtTime(
 ): EntryRun[] {
   // An entry without a stamp precedes `timeMs` if a full backup from before that time contains it,
   // even if its segment was archived later.
-  const saved = fullBackups.findLast(
+  const earlierBackup = fullBackups.findLast(
     (full) => full.index <= segment.header.index && full.timeMs <= timeMs,
   );
   const singleEntryRuns = timedEntries(segment).flatMap(
     ({ entry: { index }, timeMs: atMs, isApproximate }) => {
-      const isSaved = isApproximate && index <= (saved?.index ?? 0);
+      const isInEarlierBackup = isApproximate && index <= (earlierBackup?.index ?? 0);
       return atMs === null
         ? []
-        : [{ firstIndex: index, lastIndex: index, isLater: atMs > timeMs && !isSaved }];
+        : [{ firstIndex: index, lastIndex: index, isLater: atMs > timeMs && !isInEarlierBackup }];
     },
   );
   return mergeRuns(singleEntryRuns);
@@ -164,8 +165,8 @@ function mergeRuns(runs: readonly EntryRun[]): EntryRun[] {
 }
 
 /**
- * The timestamp of a command, if it has one. Changes of users always do. Other commands have one
- * from the store level (data format version) that introduced stamps.
+ * The timestamp of a command, if it has one. Changes to users always do. Other commands have one
+ * only if they were written in a data format that supports stamps.
  */
 function readTimestamp(data: Uint8Array): number | null {
   const stampedMs = wallClockOf(data);

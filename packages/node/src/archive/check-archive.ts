@@ -44,18 +44,24 @@ async function checkLineage(
   const spans: ReplayedSpan[] = [];
   let { fullBackups } = lineage;
   let [checkedName, reachedIndex] = ["", -1];
-  for (let full; (full = firstAfter(fullBackups, checkedName)) !== undefined;) {
-    checkedName = full.name;
-    const { span, problem } = await checkFrom(source, lineage, full, full.index <= reachedIndex);
+  for (let fullBackup; (fullBackup = firstAfter(fullBackups, checkedName)) !== undefined;) {
+    checkedName = fullBackup.name;
+    const { span, problem } = await checkFrom(
+      source,
+      lineage,
+      fullBackup,
+      fullBackup.index <= reachedIndex,
+    );
     if (span !== undefined) spans.push(span);
     reachedIndex = span?.index ?? reachedIndex;
     if (problem === undefined) continue;
-    // A damaged segment that straddles a full backup ends two replays. Keep only the later report,
-    // because retention may delete the earlier replay's backup.
-    const same = problems.findIndex(
+    // A damaged segment that spans a full backup's index is reported twice: by the replay from the
+    // previous backup, and by the replay from this one. Keep only the later report, because
+    // retention may delete the previous backup.
+    const duplicateIndex = problems.findIndex(
       ({ name, what }) => name === problem.name && what === problem.what,
     );
-    problems[same === -1 ? problems.length : same] = problem;
+    problems[duplicateIndex === -1 ? problems.length : duplicateIndex] = problem;
     // List again: the archiver may have deleted the missing object meanwhile, and written newer
     // backups.
     fullBackups = await listFulls(source, folder);
@@ -76,28 +82,28 @@ async function checkLineage(
 }
 
 /**
- * Compares by name: names sort by index, and also distinguish a backup from a damaged one that it
- * replaced at the same index.
+ * The first backup whose name sorts after `name`. Names sort by log index, and also distinguish a
+ * damaged backup from its replacement at the same index.
  */
 function firstAfter(fullBackups: readonly ArchivePart[], name: string): ArchivePart | undefined {
-  return fullBackups.find((full) => full.name > name);
+  return fullBackups.find((fullBackup) => fullBackup.name > name);
 }
 
 /** @param isCovered An earlier replay has passed this backup, so it only needs to be verified. */
 async function checkFrom(
   source: ArchiveSource,
   lineage: Lineage,
-  full: ArchivePart,
+  fullBackup: ArchivePart,
   isCovered: boolean,
 ): Promise<{ span?: ReplayedSpan; problem?: ArchiveProblem }> {
   const replay = await (isCovered
-    ? readFullBackup(source, lineage, full, new KvRestorer(null))
-    : ArchiveReplay.load(source, lineage, full));
+    ? readFullBackup(source, lineage, fullBackup, new KvRestorer(null))
+    : ArchiveReplay.load(source, lineage, fullBackup));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
   const outcome = await replay.run({});
   const { index, revision, timeMs } = replay.reached;
   const untilMs = outcome === "end" ? await completeUntilMs(source, lineage) : 0;
-  const from = { revision: full.revision, timeMs: replay.startMs };
+  const from = { revision: fullBackup.revision, timeMs: replay.startMs };
   const span = { from, to: { revision, timeMs: Math.max(timeMs, untilMs) }, index };
   return typeof outcome === "string" ? { span } : { span, problem: outcome };
 }

@@ -37,19 +37,24 @@ type Goal = ArchiveGoal & Partial<Crossing>;
  * Whether a full backup may have been taken after the goal. It can then have the right keys, but
  * newer users and leases.
  */
-function isLate(full: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal): boolean {
-  if (timeMs === undefined) return full.revision === revision;
+function isLate(fullBackup: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal): boolean {
+  if (timeMs === undefined) return fullBackup.revision === revision;
   // The clock of the node that took the backup may be behind, so only a leader's timestamp in the
   // log proves that the backup precedes the goal's time.
-  return full.index > earlierIndex || (full.index === earlierIndex && full.timeMs > timeMs);
+  return (
+    fullBackup.index > earlierIndex ||
+    (fullBackup.index === earlierIndex && fullBackup.timeMs > timeMs)
+  );
 }
 
 /** The full backups to try, best first. */
 function candidateBackups({ fullBackups }: Lineage, goal: Goal): ArchivePart[] {
   const { revision = Infinity, laterIndex = Infinity } = goal;
-  const bases = fullBackups.filter((full) => full.revision <= revision && full.index < laterIndex);
-  const timely = bases.filter((full) => !isLate(full, goal));
-  return [...timely.toReversed(), ...bases.filter((full) => isLate(full, goal))];
+  const eligible = fullBackups.filter(
+    (fullBackup) => fullBackup.revision <= revision && fullBackup.index < laterIndex,
+  );
+  const beforeGoal = eligible.filter((fullBackup) => !isLate(fullBackup, goal));
+  return [...beforeGoal.toReversed(), ...eligible.filter((fullBackup) => isLate(fullBackup, goal))];
 }
 
 export async function replayTo(
@@ -61,16 +66,16 @@ export async function replayTo(
   const { timeMs: goalMs = Infinity, earlierIndex = 0 } = goal;
   const bypassed: ArchiveProblem[] = [];
   let broken: BrokenArchive = { kind: "broken", problems: [], newest: null };
-  for (const full of candidateBackups(lineage, goal)) {
+  for (const fullBackup of candidateBackups(lineage, goal)) {
     // After a break in the log, skip older backups, because their replay would need the same
     // segments.
-    if (broken.newest !== null && !isLate(full, goal)) continue;
-    const replay = await ArchiveReplay.load(source, lineage, full);
+    if (broken.newest !== null && !isLate(fullBackup, goal)) continue;
+    const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) {
       bypassed.push(replay);
       continue;
     }
-    if (replay.earliestMs > goalMs && full.index > earlierIndex) continue;
+    if (replay.earliestMs > goalMs && fullBackup.index > earlierIndex) continue;
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.reached;
     const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
@@ -78,7 +83,7 @@ export async function replayTo(
     // select the changes of users and leases that follow the last intact revision.
     const isAtGoalTime = replay.isSound && goal.timeMs === timeMs;
     if (problem === "goal" || isAtGoalTime) {
-      const warnings = warningsFor(full, goal, [...broken.problems, ...bypassed]);
+      const warnings = warningsFor(fullBackup, goal, [...broken.problems, ...bypassed]);
       if (problem === "goal") warnings.push(...(await clockSkewWarnings(source, lineage, goal)));
       else warnings.push(withEffect(problem, TRUNCATED_NOTE));
       return finishReplay(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
@@ -95,10 +100,10 @@ async function finishReplay(
   source: ArchiveSource,
   lineage: Lineage,
   goal: Goal,
-  ended: { replay: ArchiveReplay; warnings: ArchiveProblem[]; isAtEnd: boolean },
+  finishedReplay: { replay: ArchiveReplay; warnings: ArchiveProblem[]; isAtEnd: boolean },
 ): Promise<ReplayResult | ArchiveRefusal> {
   const { folder, head } = lineage;
-  const { replay, warnings: bypassed, isAtEnd } = ended;
+  const { replay, warnings: bypassed, isAtEnd } = finishedReplay;
   const { revision, timeMs: reachedMs } = replay.reached;
   const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, lineage), replay.stampMs) : null;
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
@@ -112,7 +117,8 @@ async function finishReplay(
   if (isAfterHead(head, goal, revision)) {
     return outOfRangeRefusal(source, lineage, await completeUntilMs(source, lineage));
   }
-  // The clock may also have gone back where the archive has no log.
+  // Check the store's history too: a clock may have gone back during a period that the archived log
+  // does not cover.
   if (hasChangeAfter(replay.store, timeMs)) {
     return { kind: "clockWentBack", folder, revisions: [revision] };
   }
@@ -144,9 +150,9 @@ async function clockSkewWarnings(
 }
 
 /**
- * Whether the goal's time is after the archive's head (its end marker) although the log has later
- * timestamps: those entries changed no key, and the leader's clock has since gone back to before
- * the goal.
+ * Whether the goal's time is after the time in the archive's head (its end marker), although the
+ * log has later timestamps. That happens if those entries changed no key, and the leader's clock
+ * was then set back to before the goal.
  */
 function isAfterHead(
   head: Lineage["head"],
@@ -192,25 +198,33 @@ async function firstPointAfter(
   lineage: Lineage,
   index: number,
 ): Promise<ArchivePoint | null> {
-  for (const full of lineage.fullBackups.filter((one) => one.index > index)) {
-    const replay = await ArchiveReplay.load(source, lineage, full);
+  for (const fullBackup of lineage.fullBackups.filter((backup) => backup.index > index)) {
+    const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) continue;
     // This applies no command, but reads the next timestamp, which corrects `startMs`.
     await replay.run({ timeMs: -Infinity });
-    return { revision: full.revision, timeMs: replay.startMs };
+    return { revision: fullBackup.revision, timeMs: replay.startMs };
   }
   return null;
 }
 
 function warningsFor(
-  full: ArchivePart,
+  fullBackup: ArchivePart,
   goal: Goal,
   bypassed: readonly ArchiveProblem[],
 ): ArchiveProblem[] {
-  if (!isLate(full, goal)) return bypassed.map((part) => withEffect(part, SAME_STATE_NOTE));
-  const oldest = { name: full.name, index: full.index, what: "nothing older is archived" };
+  if (!isLate(fullBackup, goal)) {
+    return bypassed.map((problem) => withEffect(problem, SAME_STATE_NOTE));
+  }
+  const oldest = {
+    name: fullBackup.name,
+    index: fullBackup.index,
+    what: "nothing older is archived",
+  };
   const isBeforeLog = bypassed.length === 0 && goal.earlierIndex === 0;
-  return (isBeforeLog ? [oldest] : bypassed).map((part) => withEffect(part, LATE_BACKUP_NOTE));
+  return (isBeforeLog ? [oldest] : bypassed).map((problem) =>
+    withEffect(problem, LATE_BACKUP_NOTE),
+  );
 }
 
 function withEffect(problem: ArchiveProblem, effect: string): ArchiveProblem {
@@ -232,8 +246,9 @@ function problemAtEnd(
   index: number,
 ): ArchiveProblem | "goal" {
   if ("what" in head) return head;
-  // A later backup shows that the lineage went on, even if the archiver died before it wrote the head.
-  const isLast = fullBackups.every((full) => full.index <= index);
+  // A later full backup proves that the log continued, even if the archiver died before it updated
+  // the head.
+  const isLast = fullBackups.every((fullBackup) => fullBackup.index <= index);
   if (isLast && goal.revision === undefined) return "goal";
   return { name: inFolder(folder, "log"), what: `it ends at index ${index}`, index };
 }

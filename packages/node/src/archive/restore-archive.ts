@@ -42,10 +42,11 @@ export async function restoreArchive(
     // objects that this attempt needed.
     if (attempts === ATTEMPTS_MAX || fullBackupNames(relisted) === fullBackupNames(lineages)) {
       if (result.kind === "outside") {
-        const others = summarizeLineages(lineages.filter((other) => other !== lineage));
-        return { ...result, histories: [...result.histories, ...others] };
+        const otherLineages = summarizeLineages(lineages.filter((other) => other !== lineage));
+        return { ...result, histories: [...result.histories, ...otherLineages] };
       }
-      const hasFallback = result.kind === "broken" && result.newest === null && isNewest(goal);
+      const hasFallback =
+        result.kind === "broken" && result.newest === null && wantsNewestState(goal);
       return hasFallback
         ? { ...result, newest: await newestBefore(source, lineage, relisted) }
         : result;
@@ -54,7 +55,7 @@ export async function restoreArchive(
   }
 }
 
-function isNewest({ revision, timeMs }: ArchiveGoal): boolean {
+function wantsNewestState({ revision, timeMs }: ArchiveGoal): boolean {
   return revision === undefined && timeMs === undefined;
 }
 
@@ -67,25 +68,28 @@ async function chooseLineage(
   lineages: readonly Lineage[],
   goal: ArchiveGoal,
 ): Promise<{ lineage: Lineage; runs: EntryRun[] } | ArchiveRefusal> {
-  // A lineage that was still written after its successors ended may be the production cluster, and
-  // the successors only test restores.
+  // A lineage still counts as current if it was written after all its successors ended: it may be
+  // the production cluster, and its successors only test restores.
   const current = lineages.filter((lineage) =>
     successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );
   if (current.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
   const { timeMs } = goal;
-  const all = [];
+  const candidates = [];
   for (const lineage of lineages) {
     const runs = timeMs === undefined ? [] : await splitLogAtTime(source, lineage, timeMs);
-    all.push({ lineage, runs });
+    candidates.push({ lineage, runs });
   }
-  const matching = all.filter(
-    ({ lineage, runs }) => !isNewest(goal) && (runs.length > 1 || includes(spanOf(lineage), goal)),
+  const matching = candidates.filter(
+    ({ lineage, runs }) =>
+      !wantsNewestState(goal) && (runs.length > 1 || includes(spanOf(lineage), goal)),
   );
   if (matching.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
   // Object names have exact revisions but only approximate times, so a time outside every span is
   // still tried on the current lineage.
-  const fallback = all.find(({ lineage }) => lineage === current[0] && goal.revision === undefined);
+  const fallback = candidates.find(
+    ({ lineage }) => lineage === current[0] && goal.revision === undefined,
+  );
   return matching[0] ?? fallback ?? { kind: "outside", histories: summarizeLineages(lineages) };
 }
 
@@ -111,11 +115,14 @@ function includes(span: ArchiveSpan | null, goal: ArchiveGoal): boolean {
 async function newestBefore(
   source: ArchiveSource,
   lineage: Lineage,
-  all: readonly Lineage[],
+  allLineages: readonly Lineage[],
 ): Promise<BrokenArchive["newest"]> {
-  const earlier = all
+  const earlier = allLineages
     .filter(({ folder }) => folder !== lineage.folder)
-    .toSorted((left, right) => successorsOf(left, all).length - successorsOf(right, all).length);
+    .toSorted(
+      (left, right) =>
+        successorsOf(left, allLineages).length - successorsOf(right, allLineages).length,
+    );
   for (const other of earlier) {
     // No log reaches this revision, so the result says how far the replay got.
     const result = await replayTo(source, other, { revision: Infinity });
@@ -131,10 +138,15 @@ async function newestBefore(
 async function findLaterLineages(
   source: ArchiveSource,
   lineage: Lineage,
-  found: readonly Lineage[],
+  knownLineages: readonly Lineage[],
 ): Promise<LaterLineage> {
-  const isInPlace = lineage.folder === "" && lineage.name === source.rootName;
-  const all = [...found, ...(isInPlace ? await findLineages(source, "..", 1) : [])];
-  const origins = successorsOf(lineage, all).map(({ name }) => parseLineageName(name).origin);
-  return { ...maxPoint(all.map(({ end }) => end)), origins: [...new Set(origins)] };
+  const isLineageFolder = lineage.folder === "" && lineage.name === source.rootName;
+  const allLineages = [
+    ...knownLineages,
+    ...(isLineageFolder ? await findLineages(source, "..", 1) : []),
+  ];
+  const origins = successorsOf(lineage, allLineages).map(
+    ({ name }) => parseLineageName(name).origin,
+  );
+  return { ...maxPoint(allLineages.map(({ end }) => end)), origins: [...new Set(origins)] };
 }

@@ -30,14 +30,14 @@ export async function findCrossing(
     laterIndex: runs[at]?.firstIndex ?? Infinity,
   });
   const start = runs[0]?.isLater === false ? 1 : 0;
-  const disordered = runs.slice(start, runs.findLastIndex(({ isLater }) => !isLater) + 1);
+  const outOfOrderRuns = runs.slice(start, runs.findLastIndex(({ isLater }) => !isLater) + 1);
   let crossing = crossingBefore(start);
-  if (disordered.length === 0) return crossing;
+  if (outOfOrderRuns.length === 0) return crossing;
   // A clock went back. That does not matter for a run in which neither keys nor users changed.
   let state = await stateAt(source, lineage, crossing.earlierIndex);
   let revisions = [state?.revision];
   let hasLaterChange = false;
-  for (const [at, { lastIndex, isLater }] of disordered.entries()) {
+  for (const [at, { lastIndex, isLater }] of outOfOrderRuns.entries()) {
     const previous = state;
     state = await stateAt(source, lineage, lastIndex);
     const hasChanged = state === null || state.version !== previous?.version;
@@ -47,8 +47,8 @@ export async function findCrossing(
     } else if (hasChanged) revisions.push(state?.revision);
   }
   if (revisions.length === 1) return crossing;
-  const known = new Set(revisions.filter((revision) => revision !== undefined));
-  return { kind: "clockWentBack", folder: lineage.folder, revisions: [...known] };
+  const knownRevisions = new Set(revisions.filter((revision) => revision !== undefined));
+  return { kind: "clockWentBack", folder: lineage.folder, revisions: [...knownRevisions] };
 }
 
 /**
@@ -60,8 +60,11 @@ async function stateAt(
   lineage: Lineage,
   index: LogIndex,
 ): Promise<{ revision: number; version: string } | null> {
-  const full = lineage.fullBackups.findLast((one, at) => at === 0 || one.index <= index);
-  const replay = full === undefined ? null : await ArchiveReplay.load(source, lineage, full);
+  const fullBackup = lineage.fullBackups.findLast(
+    (backup, at) => at === 0 || backup.index <= index,
+  );
+  const replay =
+    fullBackup === undefined ? null : await ArchiveReplay.load(source, lineage, fullBackup);
   if (replay === null || "what" in replay) return null;
   await replay.run({ timeMs: -Infinity, earlierIndex: index });
   const { revision, access } = replay.store;

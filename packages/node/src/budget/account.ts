@@ -3,7 +3,10 @@ import type { PoolAccount, MemoryNeed, Pool, User, Waiter } from "./pool.ts";
 import type { Owner, MemoryUse } from "./shares.ts";
 import { ALLOWANCE_BYTES, maxAttainableBytes, maxRequestBytes, Usage, USES } from "./shares.ts";
 
-/** A search for clients to disconnect visits every account, so a failed one is not repeated at once. */
+/**
+ * After a search for clients to evict has failed, it is not repeated for this long, because each
+ * search visits every account.
+ */
 const SEARCH_PAUSE_MS = 100;
 
 /** Why memory was refused. `tooLarge` if it could never be granted. */
@@ -18,15 +21,15 @@ export interface Reservation {
   /** Changes a granted reservation to what is really held, whether or not that fits. */
   resize(bytes: number, use?: MemoryUse): void;
   /**
-   * Ends the wait early: `done` is called now, with a grant if memory can be freed. Does nothing if
-   * it is not waiting.
+   * Ends the wait early. The `done` callback of `Account.reserve` is called now: with a grant if
+   * memory can be freed, otherwise with a refusal. Does nothing if the reservation is not waiting.
    */
   decide(): void;
   /** Returns the memory, or stops waiting. Idempotent. */
   release(): void;
 }
 
-/** What an account needs of its budget. */
+/** The operations that an account needs from its memory budget. */
 export interface Ledger {
   readonly clock: Clock;
   poolOf(owner: Owner): Pool;
@@ -47,7 +50,7 @@ export class Account implements PoolAccount {
   readonly #onEvicted: (reason: string) => void;
   #owner: Owner;
   #pool: Pool;
-  #searchMs = -Infinity;
+  #lastFailedSearchMs = -Infinity;
 
   constructor(ledger: Ledger, owner: Owner, onEvicted: (reason: string) => void) {
     this.#ledger = ledger;
@@ -132,9 +135,9 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * For memory that only makes a client faster. `recall` is called once other work needs the
-   * memory, and must then release it. Returns the function that releases it, or null if other work
-   * is waiting already.
+   * Borrows optional memory that only makes a client faster. `recall` is called once other work
+   * needs the memory, and must then release it. Returns the function that releases it, or null if
+   * other work is waiting already.
    */
   borrow(bytes: number, recall: () => void): (() => void) | null {
     const endLoan = this.#pool.lend(recall);
@@ -226,9 +229,9 @@ export class Account implements PoolAccount {
 
   #evictFor(need: MemoryNeed): boolean {
     const nowMs = this.#ledger.clock.nowMs();
-    if (nowMs < this.#searchMs + SEARCH_PAUSE_MS) return false;
+    if (nowMs < this.#lastFailedSearchMs + SEARCH_PAUSE_MS) return false;
     if (this.#pool.makeRoom(this, need)) return true;
-    this.#searchMs = nowMs;
+    this.#lastFailedSearchMs = nowMs;
     return false;
   }
 }
@@ -243,7 +246,10 @@ class Claim implements Reservation, Waiter {
   isGranted = false;
   readonly #account: Account;
   readonly #ledger: Ledger;
-  /** Null once it has been called, or must not be. */
+  /**
+   * The callback for the result. Null once it has been called, or the claim was granted or
+   * released.
+   */
   #done: ((shortfall: Shortfall | null) => void) | null;
 
   constructor(
@@ -287,11 +293,11 @@ class Claim implements Reservation, Waiter {
 
   resize(bytes: number, use: MemoryUse = this.use): void {
     if (!this.isGranted) return;
-    const [before, usedBefore] = [this.bytes, this.use];
+    const [previousBytes, previousUse] = [this.bytes, this.use];
     this.bytes = bytes;
     this.use = use;
-    if (use === usedBefore) return this.#account.charge(use, bytes - before);
-    this.#account.release(usedBefore, before);
+    if (use === previousUse) return this.#account.charge(use, bytes - previousBytes);
+    this.#account.release(previousUse, previousBytes);
     this.#account.charge(use, bytes);
   }
 

@@ -33,11 +33,11 @@ export class MemoryBudget {
   readonly #ledger: Ledger;
 
   constructor({ totalBytes, clock, onShortage }: MemoryBudgetOptions) {
-    const eighth = Math.max(
+    const clampedShareBytes = Math.max(
       UNAUTHENTICATED_MIN_BYTES,
       Math.min(UNAUTHENTICATED_MAX_BYTES, totalBytes / 8),
     );
-    const unauthenticatedBytes = Math.floor(Math.min(eighth, totalBytes / 4));
+    const unauthenticatedBytes = Math.floor(Math.min(clampedShareBytes, totalBytes / 4));
     this.totalBytes = totalBytes;
     this.users = new Pool(totalBytes - unauthenticatedBytes, clock);
     this.strangers = new Pool(unauthenticatedBytes, clock);
@@ -63,8 +63,8 @@ export class MemoryBudget {
   }
 
   largestUsers(): User[] {
-    const all = [...this.users.users.values(), ...this.strangers.users.values()];
-    return all.toSorted((a, b) => b.usage.total - a.usage.total).slice(0, LISTED_USERS);
+    const allUsers = [...this.users.users.values(), ...this.strangers.users.values()];
+    return allUsers.toSorted((a, b) => b.usage.total - a.usage.total).slice(0, LISTED_USERS);
   }
 
   stop(): void {

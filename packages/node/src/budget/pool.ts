@@ -41,7 +41,10 @@ export interface Waiter {
   readonly bytes: number;
   readonly isEssential: boolean;
   readonly isUpload?: boolean;
-  /** Called whenever it has waited for {@link WAIT_MAX_MS}. It is refused unless this returns true. */
+  /**
+   * Called each time the waiter has waited another {@link WAIT_MAX_MS}. The waiter is refused
+   * unless this returns true.
+   */
   readonly keepsWaiting?: (() => boolean) | undefined;
   sinceMs: number;
   /** Grants or refuses the memory, and removes the waiter from its account's queue. */
@@ -53,7 +56,10 @@ export type MemoryNeed = Pick<
   "use" | "bytes" | "isEssential" | "isUpload" | "keepsWaiting"
 >;
 
-/** Memory that a set of users shares: what each holds, what waits for it, and whom to disconnect. */
+/**
+ * Memory shared by a set of users. The pool tracks each user's usage, queues requests that must
+ * wait, and chooses which connections to evict.
+ */
 export class Pool {
   readonly capacityBytes: number;
   readonly usage: Usage = new Usage();
@@ -65,7 +71,7 @@ export class Pool {
    * The usage of the largest user. It is approximate, because it is updated only on charges and
    * eviction searches.
    */
-  #largest: Usage = new Usage();
+  #largestUserUsage: Usage = new Usage();
   #isGrantScheduled = false;
   #sweeper: Timer | null = null;
 
@@ -98,7 +104,9 @@ export class Pool {
   add(holder: PoolAccount, use: MemoryUse, bytes: number): void {
     holder.user.usage.add(use, bytes);
     this.usage.add(use, bytes);
-    if (holder.user.usage.total > this.#largest.total) this.#largest = holder.user.usage;
+    if (holder.user.usage.total > this.#largestUserUsage.total) {
+      this.#largestUserUsage = holder.user.usage;
+    }
     if (bytes < 0 && this.#blocked.size > 0) this.#grantSoon();
   }
 
@@ -125,14 +133,17 @@ export class Pool {
     }
   }
 
-  /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
+  /**
+   * Frees memory for `need` by disconnecting stalled or much larger clients. Returns whether `need`
+   * fits now.
+   */
   makeRoom(holder: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
     // Do not evict for an upload that waits behind its user's other uploads: those soon finish, or
     // turn out to be slow and stop counting.
     if ((uploadBytesBefore(holder.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
-    this.#largest = largest(this.users.values())?.usage ?? this.#largest;
+    this.#largestUserUsage = largest(this.users.values())?.usage ?? this.#largestUserUsage;
     // If only the requester's own user is over its share, disconnecting other users would not help.
     const isBlockedByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
     while (!this.fits(holder, need)) {
@@ -169,7 +180,7 @@ export class Pool {
   }
 
   #isSmall({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
-    return 4 * (user.usage.total + bytes) <= this.#largest.total;
+    return 4 * (user.usage.total + bytes) <= this.#largestUserUsage.total;
   }
 
   /** The largest stalled connection of a user that holds at least as much as the requester's. */
@@ -181,8 +192,8 @@ export class Pool {
       const bytes = replies + (holder.waiting.size === 0 ? requests : 0);
       return holder !== requester && bytes > ALLOWANCE_BYTES && holder.progressMs <= staleMs;
     };
-    const larger = [...users].filter(({ usage }) => usage.total >= requester.user.usage.total);
-    return largest(larger.flatMap(({ holders }) => [...holders].filter(isStalled)));
+    const largerUsers = [...users].filter(({ usage }) => usage.total >= requester.user.usage.total);
+    return largest(largerUsers.flatMap(({ holders }) => [...holders].filter(isStalled)));
   }
 
   /**
@@ -190,13 +201,15 @@ export class Pool {
    * would after the grant.
    */
   #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
-    // Pending requests free their memory by themselves, but a small user should not wait for that.
+    // Evict nobody if enough memory will be freed when the pending requests finish. The exception
+    // is a user with little memory, who should not have to wait for that.
     if (!this.#isSmall(requester, need) && this.fits(requester, need, this.usage.pending)) {
       return null;
     }
     const user = largest(this.users.values());
-    const isTwice = (user?.usage.reclaimable ?? 0) >= 2 * (requester.user.usage.total + need.bytes);
-    return user !== null && isTwice ? largest(user.holders) : null;
+    const holdsTwiceAsMuch =
+      (user?.usage.reclaimable ?? 0) >= 2 * (requester.user.usage.total + need.bytes);
+    return user !== null && holdsTwiceAsMuch ? largest(user.holders) : null;
   }
 
   /** Deferred, because memory may be released in the middle of applying an entry. */
@@ -209,7 +222,10 @@ export class Pool {
     });
   }
 
-  /** Serves the smallest holders first. Waiters from before `overdueMs` may evict. */
+  /**
+   * Grants memory to waiters, starting with the accounts that hold the least. A waiter that has
+   * waited since `overdueMs` or earlier may evict other clients.
+   */
   #grant(overdueMs: number): void {
     const heldBy = ({ usage, user }: PoolAccount): number => usage.total + user.usage.total;
     for (const holder of [...this.#blocked].toSorted((a, b) => heldBy(a) - heldBy(b))) {

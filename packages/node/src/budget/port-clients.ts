@@ -1,7 +1,10 @@
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { Owner } from "./shares.ts";
 
-/** On a full port, this many connections may still be logging in: one may be an administrator's. */
+/**
+ * On a full port, this many extra unauthenticated connections are allowed, so that an administrator
+ * can still log in.
+ */
 const SPARE_LOGINS = 8;
 
 /** An established connection of a client. */
@@ -64,36 +67,38 @@ export class PortClients {
   } {
     const unauthenticated: PortClient[] = [];
     const byUser = new Map<string, PortClient[]>();
-    let largest: PortClient[] = [];
+    let largestGroup: PortClient[] = [];
     for (const client of this.#clients) {
       const { kind, name } = client.owner();
       const group = kind === "stranger" ? unauthenticated : (byUser.get(name) ?? []);
       group.push(client);
       if (kind === "stranger") continue;
       byUser.set(name, group);
-      if (group.length > largest.length) largest = group;
+      if (group.length > largestGroup.length) largestGroup = group;
     }
-    return { unauthenticated, byUser, largest };
+    return { unauthenticated, byUser, largest: largestGroup };
   }
 }
 
 /**
  * Whether the memory budget can hold another connection of `owner`. A user with few connections may
- * use the budget's reserve, because it needs a connection to renew leases or to delete keys. So may
- * a connection on which a follower forwards that user's requests (`isLink`), even a little beyond
- * the user's share: it may carry the lease renewals of all the user's clients at that follower.
+ * use the budget's emergency reserve, because it needs a connection to renew leases or to delete
+ * keys.
+ * @param isForwarding A follower uses the connection to forward the user's requests. It may use the
+ * reserve even a little beyond the user's share, because it may carry the lease renewals of all the
+ * user's clients at that follower.
  */
 export function hasMemoryToConnect(
   budget: MemoryBudget,
   owner: Owner,
   bytes: number,
-  isLink = false,
+  isForwarding = false,
 ): boolean {
   if (owner.kind !== "user") return true;
   const account = budget.open(owner, () => undefined);
-  const fewBytes = budget.users.capacityBytes * (isLink ? 3 / 4 : 1 / 8);
-  const hasFew = account.user.usage.connections < fewBytes;
-  const shortfall = account.tryCharge("connections", bytes, hasFew);
+  const reserveThresholdBytes = budget.users.capacityBytes * (isForwarding ? 3 / 4 : 1 / 8);
+  const mayUseReserve = account.user.usage.connections < reserveThresholdBytes;
+  const shortfall = account.tryCharge("connections", bytes, mayUseReserve);
   account.close();
   return shortfall === null;
 }

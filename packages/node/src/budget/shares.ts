@@ -38,7 +38,10 @@ export class Usage {
   replies = 0;
   backups = 0;
 
-  /** What a disconnect would free. An accepted write stays in the log without its client. */
+  /**
+   * The memory that a disconnect would free. It excludes `pending`, because an accepted write stays
+   * in the log after its client disconnects.
+   */
   get reclaimable(): number {
     return this.total - this.pending;
   }
@@ -77,7 +80,10 @@ export interface Demand {
 /** A connection may always have this much in progress, so one small request never waits. */
 export const ALLOWANCE_BYTES: number = 8 * 1024;
 
-/** The part of a pool that only essential work may use. Small users may use half of it. */
+/**
+ * The part of a pool that is reserved for essential requests (`Demand.isEssential`). Users that
+ * hold little memory (`Demand.isSmall`) may use half of it for any request.
+ */
 const RESERVE_FRACTION = 1 / 16;
 
 /**
@@ -121,8 +127,8 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
  * for their user's requests.
  */
 function hasShareFor({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
-  // A user gets more than half of the pool only for additional connections, and not for one
-  // connection's many keep-alive streams.
+  // The per-user limit is half of the pool. It rises to 5/8 for additional connections, but not for
+  // a single connection that already holds much memory in keep-alive streams.
   const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
   return user.lasting + bytes <= share * capacityBytes;
 }

@@ -56,7 +56,7 @@ export function readCommandLine(
   if (help === true) return { kind: "help" };
   if (version === true) return { kind: "version" };
   const variables = readEnvironment(environment);
-  const { config: path, ...given } = { ...variables.settings, ...flags };
+  const { config: path, ...overrides } = { ...variables.settings, ...flags };
   const file = path === undefined ? { settings: {}, fault: null } : readConfigFile(path);
   const isVariable = (key: string): boolean =>
     Object.hasOwn(variables.settings, key) && !Object.hasOwn(flags, key);
@@ -68,26 +68,26 @@ export function readCommandLine(
     })),
     ...variables.faults,
     ...(file.fault === null ? [] : [file.fault]),
-    // Settings that seem to be missing may be in the unreadable file.
-    ...collectFaults(given, file.settings).filter(
+    // If the file could not be read, do not report missing settings: they may be in that file.
+    ...collectFaults(overrides, file.settings).filter(
       ({ problem }) => file.fault === null || problem !== MISSING,
     ),
   ].map((fault) => (isVariable(fault.key) ? { ...fault, key: variableName(fault.key) } : fault));
   if (faults.length > 0) throw new ConfigError(faults);
-  const config = parseNodeConfig(given, file.settings, memoryLimitBytes);
+  const config = parseNodeConfig(overrides, file.settings, memoryLimitBytes);
   if (check === undefined) return { kind: "run", config };
   const sources = new Map([
     ...Object.keys(file.settings).map((key) => [key, String(path)] as const),
-    ...Object.keys(given).map(
+    ...Object.keys(overrides).map(
       (key) => [key, isVariable(key) ? variableName(key) : `--${key}`] as const,
     ),
   ]);
   return { kind: "check", config, sources };
 }
 
-function collectFaults(given: RawSettings, file: RawSettings): readonly ConfigFault[] {
+function collectFaults(overrides: RawSettings, file: RawSettings): readonly ConfigFault[] {
   try {
-    parseNodeConfig(given, file);
+    parseNodeConfig(overrides, file);
     return [];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

@@ -17,7 +17,10 @@ const SWITCH_WORDS = new Map([
   ["0", false],
 ]);
 
-/** What Kubernetes appends to the name of a service, for the variables that it gives every pod. */
+/**
+ * Matches the variables that Kubernetes sets in every pod for each service, such as
+ * `NAME_SERVICE_HOST` and `NAME_PORT`.
+ */
 const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_[A-Z_]+)?)$/u;
 
 /** The variable for a setting, or for `config`. */
@@ -75,10 +78,18 @@ function unknownVariable(variable: string, key: string): ConfigFault {
 /** The setting that differs from `key` only in a run of up to two letters. */
 function nearestSetting(key: string): string | undefined {
   return Object.keys(SETTINGS).find((setting) => {
-    const shorter = Math.min(key.length, setting.length);
-    let same = 0;
-    while (same < shorter && key[same] === setting[same]) same += 1;
-    for (let back = 1; same < shorter && key.at(-back) === setting.at(-back); back += 1) same += 1;
-    return Math.max(key.length, setting.length) - same <= 2;
+    const minLength = Math.min(key.length, setting.length);
+    let matchingLetters = 0;
+    while (matchingLetters < minLength && key[matchingLetters] === setting[matchingLetters]) {
+      matchingLetters += 1;
+    }
+    for (
+      let back = 1;
+      matchingLetters < minLength && key.at(-back) === setting.at(-back);
+      back += 1
+    ) {
+      matchingLetters += 1;
+    }
+    return Math.max(key.length, setting.length) - matchingLetters <= 2;
   });
 }

@@ -13,7 +13,10 @@ const FACTOR = 3;
 const BUDGET_BASE_BYTES = 32 * MIB;
 const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 
-/** A key costs memory besides its bytes, so the rule holds only from this average size on. */
+/**
+ * The sizing rule holds only if keys with their values average at least this size, because each key
+ * also has a fixed memory overhead.
+ */
 const KEY_MIN_BYTES = 256;
 
 /**
@@ -33,15 +36,16 @@ export function memoryLimitBytes(): number {
 }
 
 /**
- * The default quota. A store that outgrew the memory would get every member killed at the same
- * time, and again at each start, so that nobody could even delete keys.
+ * The default store quota, chosen to fit the memory limit. A store that outgrew the memory would
+ * get every member killed at the same time, and again at each start, so that nobody could even
+ * delete keys.
  */
 export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
   if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
   const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / FACTOR / MIB) * MIB;
   const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
-  // If the limit would allow more than the highest default quota, the spare memory allows more,
-  // smaller keys.
+  // If memory is left over after the highest default quota, use it to allow more keys, by lowering
+  // the minimum average key size.
   const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
   return { maxBytes, keyMinBytes };
 }

@@ -10,7 +10,7 @@ import type { SettingValues, NodeConfig } from "./settings.ts";
 import { findSimilarSetting, SETTINGS, findSetting, withDefaults } from "./settings.ts";
 import { ownAddressIn, startModeFaults } from "./start-mode.ts";
 import type { Check } from "./value-types.ts";
-import { WHOLE } from "./value-types.ts";
+import { WHOLE_NUMBER } from "./value-types.ts";
 
 export type { NodeConfig } from "./settings.ts";
 
@@ -111,12 +111,18 @@ function timingFaults(values: Values): ConfigFault[] {
   return faults;
 }
 
-function assemble(given: Values, memoryLimitBytes: number): NodeConfig {
-  const { nodeId = "", initialCluster = [], advertiseAddress = "" } = given;
+function assemble(explicitValues: Values, memoryLimitBytes: number): NodeConfig {
+  const { nodeId = "", initialCluster = [], advertiseAddress = "" } = explicitValues;
   const ownAddress =
     nodeId === "" ? "" : (ownAddressIn(initialCluster, nodeId) ?? advertiseAddress);
-  const values = { nodeId, listenAddress: ownAddress, advertiseAddress: ownAddress, ...given };
-  const storeLimits = given.maxBytes === undefined ? defaultQuotaFor(memoryLimitBytes) : {};
+  const values = {
+    nodeId,
+    listenAddress: ownAddress,
+    advertiseAddress: ownAddress,
+    ...explicitValues,
+  };
+  const storeLimits =
+    explicitValues.maxBytes === undefined ? defaultQuotaFor(memoryLimitBytes) : {};
   const config: Partial<NodeConfig> = {};
   for (const { field, group, presence, default: fallback } of Object.values(SETTINGS)) {
     const isSet = (values[field] ?? false) !== false;
@@ -135,7 +141,7 @@ const DISCOVERED_FIELDS = ["nodeId", "listenAddress", "advertiseAddress"];
 
 function isLimits(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return Object.keys(STORE_LIMITS).every((name) => WHOLE[0](Reflect.get(value, name)));
+  return Object.keys(STORE_LIMITS).every((name) => WHOLE_NUMBER[0](Reflect.get(value, name)));
 }
 
 function orAbsent([isValid, expected]: Check): Check {
@@ -152,15 +158,16 @@ const GROUP_CHECKS: [string, Check][] = [
 ];
 
 /**
- * The check for each field, in the field order of a parsed configuration. There, `storeLimits` and
- * `security` both appear at the position of the store's settings.
+ * The validator for each field of a `NodeConfig`, in the order in which `assemble` creates the
+ * fields. `storeLimits` and `security` are each validated as a whole, at the position of the first
+ * store setting.
  */
 const CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {
     if (group === "storeLimits") return GROUP_CHECKS;
     if (group === "security" || check === undefined) return [];
-    const given = value === null ? orNull(check) : check;
-    return [[field, presence === "required" ? given : orAbsent(given)]];
+    const valueCheck = value === null ? orNull(check) : check;
+    return [[field, presence === "required" ? valueCheck : orAbsent(valueCheck)]];
   }),
 );
 

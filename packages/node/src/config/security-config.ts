@@ -70,7 +70,7 @@ export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
   };
 }
 
-/** Checks which TLS settings are given together. `raw` has every setting, valid or not. */
+/** Reports invalid combinations of TLS settings. `raw` has every setting, valid or not. */
 export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
   const has = (key: string): boolean => Object.hasOwn(raw, key);
   const external = EXTERNAL.filter(has);

@@ -15,7 +15,7 @@ import {
   portOrAddress,
   POSITIVE,
   SWITCH,
-  WHOLE,
+  WHOLE_NUMBER,
   wholeNumber,
 } from "./value-types.ts";
 import type { LogLevel, ValueType } from "./value-types.ts";
@@ -106,7 +106,7 @@ type FieldWithoutDefault =
   | "initialCluster"
   | "security";
 
-/** The configuration as a node's parts read it: see {@link withDefaults}. */
+/** The configuration with all defaults filled in. See {@link withDefaults}. */
 export type EffectiveConfig = Partial<NodeConfig> & Required<Omit<NodeConfig, FieldWithoutDefault>>;
 
 type Group = "storeLimits" | "security";
@@ -125,9 +125,9 @@ interface SettingSpec<T> extends ValueType<T> {
   /** The object of the configuration that holds the field. Default: the configuration itself. */
   readonly group?: Group;
   /**
-   * `filled`: a parsed configuration has the field even if the setting is not given. `required`: a
-   * configuration that a program builds must have it too. A new setting has neither, because
-   * existing programs do not know it.
+   * `filled`: a parsed configuration has the field even if the setting is not given. `required`:
+   * the same, and a configuration that a program builds must have it too. Leave this unset for a
+   * new setting, because existing programs do not know that setting.
    */
   readonly presence?: "filled" | "required";
 }
@@ -319,7 +319,7 @@ const SPECS: SettingSpecs = {
     flag: "trailing-entries",
     help: "entries kept after a snapshot for slow followers (default %s)",
     ...wholeNumber("entries", 1, 100_000_000),
-    check: WHOLE,
+    check: WHOLE_NUMBER,
     default: RAFT_DEFAULTS.trailingEntries,
     presence: "required",
   },
@@ -435,7 +435,10 @@ export function normalizeName(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/gu, "");
 }
 
-/** The setting that `name` spells differently, or without its unit. */
+/**
+ * Finds the setting that `name` probably means: one that differs only in case, separators, the word
+ * `interval` or the suffix `ms`.
+ */
 export function findSimilarSetting(name: string): string | undefined {
   const plain = normalizeName(name).replace("interval", "");
   return Object.keys(SETTINGS).find((key) => [plain, `${plain}ms`].includes(normalizeName(key)));

@@ -4,12 +4,18 @@ import type { Member } from "./initial-cluster.ts";
 import { show } from "./parsed.ts";
 import type { SettingValues } from "./settings.ts";
 
-/** A member id has at most 64 characters, and the suffix of a node that joins takes seven. */
+/**
+ * The longest node name with `auto-join`. Joining appends a suffix of 7 characters to form the
+ * member id, which may have at most 64.
+ */
 const AUTO_JOIN_NAME_MAX = 57;
 
 type Values = Partial<SettingValues>;
 
-/** Checks how a node without data starts, and that it can tell its own address. */
+/**
+ * Validates `bootstrap`, `join` and `auto-join`, and checks that the node can determine its own
+ * address.
+ */
 export function startModeFaults(values: Values): ConfigFault[] {
   return [...unlistedFaults(values), ...conflictFaults(values), ...longNameFaults(values)];
 }
@@ -22,9 +28,12 @@ export function ownAddressIn(members: readonly Member[], name: string): string |
   const listed = members.find(({ id }) => id === name);
   if (listed !== undefined) return listed.address;
   const firstPod = name.replace(/-\d+$/u, "-0");
-  const first = parseAddress(members.find(({ id }) => id === firstPod)?.address ?? "");
-  if (first === null || !first.host.startsWith(`${firstPod}.`)) return null;
-  return formatAddress({ host: name + first.host.slice(firstPod.length), port: first.port });
+  const firstPodAddress = parseAddress(members.find(({ id }) => id === firstPod)?.address ?? "");
+  if (firstPodAddress === null || !firstPodAddress.host.startsWith(`${firstPod}.`)) return null;
+  return formatAddress({
+    host: name + firstPodAddress.host.slice(firstPod.length),
+    port: firstPodAddress.port,
+  });
 }
 
 function unlistedFaults(values: Values): ConfigFault[] {
@@ -63,14 +72,14 @@ function conflictFaults(values: Values): ConfigFault[] {
 function longNameFaults(values: Values): ConfigFault[] {
   if (values.autoJoin !== true) return [];
   const { nodeId: name, initialCluster: members = [] } = values;
-  const long = [name ?? "", ...members.map(({ id }) => id)].find(
-    (one) => one.length > AUTO_JOIN_NAME_MAX,
+  const overlongName = [name ?? "", ...members.map(({ id }) => id)].find(
+    (candidate) => candidate.length > AUTO_JOIN_NAME_MAX,
   );
-  if (long === undefined) return [];
+  if (overlongName === undefined) return [];
   return [
     {
-      key: long === name ? "name" : "initial-cluster",
-      problem: `${show(long)} is too long a name for auto-join, which adds a suffix to it`,
+      key: overlongName === name ? "name" : "initial-cluster",
+      problem: `${show(overlongName)} is too long a name for auto-join, which adds a suffix to it`,
       remedy: `at most ${AUTO_JOIN_NAME_MAX} characters`,
     },
   ];

@@ -23,16 +23,20 @@ export interface ValueType<T> {
   /** The smallest and the largest value of a number. */
   readonly range?: readonly [min: number, max: number];
   readonly parse: (raw: unknown) => Parsed<T>;
-  /** For a configuration that a program built itself, which may exceed the range. */
+  /**
+   * Validates the value in a configuration that a program built itself. Such a value may lie
+   * outside `range`.
+   */
   readonly check?: Check;
 }
 
 const isName = (value: unknown): boolean => typeof value === "string" && isIdentifier(value);
 const isAddress = (value: unknown): boolean =>
   typeof value === "string" && parseAddress(value) !== null;
-const isWhole = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+const isWholeNumber = (value: unknown): boolean =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
 
-export const WHOLE: Check = [isWhole, "a whole number"];
+export const WHOLE_NUMBER: Check = [isWholeNumber, "a whole number"];
 /** Fractions are allowed, and Infinity means no limit. */
 export const POSITIVE: Check = [
   (value) => typeof value === "number" && value > 0,
@@ -47,7 +51,7 @@ function fault(raw: unknown, problem: string, remedy: string): Parsed<never> {
   return { kind: "fault", problem: `${show(raw)} ${problem}`, remedy };
 }
 
-/** A text that a program must give just as the parser would return it. */
+/** A string setting. A value that a program supplies is valid only if parsing leaves it unchanged. */
 function exactText(
   placeholder: string,
   expected: string,
@@ -140,7 +144,10 @@ export function wholeNumber(unit: string, min: number, max: number): ValueType<n
       const range = `from ${min} to ${max}`;
       return fault(raw, `is not a whole number of ${unit} ${range}`, `a number ${range}`);
     },
-    check: min === 0 ? WHOLE : [(value) => isWhole(value) && value !== 0, "a whole number above 0"],
+    check:
+      min === 0
+        ? WHOLE_NUMBER
+        : [(value) => isWholeNumber(value) && value !== 0, "a whole number above 0"],
   };
 }
 
@@ -157,7 +164,7 @@ export const SWITCH: ValueType<boolean> & { readonly default: false } = {
 export const LOG_LEVEL: ValueType<LogLevel> = {
   placeholder: "LEVEL",
   parse: (raw) => {
-    const level = LOG_LEVELS.find((one) => one === trimmed(raw));
+    const level = LOG_LEVELS.find((candidate) => candidate === trimmed(raw));
     return level === undefined
       ? fault(raw, "is not a log level", LOG_LEVELS.join(", "))
       : valid(level);

@@ -1,7 +1,13 @@
-/** The cluster counts as stalled when nothing was applied for this many times the average gap. */
+/**
+ * The cluster counts as stalled when no entry was applied for this multiple of the average interval
+ * between applies.
+ */
 const STALL_GAPS = 2;
 
-/** After this long, it is more likely that the writes have simply stopped. */
+/**
+ * A pause longer than this no longer counts as a stall: more likely, clients have simply stopped
+ * writing.
+ */
 const STALL_MAX_MS = 60;
 
 /**

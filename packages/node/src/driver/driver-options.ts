@@ -8,7 +8,7 @@ import type { ContradictionError, Observer, RaftConfig, RaftCore } from "../raft
 import type { DriverObserver } from "./driver-outcomes.ts";
 import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 
-export type CreateCore = (...given: ConstructorParameters<typeof RaftCore>) => RaftCore;
+export type CreateCore = (...args: ConstructorParameters<typeof RaftCore>) => RaftCore;
 
 export interface RaftDriverOptions<Result> {
   readonly config: RaftConfig;

@@ -87,7 +87,7 @@ export interface SnapshotStatus {
   readonly receiving: (ByteProgress & { readonly from: NodeId; readonly index: LogIndex }) | null;
   /** The snapshot that is being loaded into the state machine, from a leader or at startup. */
   readonly installing: (ByteProgress & { readonly index: LogIndex }) | null;
-  /** Describes the latest snapshot if it failed its check, so that the log was kept. */
+  /** If the latest snapshot failed verification, the reason. The log was then not compacted. */
   readonly failure?: string | null;
 }
 
@@ -112,7 +112,10 @@ export interface DriverObserver<Result = unknown> {
   onSnapshotSending?(to: NodeId, name: SnapshotName, totalBytes: number): void;
   /** The snapshot from `from` failed verification, and will be sent again. */
   onSnapshotDamaged?(from: NodeId, name: SnapshotName): void;
-  /** A snapshot failed its check, and the log was kept. `failure` is a clause that says why. */
+  /**
+   * A snapshot failed verification, so the log was not compacted. `failure` is a clause that says
+   * why.
+   */
   onSnapshotRejected?(name: SnapshotName, failure: string): void;
   onPeerConnected?(peer: NodeId): void;
   onPeerDown?(peer: NodeId, refused: boolean): void;

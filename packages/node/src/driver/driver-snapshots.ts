@@ -135,8 +135,8 @@ export class DriverSnapshots {
   }
 
   /**
-   * Whether the log has grown as far as it may while a snapshot is being written, including the
-   * reserve.
+   * Whether the log has reached the growth limit that applies while a snapshot is being written,
+   * and has also used up the extra `LOG_RESERVE_BYTES`.
    */
   get isLogFull(): boolean {
     const growth = this.logGrowth;
@@ -197,7 +197,7 @@ export class DriverSnapshots {
     this.#startIfDue();
   }
 
-  /** Whether {@link tick} may have something to do, or the core may get an input from here. */
+  /** Whether the driver must keep ticking: a snapshot is being sent or received, or may be due. */
   get needsTicks(): boolean {
     return this.#sender.isSending || this.#taker.mayBeDue || this.#intake.progress !== null;
   }
@@ -250,8 +250,8 @@ export class DriverSnapshots {
   /** `from` is null for this node's own snapshot. */
   #reject(from: NodeId | null, name: SnapshotName, reason: string): void {
     const index = name.lastIncludedIndex;
-    const which = from === null ? "its snapshot" : `the snapshot from ${from}`;
-    const failure = `${which} at index ${index} failed its check (${reason})`;
+    const snapshotLabel = from === null ? "its snapshot" : `the snapshot from ${from}`;
+    const failure = `${snapshotLabel} at index ${index} failed its check (${reason})`;
     // Report each failure only once, because a leader keeps resending the same file.
     if (failure === this.#rejected?.failure) return;
     this.#rejected = { failure, neededUntil: from === null ? Infinity : index };

@@ -61,10 +61,10 @@ export class EntryApplier<Result> {
   applyTurn(committed: readonly LogEntry[], leaderId: NodeId | null): void {
     const { stateMachine, observer } = this.#options;
     const entries = this.hasBacklog ? this.#backlog.concat(committed) : committed;
-    const endWork = (stateMachine.work ?? 0) + TURN_WORK;
+    const workLimit = (stateMachine.work ?? 0) + TURN_WORK;
     let count = 0;
     for (let entry = entries[0]; entry !== undefined; entry = entries[count]) {
-      if ((stateMachine.work ?? 0) >= endWork) break;
+      if ((stateMachine.work ?? 0) >= workLimit) break;
       if (this.isDelayed) break;
       if (entry.kind === "command" && stateMachine.prepare?.(entry) === true) continue;
       this.#apply(entry, leaderId);

@@ -2,7 +2,10 @@ import type { Term } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { RaftConfig, RaftView } from "../raft/index.ts";
 
-/** Fraction of the voters' no-vote period that the lease uses, to allow for clock drift. */
+/**
+ * Voters refuse to vote for a period after each heartbeat. The lease lasts only this fraction of
+ * that period, to allow for clock drift.
+ */
 const DRIFT_MARGIN = 0.9;
 
 interface SentRound {
@@ -25,9 +28,12 @@ export class LeaderLease {
   /** Rounds that no quorum has acknowledged yet, oldest first. */
   #rounds: SentRound[] = [];
   #newestRound = 0;
-  #beganMs = Number.NEGATIVE_INFINITY;
+  #leaseStartMs = Number.NEGATIVE_INFINITY;
   #lastTickMs: number;
-  /** A term with a leadership transfer. The target may take over at any later time in that term. */
+  /**
+   * The term in which a leadership transfer began. The lease stays disabled in that term, because
+   * the transfer's target may take over at any time.
+   */
   #revokedTerm: Term | null = null;
 
   constructor(times: {
@@ -37,8 +43,9 @@ export class LeaderLease {
     readonly nowMs: number;
   }) {
     const { electionTimeoutMs, heartbeatIntervalMs, tickIntervalMs, nowMs } = times;
-    // A voter that reads a heartbeat after its event loop has stalled still counts the stall's late
-    // ticks: at most one heartbeat interval of them, and the next tick may be due at once.
+    // A voter's election timer can expire early, so subtract a margin. If its event loop has
+    // stalled, it counts the overdue ticks after reading the heartbeat: up to one heartbeat
+    // interval of them, plus one tick that may be due at once.
     const noVoteMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
     this.#durationMs = noVoteMs * DRIFT_MARGIN;
     this.#stallMs = heartbeatIntervalMs + tickIntervalMs;
@@ -65,7 +72,7 @@ export class LeaderLease {
       this.#rounds.push({ round: view.round, notBeforeMs: beforeMs });
     }
     while ((this.#rounds[0]?.round ?? Number.POSITIVE_INFINITY) <= view.confirmedRound) {
-      this.#beganMs = this.#rounds.shift()?.notBeforeMs ?? this.#beganMs;
+      this.#leaseStartMs = this.#rounds.shift()?.notBeforeMs ?? this.#leaseStartMs;
     }
   }
 
@@ -78,12 +85,14 @@ export class LeaderLease {
 
   holds(nowMs: number): boolean {
     const isLate = nowMs - this.#lastTickMs > this.#stallMs;
-    return this.#term !== this.#revokedTerm && !isLate && nowMs < this.#beganMs + this.#durationMs;
+    return (
+      this.#term !== this.#revokedTerm && !isLate && nowMs < this.#leaseStartMs + this.#durationMs
+    );
   }
 
   #drop(): void {
     this.#rounds = [];
-    this.#beganMs = Number.NEGATIVE_INFINITY;
+    this.#leaseStartMs = Number.NEGATIVE_INFINITY;
   }
 }
 

@@ -20,7 +20,10 @@ interface PendingProposal<Result> {
  * bounded.
  */
 export class PendingProposals<Result> {
-  /** How many proposals have ended other than as `applied`, not counting a stop. */
+  /**
+   * The number of proposals that ended as `notApplied` or `unknown`, excluding those ended by
+   * {@link stop}.
+   */
   failedCount = 0;
   readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
   readonly #timeoutTicks: number;
@@ -107,9 +110,9 @@ export class PendingProposals<Result> {
    * Resolves all proposals as `unknown`: this node is stopping, but others may still commit them.
    */
   stop(leaderId: NodeId | null): void {
-    const all = this.#byIndex.values();
+    const proposals = this.#byIndex.values();
     this.#byIndex.clear();
-    for (const { done } of all) done({ kind: "unknown", code: "stopping", leaderId });
+    for (const { done } of proposals) done({ kind: "unknown", code: "stopping", leaderId });
   }
 
   #fail(

@@ -49,10 +49,10 @@ export class PendingReads {
   }
 
   stop(leaderId: NodeId | null): void {
-    const all = [...this.#unconfirmed.values(), ...this.#confirmed.map(({ done }) => done)];
+    const callbacks = [...this.#unconfirmed.values(), ...this.#confirmed.map(({ done }) => done)];
     this.#unconfirmed.clear();
     this.#confirmed.length = 0;
-    for (const done of all) done({ kind: "failed", code: "stopping", leaderId });
+    for (const done of callbacks) done({ kind: "failed", code: "stopping", leaderId });
   }
 
   #take(requestId: RequestId): Done | undefined {

@@ -50,10 +50,10 @@ export class PendingTransfers {
   }
 
   stop(leaderId: NodeId | null): void {
-    const all = this.#pending;
+    const transfers = this.#pending;
     this.#pending = [];
     const reason = "the node is stopping";
-    for (const { done } of all) done({ kind: "failed", code: "stopping", leaderId, reason });
+    for (const { done } of transfers) done({ kind: "failed", code: "stopping", leaderId, reason });
   }
 }
 

@@ -41,9 +41,10 @@ const STOP_POLL_MS = 20;
 export type { CreateCore } from "./driver-options.ts";
 
 /**
- * Connects a core to its ports. Inputs are passed to the core immediately. Its output is processed
- * once per event loop iteration, so that everything that arrived in one iteration shares one write
- * per socket and one disk sync. Inputs continue while a batch is being persisted.
+ * Connects a Raft core to its I/O interfaces (ports): storage, transport and clock. Inputs are
+ * passed to the core immediately. Its output is processed once per event loop iteration, so that
+ * everything that arrived in one iteration shares one write per socket and one disk sync. Inputs
+ * continue while a batch is being persisted.
  *
  * Only the ports are asynchronous. A violated invariant is thrown from the port's callback, and the
  * process must then terminate.
@@ -83,7 +84,7 @@ export class RaftDriver<Result> {
 
   constructor(options: RaftDriverOptions<Result>) {
     const { config, storage, random, clock } = options;
-    const createCore = options.createCore ?? ((...given) => new RaftCore(...given));
+    const createCore = options.createCore ?? ((...args) => new RaftCore(...args));
     const codec = { encode: encodeConfiguration, decode: decodeConfiguration };
     this.#core = createCore(config, storage.recovered, random, codec);
     if (options.coreObserver !== undefined) this.#core.observe(options.coreObserver);
@@ -241,9 +242,9 @@ export class RaftDriver<Result> {
 
   /**
    * Calls `propose` once, after all input of this event loop iteration has been received, so that
-   * its proposals share that iteration's socket and disk writes. While earlier entries are neither
-   * locally durable nor committed, the call waits until they are either, or until the next tick
-   * (decision 0011).
+   * its proposals share that iteration's socket and disk writes. If earlier entries are still in
+   * flight, the call is delayed until they are locally durable or committed, but at most until the
+   * next tick (decision 0011).
    */
   beforeNextBatch(propose: () => void): void {
     this.#beforeNextBatch.push(propose);
@@ -422,7 +423,7 @@ export class RaftDriver<Result> {
     return this.#core.termAt(index);
   }
 
-  /** The newest `maxEntries` entries as runs of terms. */
+  /** The newest `maxEntries` entries, summarized as runs of consecutive entries with the same term. */
   termRuns(maxEntries: number): TermRun[] {
     return this.#core.termRuns(maxEntries);
   }

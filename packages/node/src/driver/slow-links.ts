@@ -2,7 +2,10 @@ import type { NodeId } from "@quorate/wire";
 import type { Transport } from "../ports/transport.ts";
 import type { RaftCore, RaftView } from "../raft/index.ts";
 
-/** A leader rejects writes during a transfer, so the wait for one target must be bounded. */
+/**
+ * The maximum number of attempts at one leadership transfer. It must be bounded, because a leader
+ * rejects writes during a transfer.
+ */
 const TRANSFER_ATTEMPTS_MAX = 30;
 
 /** A leadership transfer in progress. */
@@ -14,7 +17,8 @@ interface Transfer {
 }
 
 /**
- * Extends the core's timeouts where they would mistake a link busy with bulk data for a failure.
+ * Extends the Raft core's timeouts while a link is busy with bulk data, so that the delay is not
+ * mistaken for a failed peer.
  */
 export class SlowLinks {
   readonly #core: RaftCore;

@@ -196,6 +196,6 @@ function isChunkOf(message: InstallSnapshot, { file, totalBytes }: IncomingSnaps
 }
 
 /** A snapshot is superseded by one from a later leader, or by one with a higher index. */
-function isNewer(message: InstallSnapshot, than: InstallSnapshot): boolean {
-  return message.term > than.term || message.lastIncludedIndex > than.lastIncludedIndex;
+function isNewer(message: InstallSnapshot, current: InstallSnapshot): boolean {
+  return message.term > current.term || message.lastIncludedIndex > current.lastIncludedIndex;
 }

@@ -8,7 +8,7 @@ import type { ByteProgress, SnapshotWork } from "./driver-outcomes.ts";
 /** Bytes loaded into the state machine per event loop iteration while the node is serving. */
 export const INSTALL_CHUNK_BYTES: number = 256 * 1024;
 
-/** The same at startup, when nothing else needs the event loop. */
+/** Bytes loaded per event loop iteration at startup, when nothing else needs the event loop. */
 export const STARTUP_CHUNK_BYTES: number = 1024 * 1024;
 
 export interface SnapshotRestorerOptions {

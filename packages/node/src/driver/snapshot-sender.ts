@@ -49,9 +49,9 @@ export class SnapshotSender {
   /** Followers that need a snapshot that is not durable yet. */
   readonly #waiting = new Set<NodeId>();
   /**
-   * Followers that have received a snapshot. They acknowledge it, and maybe later entries, before
-   * they load it, and no message tells when loading is done. So they can delay log compaction for
-   * the rest of the term.
+   * Followers that have received a snapshot. A follower acknowledges the snapshot, and maybe later
+   * entries, before it has loaded it, and never reports when loading is done. So it stays in this
+   * map for the rest of the term, and delays log compaction while it lags.
    */
   readonly #served = new Map<NodeId, ServedFollower>();
   #view: RaftView | null = null;
@@ -81,7 +81,7 @@ export class SnapshotSender {
       )
       .map(({ progress }) => progress.totalBytes);
     for (const [id, { term, bytes, throughIndex, hasExited }] of this.#served) {
-      const peer = view.peers.find((one) => one.id === id);
+      const peer = view.peers.find((candidate) => candidate.id === id);
       if (term !== view.currentTerm || peer === undefined || peer.state === "snapshot") {
         this.#served.delete(id);
         continue;
@@ -161,9 +161,9 @@ export class SnapshotSender {
     }
     // The oldest transfer had priority for the bandwidth and still did not finish in time, so it
     // restarts last.
-    const [first, ...others] = obsolete;
-    for (const peer of others) this.request(peer, view);
-    if (first !== undefined) this.request(first, view);
+    const [oldestPeer, ...newerPeers] = obsolete;
+    for (const peer of newerPeers) this.request(peer, view);
+    if (oldestPeer !== undefined) this.request(oldestPeer, view);
     for (const peer of this.#waiting) {
       if (!needsSnapshot(view, peer)) this.#waiting.delete(peer);
     }

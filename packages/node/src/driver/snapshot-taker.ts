@@ -12,8 +12,8 @@ import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 
 /**
- * While a snapshot is written, the log may grow only by a limited allowance. Clients that write
- * little may exceed that by this much.
+ * While a snapshot is written, the log may grow only by a limited allowance. Writes from low-volume
+ * clients may exceed the allowance by this many bytes.
  */
 export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
 
@@ -50,33 +50,34 @@ const PAUSE_FROM_BYTES = 8 * 1024 * 1024;
 const ENTRY_OVERHEAD_BYTES = 32;
 
 /**
- * A log that is this many times over its limit, and larger than the snapshot that is being sent, is
- * compacted even if a follower still needs it.
+ * The log is compacted even if a follower still needs it, once it reaches this multiple of the
+ * snapshot threshold and is also larger than the snapshot that is being sent.
  */
 const OVERDUE_FACTOR = 4;
 
 /**
- * For a large state, the log must reach this fraction of its size to trigger a snapshot. That
- * bounds write amplification at four to five (Diss. §5.1.3). It is no higher because the log is
- * held in memory, and at startup a log entry takes longer to load than a key of a snapshot.
+ * For a large state, a snapshot is triggered when the log reaches this fraction of the state's
+ * size. That bounds write amplification at four to five (Diss. §5.1.3). The fraction is no higher
+ * because the log is held in memory, and replaying it at startup is slower than loading a snapshot.
  */
 const STATE_SHARE = 1 / 4;
 
 /**
- * Large values that the state still shares with the log do not count towards a snapshot, which
- * would write them again and free neither memory nor disk. But a log loads more slowly at startup,
- * so this applies only up to this multiple of the limit. For a large state that is four times its
- * snapshot, the factor of Diss. §5.1.3.
+ * Large values whose buffers the state still shares with the log (`borrowedBytes`) do not count
+ * towards the snapshot threshold: a snapshot would write them again, and free neither memory nor
+ * disk. But a long log slows startup, so the log may grow only to this multiple of the threshold.
+ * For a large state that is four times the snapshot's size, the factor of Diss. §5.1.3.
  */
-const BORROWED_MAX = 16;
+const BORROWED_LOG_FACTOR = 16;
 
 /**
- * Growth of the state through large values does not count either, because a snapshot would free no
- * disk space. The log holds a copy of them in memory, though, so the multiple is lower: for a large
- * state, the log stays smaller than its snapshot. This applies only with the default limit, because
- * a custom limit is taken as a memory budget.
+ * Large values that made the state grow (`grownBytes`) do not count towards the snapshot threshold
+ * either, because a snapshot would free no disk space. But the log keeps its own copy of them in
+ * memory, so it may grow only to this multiple of the threshold: for a large state, the size of the
+ * snapshot. This applies only with the default `logBytes`, because a custom value is treated as a
+ * memory limit.
  */
-const GROWN_MAX = 4;
+const GROWN_LOG_FACTOR = 4;
 
 /**
  * Bytes of applied entries that trigger a snapshot: `logBytes`, or a fraction of the latest
@@ -191,21 +192,25 @@ export class SnapshotTaker {
 
   /** False if {@link startIfDue} does nothing until more entries are applied. */
   get mayBeDue(): boolean {
-    return this.#job !== null || this.#appliedBytes >= this.#limitBytes;
+    return this.#job !== null || this.#appliedBytes >= this.#thresholdBytes;
   }
 
-  get #limitBytes(): number {
+  get #thresholdBytes(): number {
     return this.#jitterFactor * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
   }
 
   /** Starts a snapshot of the current state, if one is due. */
   startIfDue(): void {
-    const limitBytes = this.#limitBytes;
-    if (this.#appliedBytes < limitBytes || this.#job !== null || this.#lastApplied === null) return;
+    const thresholdBytes = this.#thresholdBytes;
+    if (this.#appliedBytes < thresholdBytes || this.#job !== null || this.#lastApplied === null) {
+      return;
+    }
     const awaitedBytes = this.#options.awaitedBytes();
     const allowedBytes =
-      awaitedBytes === null ? limitBytes : Math.max(OVERDUE_FACTOR * limitBytes, awaitedBytes);
-    if (this.#appliedBytes - this.#uncountedBytes(limitBytes) < allowedBytes) return;
+      awaitedBytes === null
+        ? thresholdBytes
+        : Math.max(OVERDUE_FACTOR * thresholdBytes, awaitedBytes);
+    if (this.#appliedBytes - this.#uncountedBytes(thresholdBytes) < allowedBytes) return;
     if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
 
@@ -252,14 +257,17 @@ export class SnapshotTaker {
     return this.#appliedBytes < 2 * this.#waitedFromBytes;
   }
 
-  /** Applied bytes that do not count towards a snapshot, because it would only write them again. */
-  #uncountedBytes(limitBytes: number): number {
+  /**
+   * Applied bytes that do not count towards the snapshot threshold, because a snapshot would only
+   * write them again.
+   */
+  #uncountedBytes(thresholdBytes: number): number {
     const { stateMachine, logBytes } = this.#options;
     const { borrowedBytes = 0, grownBytes = 0 } = stateMachine;
-    const borrowed = Math.min(borrowedBytes, (BORROWED_MAX - 1) * limitBytes);
+    const borrowed = Math.min(borrowedBytes, (BORROWED_LOG_FACTOR - 1) * thresholdBytes);
     if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return borrowed;
     // The maximum, not the sum, because a value may count as both.
-    return Math.max(borrowed, Math.min(grownBytes, (GROWN_MAX - 1) * limitBytes));
+    return Math.max(borrowed, Math.min(grownBytes, (GROWN_LOG_FACTOR - 1) * thresholdBytes));
   }
 
   #start({ index, term }: EntryId): void {
@@ -297,8 +305,8 @@ export class SnapshotTaker {
       if (job.hasEnded) return;
       // Do not pause once the log nears its growth allowance: the writes may be stalled because
       // they are waiting for this snapshot.
-      const isAwaited = 2 * this.#appliedBytes > (this.logGrowth?.releasedBytes ?? 0);
-      const mayPause = job.bytes >= PAUSE_FROM_BYTES && !isAwaited;
+      const isNearAllowance = 2 * this.#appliedBytes > (this.logGrowth?.releasedBytes ?? 0);
+      const mayPause = job.bytes >= PAUSE_FROM_BYTES && !isNearAllowance;
       const pauseMs = mayPause ? job.stallDetector.stallRemainingMs(clock.nowMs()) : 0;
       if (pauseMs === 0) this.#writeChunk(job);
       else job.pause = clock.after(pauseMs, () => this.#schedule(job));

@@ -153,7 +153,8 @@ export class SnapshotTransfer {
       this.#silentTicks = 0;
       return;
     }
-    // Nothing is in flight: the transfer is waiting for its share of the rate.
+    // Do not count this tick as silence: nothing is in flight, because the transfer is waiting for
+    // the rate limiter.
     if (this.#sentBytes === this.#storedBytes && !this.#isAllSent) return;
     this.#silentTicks += 1;
     if (this.#silentTicks % this.#options.resendTicks === 0) this.restart();

@@ -13,7 +13,10 @@ export interface TickSourceOptions {
   /** Ticks until an election would start, or null if none can. */
   readonly ticksUntilElection: () => number | null;
   readonly tick: () => void;
-  /** If absent, the timer fires for every tick. */
+  /**
+   * Lets the timer skip ticks that have no effect (quiet ticks). If absent, the timer fires for
+   * every tick.
+   */
   readonly sleep?: QuietTickReceiver;
 }
 
@@ -21,17 +24,17 @@ export interface TickSourceOptions {
 export interface QuietTickReceiver {
   /** How many of the next ticks have no effect beyond being counted, unless an input comes first. */
   quietTicks(): number;
-  /** Receives quiet ticks after their time, in place of `tick`. */
+  /** Called instead of `tick`, to report `count` quiet ticks that were skipped. */
   pass(count: number): void;
 }
 
 /**
  * Turns the monotonic clock into ticks with one coarse timer. After the event loop or the process
- * has stalled, timers run before the messages that wait in the sockets. So the sockets are read
- * first before any late tick, and before a tick that would start an election.
+ * has stalled, timers run before the messages that wait in the sockets. So a late tick, or a tick
+ * that would start an election, is delayed until the sockets have been read.
  *
- * The timer skips quiet ticks, so an idle node wakes only for heartbeats. They are delivered before
- * the next input or tick, in the order that they would have had without the sleep.
+ * The timer skips quiet ticks, so an idle node wakes only for heartbeats. Skipped ticks are
+ * delivered before the next input or tick, so ticks and inputs keep their order.
  */
 export class TickSource {
   readonly #options: TickSourceOptions;
@@ -42,8 +45,8 @@ export class TickSource {
   /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
   #quietTicks = 0;
   /**
-   * False while a tick that is not quiet is pending, so that a busy node calls `quietTicks` only
-   * once per tick.
+   * False if the next tick must be delivered on time. `sleep` then returns at once, so that a busy
+   * node calls `quietTicks` only once per tick.
    */
   #maySleep = false;
 

@@ -34,7 +34,8 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
 
 /**
  * Checks the module's syntax, imports and default export, but runs none of it: its top level or its
- * factory may reset files that a running node uses. Of a CommonJS module it checks only that it exists.
+ * factory may reset files that a running node uses. A CommonJS module is only checked for
+ * existence.
  *
  * @throws ConfigError
  */
@@ -42,8 +43,8 @@ export async function checkApplicationModule(path: string): Promise<void> {
   await requireFile(path);
   // All imports are parsed and linked before any is evaluated. The first import then throws, so the
   // application's module never runs.
-  const [stop, target] = [moduleUrl(`throw "${LINKED}";`), pathToFileURL(path).href];
-  const source = `import ${JSON.stringify(stop)}; import application from ${JSON.stringify(target)};`;
+  const [throwingModule, target] = [moduleUrl(`throw "${LINKED}";`), pathToFileURL(path).href];
+  const source = `import ${JSON.stringify(throwingModule)}; import application from ${JSON.stringify(target)};`;
   await attempt(path, "failed to load", RUN_REMEDY, () =>
     import(moduleUrl(source)).catch((error: unknown) => {
       if (error === LINKED) return;

@@ -4,7 +4,7 @@ import { systemClock } from "../server/system-clock.ts";
 import type { NodeSupervisor } from "./node-supervisor.ts";
 
 const LEADER_WAIT_MS = 10_000;
-/** A longer timer would fire at once. */
+/** The longest delay that Node.js timers support. A timer with a longer delay would fire at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** See `RunningNode.caughtUp`. */
@@ -24,7 +24,7 @@ export async function caughtUp(
   }
   const canceled = (): Error => failure("canceled", "the signal was aborted", signal?.reason);
   if (signal?.aborted === true) throw canceled();
-  const { promise: ended, reject } = Promise.withResolvers<never>();
+  const { promise: timeoutOrAbort, reject } = Promise.withResolvers<never>();
   const onAbort = (): void => reject(canceled());
   signal?.addEventListener("abort", onAbort);
   const timer =
@@ -36,7 +36,7 @@ export async function caughtUp(
   const leaderWaitMs = timeoutMs === undefined ? pacedMs(LEADER_WAIT_MS, server.isSlow) : Infinity;
   let isOver = false;
   try {
-    await Promise.race([server.caughtUp(leaderWaitMs, () => isOver), ended]);
+    await Promise.race([server.caughtUp(leaderWaitMs, () => isOver), timeoutOrAbort]);
   } finally {
     isOver = true;
     timer?.cancel();

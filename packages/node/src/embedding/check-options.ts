@@ -36,15 +36,18 @@ const CLUSTER: Spellings = {
 };
 
 /**
- * These names cause only a warning: a program that passes its whole configuration may use them for
- * its own log, server or app.
+ * Settings that cause only a warning if they are passed as options. A program that passes its whole
+ * configuration may use these names for its own log, server or app.
  */
 const AMBIGUOUS_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
 /** Settings that `startCluster` chooses itself for each node. */
 const MANAGED_SETTINGS = ["name", "data-dir", "initial-cluster"];
 
-/** @throws ConfigError for a property that asks `startNode` for something, but would be ignored. */
+/**
+ * @throws ConfigError for a property that looks like an option of `startNode`, but would be
+ * ignored.
+ */
 export function checkNodeOptions(options: unknown): void {
   const fields = requireObject(options);
   const faults = ignoredOptions(fields, NODE);
@@ -56,7 +59,7 @@ export function checkNodeOptions(options: unknown): void {
   if (fields["onFailure"] !== undefined && typeof fields["onFailure"] !== "function") {
     faults.push({ key: "onFailure", problem: "is not a function", remedy: "(error) => {…}" });
   }
-  // Any other value may be the program's own settings for a client of etcd.
+  // Reject only `etcd: true`. Any other value may be the program's own settings for an etcd client.
   if (fields["etcd"] === true && fields["etcdListen"] === undefined) {
     faults.push({
       key: "etcd",
@@ -93,8 +96,8 @@ export function checkClusterOptions(options: unknown): void {
     const problem = `runs only in nodes inside this process; give daemons a module with ${remedy}`;
     faults.push({ key: "application", problem, remedy });
   }
-  const given = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
-  for (const key of given.filter((name) => isManaged(name, fields))) {
+  const givenNames = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
+  for (const key of givenNames.filter((name) => isManaged(name, fields))) {
     const problem = "has no effect, because startCluster chooses names, ports and directories";
     faults.push({ key, problem, remedy: "startNode, which takes all three" });
   }
@@ -162,7 +165,7 @@ function ignoredOptions(fields: Fields, spellings: Spellings): ConfigFault[] {
 function findSimilarOption(key: string, spellings: Spellings): string | undefined {
   const isLike = (name: string): boolean =>
     name !== "" && normalizeName(name) === normalizeName(key);
-  return Object.entries(spellings).find(([option, others]) =>
-    [option, ...others.split(" ")].some(isLike),
+  return Object.entries(spellings).find(([option, misspellings]) =>
+    [option, ...misspellings.split(" ")].some(isLike),
   )?.[0];
 }

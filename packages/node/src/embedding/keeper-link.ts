@@ -6,9 +6,9 @@ import type { Duplex } from "node:stream";
 import { type Deferred, deferred, type KeeperReply, type KeeperRequest } from "@quorate/wire/net";
 
 /**
- * The test's connection to the keeper: the process that runs the daemons. It kills them and deletes
- * their data when this connection closes, which the kernel does even after SIGKILL of the test.
- * A paused daemon could not notice that by itself.
+ * The test's connection to the keeper: the process that runs the daemons. The keeper kills them and
+ * deletes their data when this connection closes, which happens even if the test gets SIGKILL. A
+ * separate process is needed because a paused daemon could not notice that the test has ended.
  */
 export class KeeperLink {
   readonly #socket: Duplex;
@@ -98,7 +98,10 @@ function spawnKeeper(): ChildProcess {
   });
 }
 
-/** The daemons are in the process group of the keeper, which has died without killing them. */
+/**
+ * Kills the keeper's process group, which contains the daemons. Used if the keeper died without
+ * stopping them.
+ */
 function killGroup({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");

@@ -19,7 +19,7 @@ const PROBE_TIMEOUT_MS = 1000;
  * exists.
  */
 export async function requireNoExistingCluster(config: NodeConfig, dialer: Dialer): Promise<void> {
-  const [existingMember] = await foundedMembers(config, dialer);
+  const [existingMember] = await findMembersWithOrigin(config, dialer);
   if (existingMember === undefined) return;
   throw lostData(
     config,
@@ -43,7 +43,7 @@ export async function explainRefusal(
   const isNewerLineage =
     refusal.code === "otherHistory" &&
     !hasOrigin &&
-    (await foundedMembers(config, dialer)).includes(peer);
+    (await findMembersWithOrigin(config, dialer)).includes(peer);
   if (refusal.code !== "wrongIncarnation" && !isNewerLineage) return null;
   return lostData(config, `is not the data directory that ${peer} has on record for this member`);
 }
@@ -52,7 +52,7 @@ export async function explainRefusal(
  * The other members that are reachable and report an origin, which shows that their cluster already
  * exists.
  */
-async function foundedMembers(config: NodeConfig, dialer: Dialer): Promise<NodeId[]> {
+async function findMembersWithOrigin(config: NodeConfig, dialer: Dialer): Promise<NodeId[]> {
   const { clusterId, nodeId, initialCluster } = config;
   const probe = new MemberProbe({
     clusterId,
@@ -61,9 +61,9 @@ async function foundedMembers(config: NodeConfig, dialer: Dialer): Promise<NodeI
     dialer,
     timeoutMs: PROBE_TIMEOUT_MS,
   });
-  const others = initialCluster.filter(({ id }) => id !== nodeId);
+  const otherMembers = initialCluster.filter(({ id }) => id !== nodeId);
   const hellos = await Promise.all(
-    others.map(async ({ id, address }) => {
+    otherMembers.map(async ({ id, address }) => {
       const answer = await probe.ask(id, address);
       return answer.kind === "answered" ? answer.hello : null;
     }),

@@ -2,8 +2,8 @@ import type { NodeStatus } from "@quorate/client/lib";
 import type { QuorateServer } from "../server/server.ts";
 
 /**
- * How to restart a node that `quorate recover` has sealed: stopped, with its data set aside, to
- * recover from a lost quorum.
+ * How to restart a node after `quorate recover` has sealed it. Sealing stops the node and sets its
+ * data aside, so that the cluster can recover from a lost quorum.
  */
 interface RestartOptions {
   /** Resolves once the node is a member again. */
@@ -20,8 +20,8 @@ export class NodeSupervisor {
   #restarting: Promise<void> | null = null;
   #failure: Error | null = null;
 
-  constructor(first: QuorateServer, restart: RestartOptions) {
-    this.#current = first;
+  constructor(initialServer: QuorateServer, restart: RestartOptions) {
+    this.#current = initialServer;
     this.#restart = restart;
   }
 
@@ -43,11 +43,11 @@ export class NodeSupervisor {
     const { launch, onFailure } = this.#restart;
     const { signal } = this.#stopped;
     if (signal.aborted) return;
-    const last = this.status();
+    const lastStatus = this.status();
     const text = "is sealed for a recovery that has not finished: run quorate recover";
-    const waiting = { reason: "init", text, name: last.nodeId, initialCluster: [] } as const;
+    const waiting = { reason: "init", text, name: lastStatus.nodeId, initialCluster: [] } as const;
     this.#current = {
-      ...last,
+      ...lastStatus,
       leaderId: null,
       waiting: { ...waiting, reservation: null, isSealed: true },
     };

@@ -17,7 +17,7 @@ import { isBootstrapped, readSeal } from "../storage/index.ts";
  */
 const STALL_TIMEOUT_MS = 300_000;
 
-const START_BLANK =
+const HAS_DATA_REMEDY =
   "to restore, stop every member and move the files out of its data directory; to keep the data, remove restoreFrom";
 
 export interface RestoreJob {
@@ -50,10 +50,10 @@ export async function launchRestored(job: RestoreJob): Promise<QuorateServer> {
 async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<QuorateServer> {
   const { config } = job;
   const hasData = isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null;
-  const failed = new AbortController();
-  const { signal } = failed;
+  const controller = new AbortController();
+  const { signal } = controller;
   const fail = (error: unknown): null => {
-    failed.abort(error);
+    controller.abort(error);
     return null;
   };
   const [server] = await Promise.all([
@@ -68,7 +68,10 @@ async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<Quorat
     !isRestoredFrom(server.origin, backup.id)
   ) {
     fail(
-      restoreError(`${config.dataDirectory} holds data that is not from this backup`, START_BLANK),
+      restoreError(
+        `${config.dataDirectory} holds data that is not from this backup`,
+        HAS_DATA_REMEDY,
+      ),
     );
   }
   if (server !== null && !signal.aborted) return server;
@@ -102,7 +105,8 @@ function toConfigError(error: unknown, path: string): unknown {
     );
   }
   if (!(error instanceof InitError)) return error;
-  const remedy = error.code === "hasData" ? START_BLANK : "correct that, and start the node again";
+  const remedy =
+    error.code === "hasData" ? HAS_DATA_REMEDY : "correct that, and start the node again";
   return restoreError([error.message, ...error.why].join("; "), remedy);
 }
 

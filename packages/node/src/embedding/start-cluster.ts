@@ -28,16 +28,16 @@ export async function startCluster(
   checkClusterOptions(options);
   if (options.daemons === true) return await startDaemons(options);
   const size = options.size ?? 3;
-  const claim = await claimPorts(2 * size);
+  const portClaim = await claimPorts(2 * size);
   try {
-    return { ...(await startEmbedded(options, claim)), ...WITHOUT_FAULTS };
+    return { ...(await startEmbedded(options, portClaim)), ...WITHOUT_FAULTS };
   } catch (error) {
-    claim.release();
+    portClaim.release();
     throw error;
   }
 }
 
-async function startEmbedded(options: ClusterOptions, claim: PortClaim): Promise<TestCluster> {
+async function startEmbedded(options: ClusterOptions, portClaim: PortClaim): Promise<TestCluster> {
   const { size = 3, application, onFailure, restoreFrom } = options;
   const clusterId = options.settings?.["cluster-id"];
   const folder = await mkdtemp(join(tmpdir(), "quorate-cluster-"));
@@ -46,12 +46,12 @@ async function startEmbedded(options: ClusterOptions, claim: PortClaim): Promise
     credentials === false
       ? options.settings
       : { ...options.settings, "cluster-key": credentials, secure: true };
-  const ports = claim.ports.slice(0, size);
-  const etcdPorts = claim.ports.slice(size);
+  const ports = portClaim.ports.slice(0, size);
+  const etcdPorts = portClaim.ports.slice(size);
   const members = Object.fromEntries(
     ports.map((port, offset) => [`n${offset + 1}`, `127.0.0.1:${port}`]),
   );
-  const started = await Promise.allSettled(
+  const startResults = await Promise.allSettled(
     Object.keys(members).map(async (id, at) =>
       startNode({
         id,
@@ -66,13 +66,13 @@ async function startEmbedded(options: ClusterOptions, claim: PortClaim): Promise
       }),
     ),
   );
-  const nodes = started.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+  const nodes = startResults.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
   const stop = async (): Promise<void> => {
     await Promise.all(nodes.map((node) => node.stop()));
-    claim.release();
+    portClaim.release();
     await rm(folder, { recursive: true, force: true });
   };
-  const failure = started.find((one) => one.status === "rejected");
+  const failure = startResults.find((one) => one.status === "rejected");
   const [first] = nodes;
   if (failure !== undefined || first === undefined) {
     await stop();

@@ -16,8 +16,9 @@ export const WITHOUT_FAULTS: object = Object.fromEntries(
 );
 
 /**
- * Starts a test cluster of daemons, which a helper process (the keeper) runs. Each of `nodes` also
- * gets stand-ins for an embedded node's properties, which its type does not declare.
+ * Starts a test cluster of daemons, which a helper process (the keeper) runs. Each element of
+ * `nodes` also gets the properties of an embedded node (`client`, `stop`, and stubs that fail),
+ * although its type does not declare them.
  */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;
@@ -42,9 +43,9 @@ export async function startDaemons(options: ClusterOptions): Promise<DaemonClust
         ...node,
         client,
         status: (): never => {
-          throw notEmbedded("status");
+          throw notEmbeddedError("status");
         },
-        caughtUp: () => Promise.reject(notEmbedded("caughtUp")),
+        caughtUp: () => Promise.reject(notEmbeddedError("caughtUp")),
         stop: stopNode,
         [Symbol.asyncDispose]: stopNode,
       };
@@ -66,8 +67,9 @@ export async function startDaemons(options: ClusterOptions): Promise<DaemonClust
 }
 
 /**
- * Validates the settings before their conversion to JSON and flags drops values such as
- * `undefined`. Placeholders stand in for the settings that the keeper process chooses.
+ * Validates the settings in this process. The keeper process receives them as JSON and turns them
+ * into flags, which would silently drop invalid values such as `undefined`. Placeholders stand in
+ * for the settings that the keeper chooses.
  *
  * @throws ConfigError as for an embedded node.
  */
@@ -84,7 +86,7 @@ function checkSettings({ settings, secure, etcd }: ClusterOptions): void {
   });
 }
 
-function notEmbedded(method: string): Error {
+function notEmbeddedError(method: string): Error {
   return new Error(
     `${method}() needs a node in this process, on Node.js 24 or newer. For a daemon, use await cluster.client.status(node.address)`,
   );

@@ -75,11 +75,11 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   resources.defer(() => tls?.close());
   const { clusterId, security } = config;
   const isSecure = security?.isSecure ?? false;
-  const probes = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
-  resources.defer(() => probes.close());
-  if (config.bootstrap) await requireNoExistingCluster(config, probes.dialer);
+  const probeSecurity = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
+  resources.defer(() => probeSecurity.close());
+  if (config.bootstrap) await requireNoExistingCluster(config, probeSecurity.dialer);
   const onSealed = (): void => supervisor.restart();
-  const dependencies = { application, log, dialer: probes.dialer, onSealed };
+  const dependencies = { application, log, dialer: probeSecurity.dialer, onSealed };
   const start = (signal?: AbortSignal): Promise<QuorateServer> =>
     launch(config, options, { ...dependencies, tls, signal });
   const credentials = clientSecurityOptions(config, options);
@@ -92,8 +92,8 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       launch: async (signal) => {
         if (application !== undefined) await resetApplication(application);
         // Reopen the TLS material, because the previous server closed it when it stopped.
-        const fresh = await openTlsMaterial(config, { clock: systemClock, log });
-        return await launch(config, options, { ...dependencies, tls: fresh, signal });
+        const reopenedTls = await openTlsMaterial(config, { clock: systemClock, log });
+        return await launch(config, options, { ...dependencies, tls: reopenedTls, signal });
       },
     },
   );
@@ -104,9 +104,9 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     ...credentials,
   });
   resources.defer(() => client.close());
-  const running = resources.move();
+  const nodeResources = resources.move();
   let stopped: Promise<void> | null = null;
-  const stop = (): Promise<void> => (stopped ??= running.disposeAsync());
+  const stop = (): Promise<void> => (stopped ??= nodeResources.disposeAsync());
   return {
     get id() {
       return supervisor.status().nodeId;
@@ -132,21 +132,21 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 function buildConfig(options: NodeOptions): NodeConfig {
   const { id, members, dataDirectory, clusterId = "quorate", settings } = options;
   const join = options.join ?? settings?.["join"] ?? false;
-  const restoring = options.restoreFrom === undefined ? {} : { "auto-join": true };
-  const isAuto = { ...settings, ...restoring }["auto-join"] === true;
-  const given = {
+  const restoreSettings = options.restoreFrom === undefined ? {} : { "auto-join": true };
+  const isAutoJoin = { ...settings, ...restoreSettings }["auto-join"] === true;
+  const rawSettings = {
     "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
     ...portSettings(options),
-    ...restoring,
+    ...restoreSettings,
     name: id,
     "data-dir": dataDirectory,
     "cluster-id": clusterId,
     "initial-cluster": members,
-    bootstrap: options.bootstrap ?? settings?.["bootstrap"] ?? (join === false && !isAuto),
+    bootstrap: options.bootstrap ?? settings?.["bootstrap"] ?? (join === false && !isAutoJoin),
     join,
   };
-  const config = parseNodeConfig(given, {}, memoryLimitBytes());
+  const config = parseNodeConfig(rawSettings, {}, memoryLimitBytes());
   // A program passes the same options at every start, so ignore `bootstrap` and `join` once the
   // directory has data.
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
@@ -201,8 +201,8 @@ async function launch(
 }
 
 /**
- * With the cluster key, the built-in client is the admin. With an external CA it has no
- * certificate.
+ * Chooses the credentials of the node's built-in client. By default it authenticates as the admin
+ * if the node has the cluster key, and presents no certificate if the node uses an external CA.
  */
 function clientSecurityOptions(
   { security }: NodeConfig,

@@ -28,23 +28,33 @@ export interface AimedFaultsOptions {
 }
 
 const FAULTS_MAX = 64;
-/** Maximum rules per request: more than both directions to every member of the largest cluster. */
+/**
+ * Maximum rules per request. It leaves room for one rule per direction and peer in the largest
+ * cluster.
+ */
 const RULES_MAX = LIMITS.faultRules.value;
 const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
-/** Maximum timer delay. Timers pause while the machine is suspended, but a fault's TTL does not. */
+/**
+ * Expiry is checked at least this often, because timers pause while the machine is suspended and a
+ * fault's TTL does not.
+ */
 const CHECK_INTERVAL_MS = 1000;
 
 /**
- * The faults injected into a node. The request `AimFault` adds one "aimed" fault with its own TTL:
- * a disk fault, a link fault, or a gate, which holds, drops or crashes on matching messages.
- * `SetFaults` replaces a set of link rules that share a TTL, and that override aimed faults on the
- * same links.
+ * The faults injected into a node. They come from two requests:
+ * - `AimFault` adds one fault with its own TTL (an "aimed" fault). It is a disk fault, a link
+ * fault, or a gate: a rule that holds or drops matching messages, or crashes the node on one.
+ * - `SetFaults` replaces a set of link rules that share a TTL. These rules override aimed faults on
+ * the same links.
  */
 export class AimedFaults {
   readonly gates: Gates;
   readonly disk: FaultyDisk;
   readonly #options: AimedFaultsOptions;
-  readonly #aimed = new Map<string, { readonly fault: AimedFault; readonly endMs: number }>();
+  readonly #faultsByTarget = new Map<
+    string,
+    { readonly fault: AimedFault; readonly endMs: number }
+  >();
   #rules: readonly LinkFault[] = [];
   #rulesEndMs = Infinity;
   #timer: Timer | null = null;
@@ -61,18 +71,21 @@ export class AimedFaults {
   }
 
   get all(): AimedFault[] {
-    return Array.from(this.#aimed.values(), ({ fault }) => fault);
+    return Array.from(this.#faultsByTarget.values(), ({ fault }) => fault);
   }
 
   /** Handles an `AimFault` request. Returns the reason for rejecting it, or null. */
   aim(fault: AimedFault | null, ttlMs: number): string | null {
     if (fault === null || ttlMs === 0) {
-      this.#end(fault === null ? [...this.#aimed.keys()] : [targetKey(fault)]);
+      this.#clearFaults(fault === null ? [...this.#faultsByTarget.keys()] : [targetKey(fault)]);
       return null;
     }
     const refusal = this.#checkFault(fault, ttlMs);
     if (refusal !== null) return refusal;
-    this.#aimed.set(targetKey(fault), { fault, endMs: this.#options.clock.nowMs() + ttlMs });
+    this.#faultsByTarget.set(targetKey(fault), {
+      fault,
+      endMs: this.#options.clock.nowMs() + ttlMs,
+    });
     const name = fault.kind === "disk" ? "diskFaultInjected" : "networkFaultInjected";
     this.#emit(fault, name, "warning", `${describeFault(fault)}, on purpose`);
     this.#apply([fault]);
@@ -96,7 +109,10 @@ export class AimedFaults {
     this.aim(null, 0);
   }
 
-  /** Also rejects new rules. The current ones stay in effect. */
+  /**
+   * Stops the expiry timer, and rejects new faults and link rules. The current rules stay in
+   * effect.
+   */
   stop(): void {
     this.#phase = "stopped";
     this.#timer?.cancel();
@@ -105,7 +121,7 @@ export class AimedFaults {
   #checkFault(fault: AimedFault, ttlMs: number): string | null {
     if (this.#phase !== "running") return "the node is stopping";
     if (ttlMs > FAULTS_TTL_MAX_MS) return `a fault can last at most ${FAULTS_TTL_MAX_MS} ms`;
-    if (this.#aimed.size >= FAULTS_MAX) {
+    if (this.#faultsByTarget.size >= FAULTS_MAX) {
       return `the node already has the maximum of ${FAULTS_MAX} faults`;
     }
     const refusal = this.#checkPeerAndDelay([fault]);
@@ -135,20 +151,20 @@ export class AimedFaults {
     return isTooSlow ? `a delay can be at most ${DELAY_MAX_MS} ms` : null;
   }
 
-  #end(targets: readonly string[]): void {
-    const ended = targets.flatMap((target) => this.#aimed.get(target)?.fault ?? []);
+  #clearFaults(targets: readonly string[]): void {
+    const ended = targets.flatMap((target) => this.#faultsByTarget.get(target)?.fault ?? []);
     for (const fault of ended) {
-      this.#aimed.delete(targetKey(fault));
+      this.#faultsByTarget.delete(targetKey(fault));
       const name = fault.kind === "disk" ? "diskFaultCleared" : "networkFaultCleared";
       this.#emit(fault, name, "good", `no longer ${describeFault(fault)}`);
     }
     if (ended.length > 0) this.#apply(ended);
-    else this.#arm();
+    else this.#scheduleExpiry();
   }
 
   #apply(changed: readonly AimedFault[]): void {
     const { all } = this;
-    this.#arm();
+    this.#scheduleExpiry();
     // Setting the link rules releases all delayed messages, so do it only if they changed.
     if (changed.some(({ kind }) => kind === "link")) this.#setLinks();
     this.disk.set(all.find((fault) => fault.kind === "disk") ?? null);
@@ -158,7 +174,7 @@ export class AimedFaults {
   #applyRules(rules: readonly LinkFault[], endMs: number): void {
     this.#rules = rules;
     this.#rulesEndMs = rules.length === 0 ? Infinity : endMs;
-    this.#arm();
+    this.#scheduleExpiry();
     this.#setLinks();
   }
 
@@ -171,12 +187,12 @@ export class AimedFaults {
     ]);
   }
 
-  #arm(): void {
+  #scheduleExpiry(): void {
     const { clock, log } = this.#options;
     this.#timer?.cancel();
     const nextMs = Math.min(
       this.#rulesEndMs,
-      ...Array.from(this.#aimed.values(), ({ endMs }) => endMs),
+      ...Array.from(this.#faultsByTarget.values(), ({ endMs }) => endMs),
     );
     if (nextMs === Infinity || this.#phase === "stopped") return;
     this.#timer = clock.after(
@@ -186,8 +202,8 @@ export class AimedFaults {
           log.warn("link faults expired");
           this.#applyRules([], Infinity);
         }
-        const expired = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
-        this.#end(expired.map(([target]) => target));
+        const expired = [...this.#faultsByTarget].filter(([, { endMs }]) => endMs <= clock.nowMs());
+        this.#clearFaults(expired.map(([target]) => target));
       },
     );
   }
@@ -220,11 +236,11 @@ function targetKey(fault: AimedFault): string {
   return [fault.kind === "gate" ? fault.message : "link", fault.direction, fault.peer].join(" ");
 }
 
-const WITH_INDEX = ["AppendEntries", "AppendEntriesReply", "InstallSnapshot", "PutReply"];
+const MESSAGES_WITH_INDEX = ["AppendEntries", "AppendEntriesReply", "InstallSnapshot", "PutReply"];
 
 /** Rejects a gate that no message could ever match. */
 function checkGate({ message, action, direction, peer, index, commit, term }: Gate): string | null {
-  if (index !== null && !WITH_INDEX.includes(message)) {
+  if (index !== null && !MESSAGES_WITH_INDEX.includes(message)) {
     return `${message} has no log index to match`;
   }
   if (commit !== null && message !== "AppendEntries") {

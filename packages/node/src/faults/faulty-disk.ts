@@ -4,7 +4,7 @@ import type { Storage } from "../ports/storage.ts";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 import type { Shortage } from "../storage/index.ts";
 
-const FULL: Shortage = {
+const DISK_FULL: Shortage = {
   what: "the disk is full",
   remedy: "This is an injected fault: clear it with quorate heal",
   isOfRoom: true,
@@ -20,7 +20,7 @@ export class FaultyDisk implements Storage {
   readonly #fail: (error: Error) => void;
   #fault: DiskFault | null = null;
   /** The write that the fault is delaying. The Raft core has at most one batch in flight. */
-  #waiting: Parameters<Storage["persist"]> | null = null;
+  #pendingWrite: Parameters<Storage["persist"]> | null = null;
   #timer: Timer | null = null;
 
   constructor(storage: Storage, clock: Clock, fail: (error: Error) => void) {
@@ -35,7 +35,7 @@ export class FaultyDisk implements Storage {
 
   /** As with a real disk, a full disk is noticed only when a write is attempted. */
   get shortage(): Shortage | null {
-    return this.#waiting !== null && this.#fault?.trouble === "full" ? FULL : null;
+    return this.#pendingWrite !== null && this.#fault?.trouble === "full" ? DISK_FULL : null;
   }
 
   /** Replaces the fault, and retries any waiting write under the new one. */
@@ -43,7 +43,7 @@ export class FaultyDisk implements Storage {
     if (fault === this.#fault) return;
     this.#fault = fault;
     this.#timer?.cancel();
-    this.#resumeAt(this);
+    this.#submitPendingWrite(this);
   }
 
   persist(batch: PersistBatch, done: () => void): void {
@@ -53,9 +53,9 @@ export class FaultyDisk implements Storage {
       this.#clock.soon(() =>
         this.#fail(new Error("a write failed because of an injected disk fault")),
       );
-    } else this.#waiting = [batch, done];
+    } else this.#pendingWrite = [batch, done];
     if (fault?.trouble === "slow") {
-      this.#timer = this.#clock.after(fault.delayMs, () => this.#resumeAt(this.#storage));
+      this.#timer = this.#clock.after(fault.delayMs, () => this.#submitPendingWrite(this.#storage));
     }
   }
 
@@ -67,9 +67,9 @@ export class FaultyDisk implements Storage {
     return this.#storage.close();
   }
 
-  #resumeAt(storage: Storage): void {
-    const waiting = this.#waiting;
-    this.#waiting = null;
+  #submitPendingWrite(storage: Storage): void {
+    const waiting = this.#pendingWrite;
+    this.#pendingWrite = null;
     if (waiting !== null) storage.persist(...waiting);
   }
 }

@@ -24,7 +24,7 @@ export interface RestoreDependencies {
   readonly application?: AnyApplication | undefined;
   readonly clock: Clock;
   readonly hasCertificate: boolean;
-  /** Default: none. */
+  /** The node's memory limit. Default: no limit. */
   readonly memoryLimitBytes?: number | undefined;
 }
 
@@ -38,12 +38,12 @@ class UnfitBackupError extends QuorateError {
 export class BackupLoader {
   readonly #plan: RestorePlan;
   readonly #dependencies: RestoreDependencies;
-  readonly #application = new ApplicationReader();
-  readonly #restorer = new KvRestorer((state) => (this.#loaded = state), {
-    reader: this.#application,
+  readonly #applicationReader = new ApplicationReader();
+  readonly #restorer = new KvRestorer((state) => (this.#loadedState = state), {
+    reader: this.#applicationReader,
   });
   readonly #decoder = new BackupDecoder((content) => this.#restorer.write(content));
-  #loaded: KvState | null = null;
+  #loadedState: KvState | null = null;
   #receivedBytes = 0;
 
   constructor(plan: RestorePlan, dependencies: RestoreDependencies) {
@@ -56,13 +56,15 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
-    // A streaming application frees each chunk as it loads it, and may keep its state on disk.
+    // The state of an application that loads in chunks is not counted: it frees each chunk after
+    // loading it, and may keep its state on disk.
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
-    // The header does not tell the size of an application's state, but that is the rest of the file.
-    const readBytes = isStreamed ? 0 : this.#application.sizeBytes;
+    // The header does not give the size of the application's state. That state comes last in the
+    // file, so once it has begun, all remaining bytes belong to it.
+    const readBytes = isStreamed ? 0 : this.#applicationReader.sizeBytes;
     const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;
-    // Check the memory limit here too: older versions of the CLI do not, and the plan that reserved
-    // this node does not include the number of keys.
+    // Check the memory limit here too. Older versions of the CLI skip this check, and when this
+    // node accepted the restore plan, it did not yet know the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
     const refusal = refuseForMemory(size, this.#dependencies.memoryLimitBytes);
     if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
@@ -80,9 +82,9 @@ export class BackupLoader {
     const { backupId, revision } = this.#plan;
     if (id !== backupId) throw new UnfitBackupError("it is not the backup that was announced");
     finishBackupContent(this.#restorer, header);
-    assert(this.#loaded !== null, "the restorer finished without a state");
-    const state = this.#loaded;
-    const application = this.#restorer.hasApplication ? [...this.#application.chunks] : null;
+    assert(this.#loadedState !== null, "the restorer finished without a state");
+    const state = this.#loadedState;
+    const application = this.#restorer.hasApplication ? [...this.#applicationReader.chunks] : null;
     if (revision <= state.revision) {
       throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
     }
@@ -96,12 +98,13 @@ export class BackupLoader {
         "it holds the state of an application: restore it on nodes that embed that application",
       );
     }
-    // Index 0 would mean that there is no snapshot.
+    // Use at least 1, because index 0 would mean that there is no snapshot.
     const [index, term] = [Math.max(1, header.index), Math.max(1, header.term)];
     beginLineage(state, revision, index);
     const { unrecordedSinceMs: fromMs } = this.#plan;
     if (fromMs !== undefined) {
-      // The first revision is the time of the restore, in microseconds.
+      // A restored cluster's first revision equals the time of the restore in microseconds, so
+      // `untilMs` is derived from it.
       state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
     }
     const first = { origin, index, term, stateHash: state.digest() };
@@ -118,7 +121,7 @@ export class BackupLoader {
   ): Promise<void> {
     const { application, clock } = this.#dependencies;
     if (application === undefined || !this.#restorer.hasApplication) return;
-    const chunks = withProgress(drain(this.#application.chunks));
+    const chunks = withProgress(drain(this.#applicationReader.chunks));
     await borrowApplication(application, clock, () =>
       new HostedApplication(application).load(chunks, clock),
     );

@@ -4,10 +4,10 @@ import { askNode, surveyNode } from "@quorate/wire/founding";
 import { ConnectionError, parseAddress } from "@quorate/wire/net";
 
 /**
- * The maximum number of learned addresses, so that other nodes cannot make this one dial
- * arbitrarily many.
+ * How many addresses learned from other nodes are kept. Without a limit, other nodes could make
+ * this one dial arbitrarily many addresses.
  */
-const LEARNED_MAX = 32;
+const LEARNED_ADDRESSES_MAX = 32;
 
 /** What a node that is not a member yet has found out about its cluster. */
 export interface SurveyResult {
@@ -22,7 +22,7 @@ export class ClusterSearch {
   readonly #caller: NodeCaller;
   readonly #seeds: readonly string[];
   readonly #ownAddress: string;
-  readonly #learned = new Set<string>();
+  readonly #learnedAddresses = new Set<string>();
 
   constructor(caller: NodeCaller, seeds: readonly string[], ownAddress: string) {
     this.#caller = caller;
@@ -36,24 +36,25 @@ export class ClusterSearch {
    */
   learn(address: string): void {
     if (parseAddress(address) === null) return;
-    this.#learned.delete(address);
-    this.#learned.add(address);
-    const [oldest = ""] = this.#learned;
-    if (this.#learned.size > LEARNED_MAX) this.#learned.delete(oldest);
+    this.#learnedAddresses.delete(address);
+    this.#learnedAddresses.add(address);
+    const [oldest = ""] = this.#learnedAddresses;
+    if (this.#learnedAddresses.size > LEARNED_ADDRESSES_MAX) this.#learnedAddresses.delete(oldest);
   }
 
   async survey(): Promise<SurveyResult> {
-    const addresses = new Set([...this.#seeds, ...this.#learned]);
+    const addresses = new Set([...this.#seeds, ...this.#learnedAddresses]);
     addresses.delete(this.#ownAddress);
     const answers = await Promise.all(
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
-    const found = answers.filter((answer) => "status" in answer);
+    const reachableNodes = answers.filter((answer) => "status" in answer);
     // Ignore members of a cluster that a restore or recovery has superseded. They may still have a
     // leader, and a higher term.
-    const replaced = new Set(found.flatMap(({ hello }) => hello.replaces ?? []));
-    const members = found.filter(
-      ({ hello, status }) => status.members.length > 0 && !replaced.has(hello.origin ?? ""),
+    const supersededOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
+    const members = reachableNodes.filter(
+      ({ hello, status }) =>
+        status.members.length > 0 && !supersededOrigins.has(hello.origin ?? ""),
     );
     for (const { status } of members) {
       for (const { address } of status.members) this.learn(address);
@@ -62,7 +63,10 @@ export class ClusterSearch {
     return { members, failures };
   }
 
-  /** Returns the leader's reply, why there is none, or null if no leader was found. */
+  /**
+   * Asks the leader to admit this node. Returns its reply, an error message if the request failed,
+   * or null if no leader was found.
+   */
   async askToJoin(
     { members }: SurveyResult,
     request: Omit<JoinRequest, "type" | "requestId" | "address">,

@@ -20,7 +20,7 @@ import { WaitingPort } from "./waiting-port.ts";
  * The timeout of requests to other nodes. It is long enough for a leader to probe a joining node
  * twice before it replies.
  */
-const ASK_TIMEOUT_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 
 /** The settings and the environment, real or simulated, of a node with `auto-join`. */
 interface AutoJoinOptions {
@@ -40,7 +40,7 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly random: Random;
   /** Absent in the simulator. */
   readonly budget?: MemoryBudget;
-  /** Default: none. */
+  /** The node's memory limit. Default: no limit. */
   readonly memoryLimitBytes?: number | undefined;
   readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
@@ -96,7 +96,7 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   };
 }
 
-/** Wires up the part of a member that finishes its join. */
+/** Wires up the `Joiner`, which completes the join after the node was admitted as a learner. */
 export function assembleJoiner(
   options: AutoJoinOptions & { readonly staysLearner: boolean; readonly status: () => NodeStatus },
 ): Joiner {
@@ -109,7 +109,7 @@ function joinDependencies(options: AutoJoinOptions): {
 } {
   const { nodeId, identity, initialCluster, security, stack, autoReplaceMs } = options;
   const hello = { ...clientHello(nodeId, identity.bootId), clusterId: identity.clusterId };
-  const timeoutMs = pacedMs(ASK_TIMEOUT_MS, isSlow(identity));
+  const timeoutMs = pacedMs(REQUEST_TIMEOUT_MS, isSlow(identity));
   const caller = { dialer: security.dialer, stack, hello, timeoutMs };
   const seeds = initialCluster.map(({ address }) => address);
   const search = new ClusterSearch(caller, seeds, identity.address);

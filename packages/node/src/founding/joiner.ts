@@ -15,9 +15,10 @@ export interface JoinerOptions {
 }
 
 /**
- * Finishes the join of a node that was admitted as a learner. The node keeps asking, because a
- * leader forgets a pending member replacement when it steps down, and gives up on a learner that is
- * down for a while. This runs at every start, and ends at once on a founding member or a voter.
+ * Finishes the join of a node that was admitted as a learner. The node repeats its join request,
+ * because a leader forgets a pending member replacement when it steps down, and gives up on a
+ * learner that is down for a while. The loop runs at every start, and ends at once if the node is
+ * an initial member or already a voter.
  */
 export class Joiner {
   readonly #options: JoinerOptions;

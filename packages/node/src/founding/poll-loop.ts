@@ -5,7 +5,7 @@ const ROUND_INTERVAL_MS = 1000;
 /** How often an unchanged message is logged again. */
 const REMINDER_MS = 60_000;
 
-/** Runs `round` at once, and again a second after each has ended. */
+/** Runs `round` at once, and then repeatedly, with a pause of one second between runs. */
 export class PollLoop {
   readonly #clock: Clock;
   readonly #round: () => Promise<void>;
@@ -32,7 +32,10 @@ export class PollLoop {
     this.#timer?.cancel();
   }
 
-  /** Whether to log `text`: it is new, apart from its numbers, or a reminder is due. */
+  /**
+   * Returns true if `text` differs from the last logged message (ignoring durations such as "5 s"),
+   * or if a reminder is due.
+   */
   shouldLog(text: string): boolean {
     const topic = text.replaceAll(/\b\d+ s\b/gu, "");
     const atMs = this.#clock.nowMs();

@@ -4,9 +4,9 @@ import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
 /**
- * A reservation is a node's promise to `quorate init` to create a cluster with a given set of
- * initial members (founders). Few need to be kept: another arises only if a disk is wiped, or
- * another backup is chosen, during an unfinished `init`.
+ * How many reservations a node keeps. A reservation is a node's promise to `quorate init` to create
+ * a cluster with a given set of initial members (founders). A node has more than one only if a disk
+ * is wiped, or another backup is chosen, during an unfinished `init`.
  */
 const RESERVATIONS_MAX = 16;
 
@@ -32,12 +32,14 @@ export function checkReservation(
   }
   if (requested.ballot <= latest.ballot) return "is reserved by a later quorate init";
   for (const { founders } of accepted) {
-    const lost = founders.filter((founder) => !includes(requested.founders, founder));
-    // Refuse if the new plan drops a majority of an earlier plan's founders: they may have formed
-    // that cluster, and served clients without this node.
-    if (lost.length < majorityOf(founders.length)) continue;
+    const droppedFounders = founders.filter(
+      (founder) => !includesFounder(requested.founders, founder),
+    );
+    // Refuse if the new reservation drops a majority of an earlier reservation's founders: they may
+    // have formed that cluster, and served clients without this node.
+    if (droppedFounders.length < majorityOf(founders.length)) continue;
     return (
-      `was reserved for a cluster with ${lost.map(({ id }) => id).join(" and ")}, which may have run ` +
+      `was reserved for a cluster with ${droppedFounders.map(({ id }) => id).join(" and ")}, which may have run ` +
       "before their disks were lost; to start over without its data, empty this node's data directory too"
     );
   }
@@ -49,33 +51,36 @@ export function withReservation(
   requested: Reservation,
 ): Reservation[] {
   const { ballot, founders, restore } = requested;
-  const others = accepted.filter((one) => originOf(one) !== originOf(requested));
-  return [{ ballot, founders, ...(restore === undefined ? {} : { restore }) }, ...others].slice(
-    0,
-    RESERVATIONS_MAX,
-  );
+  const otherReservations = accepted.filter((one) => originOf(one) !== originOf(requested));
+  return [
+    { ballot, founders, ...(restore === undefined ? {} : { restore }) },
+    ...otherReservations,
+  ].slice(0, RESERVATIONS_MAX);
 }
 
 /**
- * The reservation whose cluster one of `members` has already created, or null. An older reservation
- * qualifies only if that member is also a founder in the latest one. The latest can then never
- * complete, because it needs that member to have no data.
+ * Returns the reservation whose cluster has already been created by one of `members`, or null. An
+ * older reservation qualifies only if that member is also a founder in the latest reservation. The
+ * latest reservation can then never complete, because it requires that member to have no data.
  */
-export function planToFollow(
+export function findStartedReservation(
   accepted: readonly Reservation[],
   members: readonly SurveyedNode[],
 ): Reservation | null {
   const [latest] = accepted;
-  const followed = accepted.find((plan) =>
+  const startedReservation = accepted.find((reservation) =>
     members.some(
       ({ hello, status: { nodeId: id, incarnation } }) =>
-        hello.origin === originOf(plan) &&
-        (plan === latest || includes(latest?.founders ?? [], { id, incarnation })),
+        hello.origin === originOf(reservation) &&
+        (reservation === latest || includesFounder(latest?.founders ?? [], { id, incarnation })),
     ),
   );
-  return followed ?? null;
+  return startedReservation ?? null;
 }
 
-export function includes(founders: readonly Founder[], { id, incarnation }: Founder): boolean {
+export function includesFounder(
+  founders: readonly Founder[],
+  { id, incarnation }: Founder,
+): boolean {
   return founders.some((founder) => founder.id === id && founder.incarnation === incarnation);
 }

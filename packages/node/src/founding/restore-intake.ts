@@ -17,7 +17,10 @@ export interface RestoreIntakeOptions extends RestoreDependencies {
   readonly onBug: (error: unknown) => void;
 }
 
-/** One attempt to receive a backup. It lives in memory, so a restart begins again. */
+/**
+ * One attempt to receive a backup. It is kept only in memory, so the upload starts over after a
+ * restart.
+ */
 interface Attempt {
   readonly origin: OriginId;
   /** Null once every byte has arrived. */
@@ -54,9 +57,9 @@ export class RestoreIntake {
     }
     const attempt = (this.#attempt ??= createAttempt(origin, plan, this.#options));
     try {
-      if (chunk.offset === attempt.receivedBytes) this.#take(attempt, plan, chunk.bytes);
+      if (chunk.offset === attempt.receivedBytes) this.#appendChunk(attempt, plan, chunk.bytes);
     } catch (error) {
-      attempt.failure = describe(error);
+      attempt.failure = messageOrRethrow(error);
     }
     const { receivedBytes, writtenBytes, failure } = attempt;
     if (failure === null) return { receivedBytes, writtenBytes, stateHash: null };
@@ -71,7 +74,7 @@ export class RestoreIntake {
     return this.#writing;
   }
 
-  #take(attempt: Attempt, plan: RestorePlan, bytes: Uint8Array): void {
+  #appendChunk(attempt: Attempt, plan: RestorePlan, bytes: Uint8Array): void {
     const { loader, origin } = attempt;
     if (loader === null) return;
     loader.write(bytes);
@@ -91,7 +94,7 @@ export class RestoreIntake {
         });
         log.info({ backup: plan.backupId, stateHash: first.stateHash }, "has verified the backup");
       } catch (error) {
-        if (this.#attempt === attempt) attempt.failure = describe(error);
+        if (this.#attempt === attempt) attempt.failure = messageOrRethrow(error);
       }
     };
     this.#writing = this.#writing.then(write).catch(onBug);
@@ -123,7 +126,7 @@ function createAttempt(
 }
 
 /** Returns the message of an expected error, and rethrows any other. */
-function describe(error: unknown): string {
+function messageOrRethrow(error: unknown): string {
   const isExpected =
     error instanceof QuorateError ||
     error instanceof BackupError ||

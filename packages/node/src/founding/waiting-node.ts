@@ -17,9 +17,9 @@ import type { Log } from "../reports/log.ts";
 import type { RestoreDependencies } from "./backup-loader.ts";
 import type { ClusterSearch, SurveyResult } from "./cluster-search.ts";
 import {
-  includes,
+  includesFounder,
   isSameReservation,
-  planToFollow,
+  findStartedReservation,
   checkReservation,
   withReservation,
 } from "./reservations.ts";
@@ -68,10 +68,10 @@ export class WaitingNode {
   readonly #options: WaitingNodeOptions;
   readonly #loop: PollLoop;
   readonly #intake: RestoreIntake;
-  readonly #created = Promise.withResolvers<WaitOutcome>();
+  readonly #outcome = Promise.withResolvers<WaitOutcome>();
   #record: WaitingRecord;
   #reason: WaitingReason = "init";
-  #text = WAITING_FOR_INIT;
+  #statusText = WAITING_FOR_INIT;
   #needsOperator = false;
 
   /** @throws if the directory cannot be written. */
@@ -91,8 +91,8 @@ export class WaitingNode {
   }
 
   /**
-   * The node's plain name while it could still become a founder, and otherwise the suffixed id
-   * under which it joins.
+   * The node's configured name while it could still become a founder. Once it has found an existing
+   * cluster, the id under which it joins: the name plus a random suffix.
    */
   get id(): NodeId {
     return this.#reason === "init" ? this.#options.name : this.#joiningId;
@@ -109,7 +109,7 @@ export class WaitingNode {
   get status(): WaitingStatus {
     const { name, initialCluster } = this.#options;
     const reservation = this.#record.reservations[0] ?? null;
-    const text = (this.#options.sealed?.text ?? this.#text).slice(0, TEXT_MAX_UNITS);
+    const text = (this.#options.sealed?.text ?? this.#statusText).slice(0, TEXT_MAX_UNITS);
     const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
     const admission = this.#reason === "admission" ? { needsOperator: this.#needsOperator } : {};
     const common = { reason: this.#reason, text, name, initialCluster, reservation, ...admission };
@@ -124,7 +124,7 @@ export class WaitingNode {
    */
   run(): Promise<WaitOutcome> {
     if (!this.#loop.isStopped) this.#loop.start();
-    return this.#created.promise;
+    return this.#outcome.promise;
   }
 
   stop(): void {
@@ -147,10 +147,12 @@ export class WaitingNode {
    * Handles a step of `quorate init`: reserving this node for a new cluster, or creating that
    * cluster. Returns null once the step is durable, or else why the node refuses.
    */
-  found(request: FoundRequest): string | null {
+  handleFoundRequest(request: FoundRequest): string | null {
     if (!this.#checkStillWaiting()) return "is no longer waiting";
     try {
-      return request.step === "reserve" ? this.#reserve(request) : this.#foundAsReserved(request);
+      return request.step === "reserve"
+        ? this.#reserve(request)
+        : this.#createReservedCluster(request);
     } catch (error) {
       this.#fail(error);
       return "cannot write to its data directory";
@@ -189,22 +191,22 @@ export class WaitingNode {
     const next = sealed === undefined ? "starts again on it" : "stops";
     log.info({}, `a volume has appeared at the data directory of ${name}, which ${next}`);
     this.stop();
-    this.#created.resolve("covered");
+    this.#outcome.resolve("covered");
     return false;
   }
 
   #reserve(request: FoundRequest): string | null {
     const { name, initialCluster } = this.#options;
     const { incarnation, reservations } = this.#record;
-    if (this.#reason !== "init") return this.#text;
+    if (this.#reason !== "init") return this.#statusText;
     if (this.#options.sealed?.allows(request) === false) return this.status.text;
-    if (!includes(request.founders, { id: name, incarnation })) {
+    if (!includesFounder(request.founders, { id: name, incarnation })) {
       return "has another data directory than this reservation names";
     }
     // A recovery creates the cluster from the surviving nodes, regardless of their
     // `initial-cluster` settings.
-    const listed = request.restore?.addresses ?? initialCluster;
-    if (idsOf(request.founders).join() !== idsOf(listed).toSorted().join()) {
+    const listedMembers = request.restore?.addresses ?? initialCluster;
+    if (idsOf(request.founders).join() !== idsOf(listedMembers).toSorted().join()) {
       return "has other members in its initial-cluster";
     }
     const refusal = this.#checkSize(request) ?? checkReservation(reservations, request);
@@ -226,7 +228,7 @@ export class WaitingNode {
     this.#setWaitReason("init", this.#options.sealed?.text ?? WAITING_FOR_RESTORE);
   }
 
-  #foundAsReserved(request: FoundRequest): string | null {
+  #createReservedCluster(request: FoundRequest): string | null {
     if (!isSameReservation(this.#record.reservations[0], request)) return "has another reservation";
     return this.#createCluster(request) ? null : "has not received the whole backup";
   }
@@ -242,7 +244,7 @@ export class WaitingNode {
     const id = originOf(plan);
     if (restore !== undefined && state?.origin !== id) return false;
     const origin = { id, founders, ...replacing({ replaces: restore?.replaces ?? [] }) };
-    this.#create({
+    this.#becomeMember({
       nodeId: name,
       configuration: configurationOf({ voters: idsOf(founders), origin }),
       staysLearner: false,
@@ -263,10 +265,10 @@ export class WaitingNode {
     // Discard the survey if a new reservation was made meanwhile, because its replies predate that
     // reservation.
     if (!this.#checkStillWaiting() || reservations !== this.#record.reservations) return;
-    const expecting = survey.members.filter(({ status }) =>
+    const membersListingSelf = survey.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
     );
-    const plan = planToFollow(reservations, expecting);
+    const plan = findStartedReservation(reservations, membersListingSelf);
     if (plan !== null && this.#createCluster(plan)) return;
     if (this.#options.sealed !== undefined) this.#setWaitReason("init", this.status.text);
     else if (survey.members.length > 0) await this.#join(survey);
@@ -278,11 +280,11 @@ export class WaitingNode {
   #waitForInit({ failures }: SurveyResult): void {
     const { name, initialCluster } = this.#options;
     const isListed = initialCluster.some(({ id }) => id === name);
-    const step = isListed
+    const waitText = isListed
       ? WAITING_FOR_INIT
       : "is waiting for the cluster, which it joins once that exists";
     const unreachableNote = `; if the cluster exists, this node joins when it reaches it (${failures.join("; ")})`;
-    this.#setWaitReason("init", failures.length === 0 ? step : step + unreachableNote);
+    this.#setWaitReason("init", failures.length === 0 ? waitText : waitText + unreachableNote);
   }
 
   async #join(survey: SurveyResult): Promise<void> {
@@ -290,7 +292,9 @@ export class WaitingNode {
     const id = this.#joiningId;
     // Switch to the joining id first: the leader probes this node, and must find the id that it is
     // asked to add.
-    if (this.#reason === "init") [this.#reason, this.#text] = ["admission", "is asking to join"];
+    if (this.#reason === "init") {
+      [this.#reason, this.#statusText] = ["admission", "is asking to join"];
+    }
     const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner: false });
     if (!this.#checkStillWaiting()) return;
     if (reply === null) {
@@ -303,7 +307,11 @@ export class WaitingNode {
       this.#save({ ...this.#record, suffix: randomHex(random, 6) });
     } else {
       const { staysLearner } = reply;
-      this.#create({ nodeId: id, configuration: configurationOf({ voters: [] }), staysLearner });
+      this.#becomeMember({
+        nodeId: id,
+        configuration: configurationOf({ voters: [] }),
+        staysLearner,
+      });
       log.info({ id }, `was admitted to the cluster as ${id}`);
     }
   }
@@ -311,7 +319,7 @@ export class WaitingNode {
   #setWaitReason(reason: WaitingReason, text: string, needsOperator = false): void {
     const { name, log } = this.#options;
     this.#reason = reason;
-    this.#text = text;
+    this.#statusText = text;
     this.#needsOperator = needsOperator;
     if (!this.#loop.shouldLog(text)) return;
     const level = needsOperator || reason === "quorum" ? "warn" : "info";
@@ -323,15 +331,15 @@ export class WaitingNode {
     this.#record = record;
   }
 
-  #create(plan: Omit<DirectoryPlan, "incarnation">): void {
+  #becomeMember(plan: Omit<DirectoryPlan, "incarnation">): void {
     this.stop();
     this.#options.directory.create({ ...plan, incarnation: this.#record.incarnation });
-    this.#created.resolve("member");
+    this.#outcome.resolve("member");
   }
 
   #fail(error: unknown): void {
     this.stop();
-    this.#created.reject(error);
+    this.#outcome.reject(error);
   }
 }
 
@@ -340,8 +348,10 @@ export class WaitingNode {
  * come back during the restore.
  */
 function withoutReplaced(survey: SurveyResult, reservation: Reservation | undefined): SurveyResult {
-  const replaced = reservation?.restore?.replaces ?? [];
-  const members = survey.members.filter(({ hello }) => !replaced.includes(hello.origin ?? ""));
+  const supersededOrigins = reservation?.restore?.replaces ?? [];
+  const members = survey.members.filter(
+    ({ hello }) => !supersededOrigins.includes(hello.origin ?? ""),
+  );
   return { ...survey, members };
 }
 

@@ -68,8 +68,8 @@ export class WaitingPort {
     if (hello.advertiseAddress !== null) node.notePeerAddress(hello.advertiseAddress);
     return {
       type: "HelloRefused",
-      // Chosen because it is the only code after which peers of every release redial soon, instead
-      // of pausing for seconds.
+      // This code is used because it is the only one after which peers of every release redial
+      // soon, instead of pausing for seconds.
       code: "tooManyConnections",
       message: `the node ${name} at this address has no data yet`,
       remedy: "it joins by itself; quorate status shows what it is waiting for",
@@ -77,8 +77,9 @@ export class WaitingPort {
   }
 
   /**
-   * Whom the memory budget charges for a connection. A user's certificate cannot be checked without
-   * data, so its holder counts as unauthenticated (a `stranger`).
+   * Returns the owner to which the memory budget charges a connection. This node has no user
+   * records to check a user's certificate against, so such a client counts as unauthenticated (a
+   * `stranger`).
    */
   ownerOf(address: string, identity: Identity | null): Owner {
     const name = `host ${sourceKey(address)}`;
@@ -181,7 +182,7 @@ export class WaitingPort {
     if (request.type === "Status" && (request.member ?? node.id) === node.id) {
       connection.send({ type: "StatusReply", requestId, status: this.#status() });
     } else if (request.type === "Found") {
-      const refusal = node.found(request);
+      const refusal = node.handleFoundRequest(request);
       if (refusal !== null) return { code: "conflict", message: `${name} ${refusal}` };
       connection.send({ type: "FoundReply", requestId });
     } else if (request.type === "Upload") {
@@ -195,7 +196,7 @@ export class WaitingPort {
       streams.get(requestId)?.end();
       streams.delete(requestId);
     } else if (request.type !== "EnableForwarding") {
-      // Every client retries this code, and tries other nodes.
+      // Reply with `noLeader`, because that makes every client retry on other nodes.
       return { code: "noLeader", message: `${name} ${text}` };
     }
     return null;
@@ -230,7 +231,8 @@ export class WaitingPort {
         send: (message) => {
           connection.send(message);
           connection.flush();
-          // Nothing else announces changes here, so the status is compared again after each tick.
+          // A waiting node emits no change notifications, so check for a status change after each
+          // tick.
           if (message.type === "StreamTick") subscription.onStateChanged();
         },
         get queuedBytes() {

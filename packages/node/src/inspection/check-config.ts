@@ -20,7 +20,7 @@ interface CheckResult {
  * running node may be using.
  */
 export async function checkConfig(
-  given: NodeConfig,
+  parsedConfig: NodeConfig,
   sources: SettingSources,
 ): Promise<CheckResult> {
   const errors: ConfigError[] = [];
@@ -30,13 +30,17 @@ export async function checkConfig(
     return null;
   };
   const warnings: string[] = [];
-  const named = await withOwnName(given, undefined, false).catch((error: unknown) => {
-    if (!isBootstrapped(given.dataDirectory)) return collect(error);
-    warnings.push("this machine is not in initial-cluster; the data directory has the node's name");
-    return null;
-  });
-  const config = named ?? given;
-  if (named === null && config.security?.source.kind === "external") {
+  const configWithName = await withOwnName(parsedConfig, undefined, false).catch(
+    (error: unknown) => {
+      if (!isBootstrapped(parsedConfig.dataDirectory)) return collect(error);
+      warnings.push(
+        "this machine is not in initial-cluster; the data directory has the node's name",
+      );
+      return null;
+    },
+  );
+  const config = configWithName ?? parsedConfig;
+  if (configWithName === null && config.security?.source.kind === "external") {
     warnings.push("tls-cert cannot be checked without the node's name: pass --name");
   } else {
     warnings.push(...((await checkTlsMaterial(config).catch(collect)) ?? []));
@@ -47,6 +51,10 @@ export async function checkConfig(
   if (errors.length === 0) {
     return { stdout: `${stdout}\nThe configuration is valid.\n`, stderr, exitCode: 0 };
   }
-  const all = new ConfigError(errors.flatMap(({ faults }) => faults));
-  return { stdout, stderr: stderr + formatConfigError(all), exitCode: EXIT.configuration };
+  const combinedError = new ConfigError(errors.flatMap(({ faults }) => faults));
+  return {
+    stdout,
+    stderr: stderr + formatConfigError(combinedError),
+    exitCode: EXIT.configuration,
+  };
 }

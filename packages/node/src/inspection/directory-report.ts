@@ -3,8 +3,10 @@ import { formatBytes } from "@quorate/wire/text";
 import type { DirectoryFile } from "./stopped-directory.ts";
 
 /**
+ * The condition of a data directory:
  * - `intact`: no check failed.
- * - `repairable`: the node starts, truncates its log, and needs a leader to replace the rest.
+ * - `repairable`: the node starts, truncates its log, and needs a leader to resend the lost
+ * entries.
  * - `damaged`: the node does not start, or its state is wrong.
  */
 export type Verdict = "intact" | "repairable" | "damaged";
@@ -27,11 +29,13 @@ export interface DirectoryReport {
 }
 
 export function filesFact(files: readonly DirectoryFile[]): Fact {
-  const shown = files.filter(({ name }) => !files.some((other) => isInside(other.name, name)));
-  const texts = shown.map(({ name, sizeBytes }) =>
+  const leafEntries = files.filter(
+    ({ name }) => !files.some((other) => isInside(other.name, name)),
+  );
+  const texts = leafEntries.map(({ name, sizeBytes }) =>
     name.endsWith("/") ? name : `${name} (${formatBytes(sizeBytes, "binary")})`,
   );
-  const fields = { files: shown.map(({ name, sizeBytes }) => ({ name, sizeBytes })) };
+  const fields = { files: leafEntries.map(({ name, sizeBytes }) => ({ name, sizeBytes })) };
   return { label: "files", text: texts.join(", "), fields };
 }
 

@@ -3,7 +3,7 @@ import { formatApplyCommand } from "../storage/directory/seal.ts";
 import { WAITING_FILE } from "../storage/directory/blank-directory.ts";
 import { requireNoOrphanedFiles } from "../storage/directory/check-directory.ts";
 import { isReplaced, replacedError } from "../storage/directory/replaced-directory.ts";
-import { isMovingData, keptFolder, readSeal } from "../storage/sealed-directory.ts";
+import { isMovingData, oldDataFolder, readSeal } from "../storage/sealed-directory.ts";
 import { DATABASE_FILE } from "../storage/contracts/schema.ts";
 import { StorageError } from "../storage/failures/storage-error.ts";
 import type { DirectoryReport, Fact } from "./directory-report.ts";
@@ -57,28 +57,28 @@ export async function inspectDirectory(options: InspectOptions): Promise<Directo
   } finally {
     await directory.requireUnchanged();
   }
-  if (isReplaced(directory.path)) report = asReplaced(report, directory.path);
+  if (isReplaced(directory.path)) report = markAsSuperseded(report, directory.path);
   return { ...report, facts: [...report.facts, filesFact(directory.files)] };
 }
 
 /** Describes a sealed directory: one whose data an unfinished `quorate recover` has set aside. */
 async function sealedReport(seal: Seal, options: InspectOptions): Promise<DirectoryReport> {
-  const kept = keptFolder(options.directory, seal);
-  const report = await inspectDirectory({ ...options, directory: kept });
+  const keptDirectory = oldDataFolder(options.directory, seal);
+  const report = await inspectDirectory({ ...options, directory: keptDirectory });
   const fact = {
     label: "history",
-    text: `sealed by recovery plan ${seal.plan.id}; this describes the data kept in ${kept}`,
-    fields: { state: "sealed", planId: seal.plan.id, keptDirectory: kept },
+    text: `sealed by recovery plan ${seal.plan.id}; this describes the data kept in ${keptDirectory}`,
+    fields: { state: "sealed", planId: seal.plan.id, keptDirectory: keptDirectory },
   };
-  const finish = `Start the survivors, and finish the recovery: ${formatApplyCommand(seal.plan)}`;
+  const finishAdvice = `Start the survivors, and finish the recovery: ${formatApplyCommand(seal.plan)}`;
   return {
     ...report,
     facts: [...report.facts.filter(({ label }) => label !== "files"), fact],
-    advice: [report.verdict === "damaged" ? RESTORE_ADVICE : finish],
+    advice: [report.verdict === "damaged" ? RESTORE_ADVICE : finishAdvice],
   };
 }
 
-function asReplaced(report: DirectoryReport, path: string): DirectoryReport {
+function markAsSuperseded(report: DirectoryReport, path: string): DirectoryReport {
   const text = "replaced by a restore or recovery: no node will run on this directory";
   const fact = { label: "history", text, fields: { state: "replaced" } };
   const advice = [

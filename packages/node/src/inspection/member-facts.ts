@@ -13,7 +13,10 @@ const idFields = ({ index, term }: EntryId): Record<string, string> => ({
 
 const idText = ({ index, term }: EntryId): string => `entry ${index} of term ${term}`;
 
-/** What a member's database says about it. */
+/**
+ * The lines of the report that come from a member's database: identity, membership, security, term
+ * and log.
+ */
 export function memberFacts(log: StoredLog): Fact[] {
   const { clusterId, nodeId, incarnation, createdAt, bootNumber, formatVersion } = log.identity;
   const { currentTerm, votedFor } = log.hardState;
@@ -42,8 +45,12 @@ export function memberFacts(log: StoredLog): Fact[] {
 
 function originFact({ configuration: { origin } }: StoredLog): Fact {
   const { id = null, replaces = [] } = origin ?? {};
-  const restored = replaces.length === 0 ? "" : `, restored in place of ${replaces.join(", ")}`;
-  return { label: "origin", text: (id ?? "none yet") + restored, fields: { origin: id, replaces } };
+  const restoredNote = replaces.length === 0 ? "" : `, restored in place of ${replaces.join(", ")}`;
+  return {
+    label: "origin",
+    text: (id ?? "none yet") + restoredNote,
+    fields: { origin: id, replaces },
+  };
 }
 
 function membersFact({ configuration }: StoredLog): Fact {
@@ -77,22 +84,23 @@ function securityFact({ peers }: StoredLog): Fact {
 }
 
 function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredLog): Fact[] {
-  const covered = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
-  const commitIndex = Math.max(hardState.commitIndex, covered.index);
+  const lastIncluded = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
+  const commitIndex = Math.max(hardState.commitIndex, lastIncluded.index);
   const entries = last.index - beforeFirst.index;
-  const later = last.index - commitIndex;
-  const floor = voteFloor === null ? "" : `; before it was damaged, up to ${idText(voteFloor)}`;
+  const entriesAfterCommit = last.index - commitIndex;
+  const voteFloorNote =
+    voteFloor === null ? "" : `; before it was damaged, up to ${idText(voteFloor)}`;
   return [
     {
       label: "snapshot",
-      text: covered.index === 0 ? "none" : `up to ${idText(covered)}`,
-      fields: { snapshot: covered.index === 0 ? null : idFields(covered) },
+      text: lastIncluded.index === 0 ? "none" : `up to ${idText(lastIncluded)}`,
+      fields: { snapshot: lastIncluded.index === 0 ? null : idFields(lastIncluded) },
     },
     {
       label: "log",
       text:
         (entries === 0 ? "empty" : `from entry ${beforeFirst.index + 1} to ${idText(last)}`) +
-        floor,
+        voteFloorNote,
       fields: {
         entries,
         lastEntry: idFields(last),
@@ -101,8 +109,9 @@ function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredL
     },
     {
       label: "committed",
-      // The stored commit index lags after a crash, and a follower learns of a commit late.
-      text: `up to entry ${commitIndex}${later === 0 ? "" : `, and perhaps the ${later} after it`}`,
+      // Later entries may be committed too: the stored commit index lags after a crash, and a
+      // follower learns of a commit late.
+      text: `up to entry ${commitIndex}${entriesAfterCommit === 0 ? "" : `, and perhaps the ${entriesAfterCommit} after it`}`,
       fields: { commitIndex: String(commitIndex) },
     },
   ];

@@ -47,9 +47,9 @@ export class StoppedDirectory {
    * the copy.
    */
   copy(name: string, suffixes: readonly string[]): string {
-    for (const each of [name, ...suffixes.map((suffix) => name + suffix)]) {
-      if (!this.has(each)) continue;
-      const [original, copy] = [join(this.path, each), join(this.#scratch, each)];
+    for (const fileName of [name, ...suffixes.map((suffix) => name + suffix)]) {
+      if (!this.has(fileName)) continue;
+      const [original, copy] = [join(this.path, fileName), join(this.#scratch, fileName)];
       try {
         fs.copyFileSync(original, copy, fs.constants.COPYFILE_FICLONE);
         fs.chmodSync(copy, 0o600);
@@ -60,7 +60,7 @@ export class StoppedDirectory {
     return join(this.#scratch, name);
   }
 
-  /** Restates an error about a copy as one about its original. */
+  /** Rewrites an error about a scratch copy so that it names the original file. */
   explain(error: StorageError): StorageError {
     if (error.code === "full") {
       return new StorageError({
@@ -70,20 +70,21 @@ export class StoppedDirectory {
         remedy: "Set TMPDIR to a folder with more free space",
       });
     }
-    const original = (text: string): string => text.replaceAll(this.#scratch, () => this.path);
+    const withOriginalPath = (text: string): string =>
+      text.replaceAll(this.#scratch, () => this.path);
     const { code, subject, verb, remedy } = error;
     return new StorageError({
       code,
-      subject: original(subject),
-      verb: original(verb),
-      remedy: original(remedy),
+      subject: withOriginalPath(subject),
+      verb: withOriginalPath(verb),
+      remedy: withOriginalPath(remedy),
     });
   }
 
   /**
    * Checks that no node used the directory while it was being read, since its writes would look
-   * like damage. The files are compared too, because a starting node takes a while to announce
-   * itself.
+   * like damage. Besides the lock, the file list is compared, because the lock does not show a
+   * starting node at once.
    *
    * @throws StorageError `locked`.
    */
@@ -127,9 +128,9 @@ function listFiles(path: string): DirectoryFile[] {
 }
 
 export function notADataDirectory(path: string, verb: string): StorageError {
-  const inside = join(path, "data");
-  const remedy = fs.existsSync(inside)
-    ? `The data directory may be ${inside}`
+  const dataSubfolder = join(path, "data");
+  const remedy = fs.existsSync(dataSubfolder)
+    ? `The data directory may be ${dataSubfolder}`
     : "Give the node's data-dir, and check that its disk is mounted";
   return new StorageError({ code: "notBootstrapped", subject: path, verb, remedy });
 }

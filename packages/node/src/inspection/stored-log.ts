@@ -44,14 +44,15 @@ export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean
     const { database, contents } = openLogDatabase(options, listener);
     database.close();
     const { identity, snapshot, beforeFirst } = contents;
-    const newest = scan.configuration;
-    const isInLog = newest !== undefined && newest.index > snapshot.lastIncludedIndex;
+    const lastConfigEntry = scan.configuration;
+    const isInLog =
+      lastConfigEntry !== undefined && lastConfigEntry.index > snapshot.lastIncludedIndex;
     return {
       ...contents,
       // Opening the copy incremented its boot number, so undo that.
       identity: { ...identity, bootNumber: identity.bootNumber - 1 },
       last: scan.last ?? beforeFirst,
-      configuration: isInLog ? decodeConfiguration(newest.data) : snapshot.configuration,
+      configuration: isInLog ? decodeConfiguration(lastConfigEntry.data) : snapshot.configuration,
       entries: scan.entries,
     };
   } catch (error) {

@@ -25,10 +25,13 @@ export interface StoredState {
   readonly revision: number;
   readonly keys: number;
   readonly leases: number;
-  /** The current keys and values, without their history. */
+  /** The size of the current keys and values, without their history. */
   readonly storeBytes: number;
   readonly hasApplication: boolean;
-  /** Null if it depends on replies of the application, which cannot run here. */
+  /**
+   * Null if the log has application commands: the hash covers their replies, and the application
+   * cannot run here.
+   */
   readonly stateHash: string | null;
   /**
    * The first entry at which the leader's recorded state hash differed from the replayed one. Null
@@ -37,8 +40,8 @@ export interface StoredState {
   readonly differsAt: LogIndex | null;
 }
 
-/** Receives the finished share of the work, from 0 to 1. */
-export type OnProgress = (share: number) => void;
+/** Receives the fraction of the work that is done, from 0 to 1. */
+export type OnProgress = (fraction: number) => void;
 
 /**
  * Loads the snapshot and applies the committed entries.
@@ -53,8 +56,9 @@ export async function replayState(
   const application = new AbsentApplication();
   const store = new KvStateMachine(application);
   const { lastIncludedIndex } = log.snapshot;
-  const hasState =
-    lastIncludedIndex > 0 && (await load(store, directory, log, (share) => onProgress(share / 2)));
+  const hasApplicationState =
+    lastIncludedIndex > 0 &&
+    (await loadSnapshot(store, directory, log, (fraction) => onProgress(fraction / 2)));
   const index = Math.max(lastIncludedIndex, log.hardState.commitIndex);
   let differsAt: LogIndex | null = null;
   for (const entry of log.entries) {
@@ -73,23 +77,26 @@ export async function replayState(
     keys: store.keyCount,
     leases: store.leaseCount,
     storeBytes: store.payloadBytes,
-    hasApplication: application.hasReplied || hasState,
+    hasApplication: application.hasReplied || hasApplicationState,
     stateHash: application.hasReplied ? null : store.stateHash(),
     differsAt,
   };
 }
 
-/** Returns whether the snapshot also has an application's state. */
-async function load(
+/**
+ * Loads the snapshot into `store`. Returns whether the snapshot also contains an application's
+ * state.
+ */
+async function loadSnapshot(
   store: KvStateMachine,
   directory: string,
   log: StoredLog,
   onProgress: OnProgress,
 ): Promise<boolean> {
   const restorer = store.restore("storeOnly") as KvRestorer;
-  await checkSnapshot(directory, log, (chunk, share) => {
+  await checkSnapshot(directory, log, (chunk, fraction) => {
     restorer.write(chunk);
-    onProgress(share);
+    onProgress(fraction);
   });
   try {
     restorer.finish();
@@ -108,11 +115,12 @@ async function load(
 export async function checkSnapshot(
   directory: string,
   { snapshot: { lastIncludedIndex, lastIncludedTerm } }: StoredLog,
-  onContent?: (chunk: Uint8Array, share: number) => void,
+  onContent?: (chunk: Uint8Array, fraction: number) => void,
 ): Promise<void> {
   if (lastIncludedIndex === 0) return;
   const name = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
-  // A restore that was interrupted leaves the file for the next start to move into place.
+  // Also look in the staging location, where an interrupted restore leaves the snapshot until the
+  // next start.
   const staged = stagedPath(directory);
   const path =
     staged?.endsWith(`.${name}`) === true ? staged : join(directory, SNAPSHOTS_FOLDER, name);
@@ -144,7 +152,7 @@ export async function checkSnapshot(
   }
 }
 
-/** Takes the place of an embedded node's application, so that the store beside it can be checked. */
+/** A stub for the user's application, so that the key-value store can be replayed without it. */
 class AbsentApplication implements Application {
   hasReplied = false;
 

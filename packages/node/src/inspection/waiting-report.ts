@@ -14,7 +14,7 @@ import type { StoppedDirectory } from "./stopped-directory.ts";
  * @throws StorageError `damaged`, `full` or `io`.
  */
 export function waitingReport(directory: StoppedDirectory): DirectoryReport {
-  const record = readCopy(directory);
+  const record = readWaitingRecord(directory);
   const { nodeId = null, clusterId = null } = record ?? {};
   const name = record === null ? "unnamed" : `${nodeId} of cluster ${clusterId}`;
   const reservation = record?.reservations[0];
@@ -45,7 +45,7 @@ function adviceFor(reservation: Reservation | undefined): string {
   return `The cluster's creation did not finish here. Start the nodes, and repeat: ${command}`;
 }
 
-function readCopy(directory: StoppedDirectory): StoredRecord | null {
+function readWaitingRecord(directory: StoppedDirectory): StoredRecord | null {
   const path = directory.copy(WAITING_FILE, ["-journal"]);
   let database: Database | null = null;
   try {

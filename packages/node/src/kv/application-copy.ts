@@ -2,7 +2,10 @@ import type { Clock } from "../ports/clock.ts";
 import type { AnyApplication } from "./application.ts";
 import { HostedApplication } from "./hosted-application.ts";
 
-/** For each application, settles when its latest {@link borrowApplication} has ended. */
+/**
+ * For each application, a promise that settles when its latest {@link borrowApplication} call has
+ * ended.
+ */
 const lastBorrows = new WeakMap<AnyApplication, Promise<unknown>>();
 
 /** Returns a copy of the whole state of an application that no running member is using. */
@@ -46,11 +49,11 @@ export function borrowApplication(
   work: () => Promise<void>,
 ): Promise<void> {
   const run = async (): Promise<void> => {
-    const before = await saveCopy(application, clock);
+    const savedState = await saveCopy(application, clock);
     try {
       await work();
     } finally {
-      await loadCopy(application, before, clock);
+      await loadCopy(application, savedState, clock);
     }
   };
   const borrow = (lastBorrows.get(application) ?? Promise.resolve()).then(run, run);

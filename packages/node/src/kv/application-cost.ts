@@ -2,21 +2,25 @@ import type { Clock } from "../ports/clock.ts";
 import { workOfBytes, workOfMs } from "../ports/work.ts";
 
 /**
- * How many passes over its bytes a reply is charged: it is copied, encoded, and written to a
- * socket.
+ * A reply's bytes count this many times toward a command's cost, because they are copied, encoded,
+ * and written to a socket.
  */
 const REPLY_PASSES = 4;
-/** The estimates follow about this many recent commands. */
+/** The approximate window, in commands, of the moving estimates of work and reply size. */
 const WORK_SAMPLES = 16;
 const REPLY_SAMPLES = 256;
 
 /**
- * The share of the node's time that the application's `hash` may take after an initial burst: for
- * checks that compare the members' states, and for status requests.
+ * The fraction of the node's time that the application's `hash` may take, after an initial burst.
+ * There is one budget for consistency checks, which compare the members' states, and one for status
+ * requests.
  */
 const HASH_SHARES = { check: 1 / 10, status: 1 / 40 };
 const HASH_BURST_MS = 100;
-/** Checks are scheduled for half of their share, so that only a replay of the log exhausts it. */
+/**
+ * Consistency checks are spaced to use half of their time budget, so that only a replay of the log
+ * exhausts it.
+ */
 const SCHEDULED_SHARE = HASH_SHARES.check / 2;
 /** A hash that takes at most this long runs at every check. There are at most four checks a second. */
 const QUICK_HASH_MS = 25;
@@ -29,16 +33,16 @@ export type Stopwatch = Pick<Clock, "nowMs">;
  * run, never their results.
  */
 export class ApplicationCost {
-  /** A running count, in the units of ports/work.ts. */
+  /** The total work measured so far, in the units of ports/work.ts. */
   work = 0;
   readonly #clock: Stopwatch;
   #commandWork = 0;
   #replyBytes = 0;
   #hashMs = 0;
-  /** For each use, the time at which the hashes so far will have averaged out to its allowed share. */
-  readonly #withinShareAtMs = { check: -Infinity, status: -Infinity };
+  /** Rate limiter state. For each use of `hash`, when its time budget will be fully refilled. */
+  readonly #refilledAtMs = { check: -Infinity, status: -Infinity };
 
-  /** Without a clock, no method takes any time. */
+  /** Without a clock, all durations are measured as zero. */
   constructor(clock: Stopwatch = { nowMs: () => 0 }) {
     this.#clock = clock;
   }
@@ -53,7 +57,10 @@ export class ApplicationCost {
     return Math.floor(this.#replyBytes);
   }
 
-  /** The cluster time between two checks that call `hash`. 0: every check does. */
+  /**
+   * The interval between consistency checks that call `hash`, on the cluster's replicated clock. 0
+   * means that every check calls it.
+   */
   get hashPeriodMs(): number {
     if (this.#hashMs <= QUICK_HASH_MS) return 0;
     return 2 ** Math.ceil(Math.log2(this.#hashMs / SCHEDULED_SHARE));
@@ -82,17 +89,14 @@ export class ApplicationCost {
     );
   }
 
-  /** Returns null, without calling `hash`, if `use` has had its share of the time. */
-  rationHash(use: HashUse, hash: () => string): string | null {
+  /** Calls `hash` and measures it. Returns null instead if the time budget for `use` is exhausted. */
+  hashWithinBudget(use: HashUse, hash: () => string): string | null {
     const beganMs = this.#clock.nowMs();
-    const [share, withinShareAtMs] = [
-      HASH_SHARES[use],
-      Math.max(beganMs, this.#withinShareAtMs[use]),
-    ];
-    if ((withinShareAtMs - beganMs) * share > HASH_BURST_MS) return null;
+    const [share, refilledAtMs] = [HASH_SHARES[use], Math.max(beganMs, this.#refilledAtMs[use])];
+    if ((refilledAtMs - beganMs) * share > HASH_BURST_MS) return null;
     const value = hash();
     this.#hashMs = this.#clock.nowMs() - beganMs;
-    this.#withinShareAtMs[use] = withinShareAtMs + this.#hashMs / share;
+    this.#refilledAtMs[use] = refilledAtMs + this.#hashMs / share;
     this.work += workOfMs(this.#hashMs);
     return value;
   }

@@ -10,7 +10,10 @@ export function answersQueries(application: object): application is QueryHandler
   return (application as Partial<QueryHandler>).answersQueries === true;
 }
 
-/** A query changes nothing, so its failure does not stop the member. Takes ownership of `query`. */
+/**
+ * Calls the application's `query`. A query changes nothing, so a failure is returned to the caller
+ * and does not stop the member. The caller must not reuse the `query` buffer.
+ */
 export function runQuery(application: object, query: Uint8Array): QueryResult {
   if (!answersQueries(application)) {
     const message =
@@ -22,7 +25,7 @@ export function runQuery(application: object, query: Uint8Array): QueryResult {
     if (answer === null) return { answer };
     if (types.isUint8Array(answer)) return { answer: new Uint8Array(answer) };
     if (!types.isPromise(answer)) return failure("returned neither a Uint8Array nor null");
-    // An unhandled rejection would end the process.
+    // Ignore the promise's rejection, which would otherwise be unhandled and end the process.
     answer.catch(() => undefined);
     return failure("returned a promise, but must be synchronous");
   } catch (thrown) {

@@ -4,7 +4,10 @@ import { TimeSlice } from "../ports/time-slice.ts";
 import { assert } from "../raft/index.ts";
 import type { SavedChunks } from "./snapshot/saved-chunks.ts";
 
-/** Chunks are collected up to one of these limits, so that small ones share a write. */
+/**
+ * A batch of chunks ends when it reaches one of these limits. Batching lets small chunks share one
+ * write.
+ */
 const BATCH_BYTES = 512 * 1024;
 const BATCH_CHUNKS = 4096;
 const BATCH_MS = 100;
@@ -13,10 +16,10 @@ export type ChunkIterator = Iterator<unknown> | AsyncIterator<unknown>;
 
 interface SaveHost {
   /** Throws if the application, or this save, has failed. */
-  requireSound(): void;
+  throwIfFailed(): void;
   onThrown(cause: unknown): void;
   onComplete(sizeBytes: number): void;
-  /** The application runs no more code for this save. */
+  /** Called once the application has finished running code for this save. */
   onClosed(): void;
 }
 
@@ -26,10 +29,10 @@ export class ApplicationSave implements SavedChunks {
   readonly #host: SaveHost;
   readonly #queue: Uint8Array[] = [];
   /**
-   * Reused for every batch. Otherwise saving a large state would create as much garbage as the
-   * state's size.
+   * The buffer into which chunks are copied. It is reused for every batch, because saving a large
+   * state would otherwise create as much garbage as the state's size.
    */
-  #batch: Uint8Array = new Uint8Array(0);
+  #batchBuffer: Uint8Array = new Uint8Array(0);
   #batchBytes = 0;
   #sizeBytes = 0;
   #state: "open" | "complete" | "failed" | "released" = "open";
@@ -38,13 +41,13 @@ export class ApplicationSave implements SavedChunks {
   #closing: Promise<void> | null = null;
 
   constructor(state: Uint8Array | ChunkIterator, host: SaveHost) {
-    const isWhole = types.isUint8Array(state);
-    this.#iterator = isWhole ? [state].values() : state;
+    const isSingleBuffer = types.isUint8Array(state);
+    this.#iterator = isSingleBuffer ? [state].values() : state;
     this.#host = host;
     // Pull the first chunk now: a generator's body starts only at its first `next()`, and it must
     // capture the state before the next command is applied.
     this.#pulling = this.#pull();
-    if (isWhole) this.#pulling = this.#pull();
+    if (isSingleBuffer) this.#pulling = this.#pull();
   }
 
   get isEnded(): boolean {
@@ -53,7 +56,7 @@ export class ApplicationSave implements SavedChunks {
 
   /** @throws ApplicationError */
   take(): Uint8Array | null {
-    this.#host.requireSound();
+    this.#host.throwIfFailed();
     assert(this.#state !== "released", "an abandoned save was read");
     return this.#queue.shift() ?? null;
   }
@@ -67,7 +70,10 @@ export class ApplicationSave implements SavedChunks {
     void this.close();
   }
 
-  /** Abandons the rest. Resolves once a generator has run its `finally`, and never rejects. */
+  /**
+   * Abandons the remaining chunks. Resolves once the application's generator has run its `finally`
+   * block, and never rejects.
+   */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -86,8 +92,8 @@ export class ApplicationSave implements SavedChunks {
   }
 
   async #pullBatch(clock: Clock): Promise<void> {
-    if (this.#batchBytes > this.#batch.length) {
-      this.#batch = new Uint8Array(2 * Math.min(this.#batchBytes, BATCH_BYTES));
+    if (this.#batchBytes > this.#batchBuffer.length) {
+      this.#batchBuffer = new Uint8Array(2 * Math.min(this.#batchBytes, BATCH_BYTES));
     }
     this.#batchBytes = 0;
     const slice = new TimeSlice(clock);
@@ -104,12 +110,12 @@ export class ApplicationSave implements SavedChunks {
   /** Pulls one chunk. With a synchronous iterator, the chunk is queued before this returns. */
   async #pull(): Promise<void> {
     try {
-      this.#host.requireSound();
+      this.#host.throwIfFailed();
       const next = this.#iterator.next();
       const result = "then" in next ? await next : next;
       if (this.#state === "open") this.#accept(result);
     } catch (cause) {
-      // A stream that is closed may reject the read in flight.
+      // Ignore errors after `close`: closing a stream may reject the read in flight.
       if (this.#state === "released") return;
       this.#state = "failed";
       this.#host.onThrown(cause);
@@ -132,8 +138,8 @@ export class ApplicationSave implements SavedChunks {
   #copy(chunk: Uint8Array): Uint8Array {
     const at = this.#batchBytes;
     this.#batchBytes += chunk.length;
-    if (this.#batchBytes > this.#batch.length) return new Uint8Array(chunk);
-    this.#batch.set(chunk, at);
-    return this.#batch.subarray(at, this.#batchBytes);
+    if (this.#batchBytes > this.#batchBuffer.length) return new Uint8Array(chunk);
+    this.#batchBuffer.set(chunk, at);
+    return this.#batchBuffer.subarray(at, this.#batchBytes);
   }
 }

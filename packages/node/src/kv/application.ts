@@ -9,9 +9,10 @@
  */
 export interface Application {
   /**
-   * Applies a committed command and returns the reply for its sender. A node passes one
-   * context: write `apply(command, { index, timeMs })`. Your own calls may leave it out. A second
-   * parameter whose default is a boolean, a number or a string keeps that default.
+   * Applies a committed command and returns the reply for its sender. The node always passes
+   * exactly one context, so you can declare `apply(command, { index, timeMs })`. Your own calls may
+   * omit it. If your second parameter defaults to a boolean, a number or a string, the node passes
+   * no context, and the default applies.
    */
   apply(command: Uint8Array, ...context: CommandContext[]): Uint8Array;
   /** Returns the whole state, for a snapshot. */
@@ -20,13 +21,14 @@ export interface Application {
   load(state: Uint8Array): void;
   /**
    * Returns a value that is equal on two members exactly when their states are. If this method
-   * exists, the members use it to compare their states. It is called about once a second during
-   * commands, and for a status, but less often if it is slow, and never twice for the same state.
+   * exists, the members use it to compare their states. It is called about once a second while
+   * commands are being applied, and for status requests. It is called less often if it is slow, and
+   * never twice for the same state.
    */
   hash?(): Uint8Array | string;
   /**
-   * Change it in a release whose `hash` gives another value for the same state. Only members with the
-   * same number are compared. From 0, the default, to 31.
+   * The version of your `hash` function, from 0 (the default) to 31: change it when `hash` starts
+   * to give another value for the same state. Only members with the same version are compared.
    */
   readonly hashVersion?: number;
 }
@@ -58,14 +60,15 @@ export interface StreamingApplication extends Omit<Application, "save" | "load">
   loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** What either kind of application adds to serve `client.query`. */
+/** What an {@link Application} or a {@link StreamingApplication} adds to serve `client.query`. */
 export interface QueryHandler {
   /** Required as an opt-in: without it, a method called `query` is not exposed to clients. */
   readonly answersQueries: true;
   /**
    * Reads the state on one member, and must not change it. Returns null or undefined if there is no
-   * answer yet: a caller that waits is then tried again after commands. It is synchronous, and may be
-   * called several times for one request. An exception fails only the caller.
+   * answer yet. If the client chose to wait, the query then runs again after further commands are
+   * applied. It is synchronous, and may be called several times for one request. An exception fails
+   * only that request.
    */
   query(query: Uint8Array): Uint8Array | null | undefined;
 }

@@ -1,8 +1,14 @@
-/** Comments, strings, numbers, names, an arrow, and any other character. */
+/**
+ * Matches one token of JavaScript source: a comment, string, number, name, arrow, or any other
+ * character.
+ */
 const TOKEN =
   /\/\/.*|\/\*[^]*?\*\/|(["'`])(?:\\[^]|(?!\1)[^\\])*\1|\.?\d(?:e[+-]|[\w.])*|[\p{ID_Continue}$]+|=>|\S/giu;
 
-/** A name whose default is a literal. Minifiers write `false` as `!1`. */
+/**
+ * Matches a parameter whose default is a literal. It allows `!`, because minifiers write `false` as
+ * `!1`.
+ */
 const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
 
 /**

@@ -7,10 +7,11 @@ import { revisionCompactedRefusal } from "./mvcc/revision-check.ts";
 import { authorOf, timeOf } from "./primitives/stamp.ts";
 
 /**
- * The code is not `notUpgraded`, which clients would retry in vain: an upgrade does not add
- * timestamps to past changes.
+ * The refusal for a lookup by time while the cluster records no timestamps. It avoids the code
+ * `notUpgraded`, which clients would retry in vain: an upgrade does not add timestamps to past
+ * changes.
  */
-const NO_TIMES: StoreRefusal = {
+const NO_TIMESTAMPS_REFUSAL: StoreRefusal = {
   code: "invalid",
   message:
     "the cluster does not record the times of changes yet: upgrade every member and finish the upgrade, or use a revision",
@@ -24,7 +25,10 @@ export class ChangeHistory {
     this.#state = state;
   }
 
-  /** As much of the list as one event loop iteration allows. */
+  /**
+   * Returns one page of the selected changes, limited to the work allowed in one event loop
+   * iteration.
+   */
   list(selection: ChangeSelection): Omit<HistoryReply, "type" | "requestId"> | StoreRefusal {
     const { versions, revision } = this.#state;
     if (!hasFeature(this.#state, "mvcc")) return { code: "notUpgraded" };
@@ -41,22 +45,23 @@ export class ChangeHistory {
 
   /** When the store was at its oldest readable revision, in ms since 1970. Null if that is unknown. */
   get oldestTimeMs(): number | null {
-    const oldest = this.#oldestTimed();
+    const oldest = this.#oldestTimedRevision();
     const revision = Math.max(0, this.#state.versions.compactRevision);
     return oldest?.revision === revision ? oldest.timeMs : null;
   }
 
   /**
-   * A revision that was written by `timeMs`, and whose successor was written later. There is only one,
-   * unless a leader's clock was set back across that time.
+   * Returns the revision that was current at `timeMs`: it was written at or before that time, and
+   * the next revision after it. The answer is unique, unless a leader's clock was set back across
+   * that time.
    */
   revisionAt(timeMs: number): number | StoreRefusal {
-    const oldest = this.#oldestTimed();
-    if (oldest === null) return NO_TIMES;
+    const oldest = this.#oldestTimedRevision();
+    if (oldest === null) return NO_TIMESTAMPS_REFUSAL;
     if (timeMs < oldest.timeMs) {
-      const readable = Math.max(1, this.#state.versions.compactRevision);
-      if (readable < oldest.revision) {
-        const message = `changes have times only since ${formatTime(oldest.timeMs)} (revision ${oldest.revision}): use a revision, from ${readable} on`;
+      const oldestReadableRevision = Math.max(1, this.#state.versions.compactRevision);
+      if (oldestReadableRevision < oldest.revision) {
+        const message = `changes have times only since ${formatTime(oldest.timeMs)} (revision ${oldest.revision}): use a revision, from ${oldestReadableRevision} on`;
         return { code: "invalid", message };
       }
       const message = `the history reaches back to ${formatTime(oldest.timeMs)} (revision ${oldest.revision}), not to ${formatTime(timeMs)}`;
@@ -74,7 +79,7 @@ export class ChangeHistory {
   }
 
   /** The oldest readable revision whose time is known. */
-  #oldestTimed(): TimedRevision | null {
+  #oldestTimedRevision(): TimedRevision | null {
     const { firstTimed, versions } = this.#state;
     if (firstTimed === null) return null;
     const revision = Math.max(firstTimed.revision, versions.compactRevision);
@@ -94,9 +99,9 @@ export class ChangeHistory {
 
   #readChange(version: number): RecordedChange {
     const { versions, authors } = this.#state;
-    const stamp = versions.fieldsOf(version);
-    const user = authors.nameOf(authorOf(stamp));
-    return { kv: versions.recordOf(version), timeMs: timeOf(stamp), user };
+    const fields = versions.fieldsOf(version);
+    const user = authors.nameOf(authorOf(fields));
+    return { kv: versions.recordOf(version), timeMs: timeOf(fields), user };
   }
 }
 

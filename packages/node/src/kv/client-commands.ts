@@ -25,10 +25,13 @@ import { countSteps } from "./transaction/transaction-check.ts";
 
 type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
 
-/** The work of decoding, validating, authorizing and replying to one command, or one step of it. */
+/**
+ * The cost, in the units of ports/work.ts, of decoding, validating, authorizing and replying to one
+ * command, or one step of a transaction.
+ */
 const STEP_WORK = 60;
 
-/** The commands that clients sent in one entry. Each is authorized before it has any effect. */
+/** Applies the client commands of one log entry. Each is authorized before it has any effect. */
 export class ClientCommands {
   readonly #state: KvState;
   readonly #entry: LogEntry;
@@ -43,18 +46,19 @@ export class ClientCommands {
   }
 
   apply(command: ClientCommand & CommandEnvelope): KvResult {
-    this.#rights = this.#resolve(command.principal ?? null);
+    this.#rights = this.#resolveRights(command.principal ?? null);
     return this.#apply(command);
   }
 
   /** Whether a change passes the permission and session checks of {@link apply}. */
   admits(command: Change & CommandEnvelope, clusterTimeMs: number): boolean {
     const { session, principal = null } = command;
-    this.#rights = this.#resolve(principal);
+    this.#rights = this.#resolveRights(principal);
     if (this.#checkAccess(command) !== null) return false;
     if (session === null) return true;
     return (
-      !this.#isForeign(session.sessionId) && this.#state.sessions.admits(session, clusterTimeMs)
+      !this.#isOtherUsersSession(session.sessionId) &&
+      this.#state.sessions.admits(session, clusterTimeMs)
     );
   }
 
@@ -63,16 +67,18 @@ export class ClientCommands {
    * resolved only once.
    */
   applyAll(changes: readonly ListedChange[], lastRevision: number): KvResult {
-    const resolved = new Map<Principal | null, Rights | null>();
+    const rightsByPrincipal = new Map<Principal | null, Rights | null>();
     const results: KvResult[] = [];
-    let last: Principal | null = null;
+    let previousPrincipal: Principal | null = null;
     for (const change of changes) {
       if (this.#state.revision >= lastRevision) break;
       const { principal = null } = change;
-      if (principal !== last) {
-        if (!resolved.has(principal)) resolved.set(principal, this.#resolve(principal));
-        this.#rights = resolved.get(principal) ?? null;
-        last = principal;
+      if (principal !== previousPrincipal) {
+        if (!rightsByPrincipal.has(principal)) {
+          rightsByPrincipal.set(principal, this.#resolveRights(principal));
+        }
+        this.#rights = rightsByPrincipal.get(principal) ?? null;
+        previousPrincipal = principal;
       }
       results.push(this.#apply(change));
     }
@@ -80,10 +86,10 @@ export class ClientCommands {
   }
 
   /**
-   * Always null below store level (data format version) 5, whose snapshots cannot record the owners
-   * of sessions and leases.
+   * Looks up a principal's rights. Always null below store level (data format version) 5, because
+   * older snapshots cannot record the owners of sessions and leases.
    */
-  #resolve(principal: Principal | null): Rights | null {
+  #resolveRights(principal: Principal | null): Rights | null {
     return hasFeature(this.#state, "access") ? this.#state.access.rightsOf(principal) : null;
   }
 
@@ -108,8 +114,8 @@ export class ClientCommands {
       case "leaseGrant":
       case "leaseRevoke":
         return command.session === null
-          ? this.#change(command).reply
-          : this.#changeOnce(command, command.session);
+          ? this.#applyChange(command).reply
+          : this.#applyChangeOnce(command, command.session);
       case "openSession":
       case "keepSession":
       case "closeSession":
@@ -118,8 +124,8 @@ export class ClientCommands {
         return this.#renewLeases(command.leaseIds);
       case "application":
         return command.session === null || !hasFeature(this.#state, "commandSessions")
-          ? this.#change({ ...command, session: null }).reply
-          : this.#changeOnce(command, command.session);
+          ? this.#applyChange({ ...command, session: null }).reply
+          : this.#applyChangeOnce(command, command.session);
       case "changeAccess": {
         const refusal = this.#checkAccess(command);
         return refusal === null ? this.#changeAccess(command) : this.#refusal(refusal);
@@ -138,7 +144,7 @@ export class ClientCommands {
   }
 
   /** Whether the session belongs to another user. It is then treated as nonexistent, even for root. */
-  #isForeign(sessionId: number): boolean {
+  #isOtherUsersSession(sessionId: number): boolean {
     const { access, sessions } = this.#state;
     return access.isAuthEnabled && sessions.ownerOf(sessionId) !== this.#owner;
   }
@@ -153,7 +159,7 @@ export class ClientCommands {
       return { kind: "sessionOpened", revision, sessionId: id, ttlMs };
     }
     const { sessionId } = command;
-    const isOwn = !this.#isForeign(sessionId);
+    const isOwn = !this.#isOtherUsersSession(sessionId);
     if (command.kind === "closeSession") {
       const existed = isOwn && sessions.close(sessionId);
       return { kind: "sessionClosed", revision, sessionId, existed };
@@ -164,7 +170,7 @@ export class ClientCommands {
       : { kind: "sessionKept", revision, sessionId, ttlMs: session.ttlMs };
   }
 
-  #change(command: Change): AppliedChange {
+  #applyChange(command: Change): AppliedChange {
     const refusal = this.#checkAccess(command);
     if (refusal !== null) return refusedChange(this.#state, refusal, this.#entry);
     if (command.kind === "application") return this.#applyToApplication(command);
@@ -176,10 +182,10 @@ export class ClientCommands {
    * Applies a change at most once per session and serial. Refusals are recorded too: otherwise a
    * delayed duplicate could take effect after the permission is granted.
    */
-  #changeOnce(command: Change, operation: SessionOperation): KvResult {
+  #applyChangeOnce(command: Change, operation: SessionOperation): KvResult {
     const { sessions, revision, clusterTimeMs } = this.#state;
     const { sessionId, serial, ackedBelow } = operation;
-    const session = this.#isForeign(sessionId)
+    const session = this.#isOtherUsersSession(sessionId)
       ? null
       : sessions.touch(sessionId, ackedBelow, { index: this.#entry.index, clusterTimeMs });
     if (session === null) return { kind: "sessionExpired", revision, sessionId };
@@ -196,15 +202,16 @@ export class ClientCommands {
     if (outstanding >= LIMITS.sessionWrites.value) {
       return { kind: "sessionFull", revision, outstanding };
     }
-    const { kept, reply } = this.#change(command);
-    sessions.keep(sessionId, serial, kept);
+    const { kept, reply } = this.#applyChange(command);
+    sessions.storeResponse(sessionId, serial, kept);
     return reply;
   }
 
   /**
-   * A transaction's reply is rebuilt by reading the keys that the retry names, which need not be
-   * those of the original. So the retry's permissions are checked, but a denial cannot be reported
-   * as `notApplied`.
+   * Replies to a retry of a change that was already applied. A transaction's reply is rebuilt by
+   * reading the keys named in the retry, which may differ from the original's, so permissions are
+   * checked again. A denial has the outcome `unknown` instead of `notApplied`, because the original
+   * did take effect.
    */
   #replyToRetry(stored: ChangeResult, command: Change): KvResult {
     const refusal = stored.kind === "txn" ? this.#checkAccess(command) : null;
@@ -262,13 +269,15 @@ export class ClientCommands {
 function stepsIn(command: ClientCommand): number {
   if (command.kind === "txn") return 1 + countSteps(command.transaction);
   if (command.kind === "leaseKeepAlive") return command.leaseIds.length;
-  // Every open connection and stream is authorized again after a change of users or roles.
+  // Charge an access change the work budget of a whole event loop iteration, because every open
+  // connection and stream must then be authorized again.
   return command.kind === "changeAccess" ? TURN_WORK / STEP_WORK : 1;
 }
 
 /**
- * For a write in a session the outcome is `unknown`: an unauthenticated sender may not use the
- * session, so it cannot learn whether a duplicate of the write takes effect.
+ * The refusal for a sender without valid credentials. For a write in a session the outcome is
+ * `unknown`: another copy of the write may take effect, and this sender may not consult the session
+ * to find out.
  */
 function unauthenticated({ principal = null, session }: CommandEnvelope): StoreRefusal {
   const outcome = session === null ? "notApplied" : "unknown";

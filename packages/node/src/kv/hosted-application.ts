@@ -62,18 +62,19 @@ export class HostedApplication {
   }
 
   /**
-   * Returns null if the reply is not bytes. The command ran to completion, so only its sender is
-   * affected.
+   * Applies a command. Returns null if the application's reply is not bytes. That fails only the
+   * sender's request and not the node, because the command ran to completion.
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
     this.#hash = null;
     this.changeCount += 1;
-    const rest = this.#takesContext ? [context] : [];
+    const contextArgs = this.#takesContext ? [context] : [];
     this.#applyingIndex = context.index;
     return this.#cost.measureCommand(() => {
-      // The command is a view of the log entry, which is still to be stored and sent to followers.
+      // Pass a copy: the command is a view of the log entry, which may still have to be stored and
+      // sent to followers.
       const reply = this.#call("apply", () =>
-        this.#application.apply(unpooledCopy(command), ...rest),
+        this.#application.apply(unpooledCopy(command), ...contextArgs),
       );
       return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
     });
@@ -110,7 +111,7 @@ export class HostedApplication {
     }
     let failure: ApplicationError | null = null;
     const save: ApplicationSave = new ApplicationSave(source as Uint8Array | ChunkIterator, {
-      requireSound: () => {
+      throwIfFailed: () => {
         this.#throwIfFailed();
         if (failure !== null) throw failure;
       },
@@ -123,8 +124,9 @@ export class HostedApplication {
   }
 
   /**
-   * Abandons the open saves, and hands `chunks` over to the application. Also rejects with the error
-   * of `chunks`. The state is undefined until it resolves.
+   * Abandons the open saves, and loads `chunks` into the application. Rejects if the application
+   * fails, or if reading `chunks` does. The application's state is undefined until the promise
+   * resolves.
    */
   load(chunks: Chunks, clock: Clock): Promise<void> {
     this.#hash = null;
@@ -151,26 +153,26 @@ export class HostedApplication {
   async #load(chunks: Chunks, clock: Clock): Promise<void> {
     await this.#closeSaves();
     this.#throwIfFailed();
-    const source = new AbortController();
-    const feed = this.#feed(chunks, new TimeSlice(clock), source);
+    const readFailure = new AbortController();
+    const feed = this.#feed(chunks, new TimeSlice(clock), readFailure);
     try {
       // The iterator has no `return` method, so the application cannot close `feed`, and the next
       // line detects any unread chunks.
       await this.#consume({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
       if ((await feed.next()).done !== true) this.#fail("load", "returned before the last chunk");
     } catch (cause) {
-      if (!source.signal.aborted) this.#fail("load", `threw ${describe(cause)}`, { cause });
+      if (!readFailure.signal.aborted) this.#fail("load", `threw ${describe(cause)}`, { cause });
     }
     await feed.return();
     // Rethrow any error from reading the chunks, because the application may have swallowed it.
-    source.signal.throwIfAborted();
+    readFailure.signal.throwIfAborted();
     this.#throwIfFailed();
   }
 
   async *#feed(
     chunks: Chunks,
     slice: TimeSlice,
-    source: AbortController,
+    readFailure: AbortController,
   ): AsyncGenerator<Uint8Array, void> {
     let sizeBytes = 0;
     try {
@@ -181,7 +183,7 @@ export class HostedApplication {
         yield chunk;
       }
     } catch (error) {
-      source.abort(error);
+      readFailure.abort(error);
       throw error;
     }
     this.savedBytes = sizeBytes;
@@ -211,7 +213,9 @@ export class HostedApplication {
    * requests has exhausted its time budget.
    */
   hash(): string | null {
-    if (this.hasHash) this.#hash ??= this.#cost.rationHash("status", () => this.#computeHash());
+    if (this.hasHash) {
+      this.#hash ??= this.#cost.hashWithinBudget("status", () => this.#computeHash());
+    }
     return this.#hash;
   }
 
@@ -220,7 +224,7 @@ export class HostedApplication {
    * computes nothing and returns the cached hash, if any.
    */
   hashForCheck(isDue: boolean): string | null {
-    if (isDue) this.#hash ??= this.#cost.rationHash("check", () => this.#computeHash());
+    if (isDue) this.#hash ??= this.#cost.hashWithinBudget("check", () => this.#computeHash());
     return this.#hash;
   }
 
@@ -240,7 +244,8 @@ export class HostedApplication {
       throw fail(method, `threw ${describe(cause)}`, { cause });
     }
     if (!types.isPromise(result)) return result;
-    // The failure is reported once, not a second time as an unhandled rejection.
+    // Ignore the promise's rejection, so that the failure is not reported again as an unhandled
+    // rejection.
     result.catch(() => undefined);
     throw fail(method, "returned a promise, but must be synchronous");
   }
@@ -273,7 +278,10 @@ export function shortHash(value: Uint8Array | string): string {
   return hash("sha256", value).slice(0, 16);
 }
 
-/** Unlike `Buffer.from(bytes)` never a slice of Node's pool, so `.buffer` holds exactly these bytes. */
+/**
+ * Copies `bytes` into a buffer of their own. `Buffer.from(bytes)` may return a slice of Node's
+ * shared pool, whose `.buffer` also holds other data.
+ */
 function unpooledCopy(bytes: Uint8Array): Buffer {
   return Buffer.from(new Uint8Array(bytes).buffer);
 }

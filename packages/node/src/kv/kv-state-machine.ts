@@ -52,8 +52,8 @@ const HASH_VERSION = 1;
  */
 const WITH_APPLICATION = 0x80;
 /**
- * Compacted changes freed per applied entry, and per change that the entry makes. Freeing must
- * outpace the writes, because a snapshot may be waiting for it.
+ * How many compacted changes are freed for each applied entry, and how many more for each change
+ * that the entry makes. Freeing must outpace the writes, because a snapshot may be waiting for it.
  */
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
@@ -62,7 +62,7 @@ const SWEPT_PER_CHANGE = 3;
  * and sending one item of a list.
  */
 const ENTRY_WORK = 20;
-const LISTED_WORK = 20;
+const LIST_ITEM_WORK = 20;
 
 /** A lease and its keys. */
 export interface LeaseView extends Lease {
@@ -87,12 +87,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #state = new KvState();
   readonly #commandsOf = (entry: LogEntry): ClientCommands =>
     new ClientCommands(this.#state, entry, this.#requireApplication);
-  #split = new SplitWork(this.#state, this.#commandsOf);
+  /** Spreads the work of a large entry over several event loop iterations. */
+  #splitWork = new SplitWork(this.#state, this.#commandsOf);
   #isSnapshotOpen = false;
   #isLoading = false;
   /** The state hash at the last `maintain` command, or null if that computed none. */
   #lastCheck: StateCheck | null = null;
-  /** The cluster time of that command. */
+  /** The cluster time of the last `maintain` command. */
   #maintainedAtMs = 0;
   /** See {@link replayThrough}. */
   #replayIndex = 0;
@@ -166,14 +167,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
       state.versions.compact(state.revision);
     }
     const changeCount = state.versions.changes.end - end;
-    this.#split.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * changeCount, this.#heldFrom);
+    this.#splitWork.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * changeCount, this.#heldFrom);
     state.versions.work += ENTRY_WORK + workOfBytes(entry.data.length);
     return result;
   }
 
   /**
-   * For the replay of an archive: the entry that reaches `revision` skips its remaining changes and
-   * lease expiries. Afterwards the store may only be saved, not used further.
+   * Sets the target revision for replaying an archive. The entry that reaches `revision` skips its
+   * remaining changes and lease expiries. Afterwards the store may only be saved, not used further.
    */
   stopAt(revision: number): void {
     this.#lastRevision = revision;
@@ -181,11 +182,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** @param partWork The work budget of one call. Tests pass a small one to reach every yield point. */
   prepare(entry: LogEntry, partWork?: number): boolean {
-    return this.#split.prepare(entry, this.#heldFrom, partWork);
+    return this.#splitWork.prepare(entry, this.#heldFrom, partWork);
   }
 
   get isMidEntry(): boolean {
-    return this.#split.hashBeforeEntry !== null;
+    return this.#splitWork.hashBeforeEntry !== null;
   }
 
   /** The work units spent so far, including those of reads and of the application. */
@@ -217,12 +218,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new KvSnapshot(this.#state, null, () => undefined);
   }
 
-  /** Whether the application's state is being replaced. It has no hash then, and views are invalid. */
+  /**
+   * Whether the application's state is being replaced. Until that ends, the application has no
+   * hash, and a {@link view} would be invalid.
+   */
   get isLoading(): boolean {
     return this.#isLoading;
   }
 
-  /** Abandons the application's saves and its load. Resolves once it is no longer in use. */
+  /**
+   * Cancels any save or load of the application's state. Resolves once the application has returned
+   * from them.
+   */
   async close(): Promise<void> {
     await this.#application?.close();
   }
@@ -260,7 +267,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       noteDropped(this.#state.versions.reservedBytes);
       this.#state.versions.pins.abandon();
       this.#state = state;
-      this.#split = new SplitWork(state, this.#commandsOf);
+      this.#splitWork = new SplitWork(state, this.#commandsOf);
       this.#lastCheck = null;
       this.#heldFrom = Infinity;
     };
@@ -302,7 +309,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new ChangeHistory(this.#state);
   }
 
-  /** Begins to read whole ranges. The caller must close the view. */
+  /** Opens a view for reading whole ranges at the current revision. The caller must close it. */
   openView(listener: ViewListener): RangeView {
     return new RangeView(this.#state.versions, this.revision, listener);
   }
@@ -336,7 +343,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
-    versions.work += LISTED_WORK * leases.keysOf(id).size;
+    versions.work += LIST_ITEM_WORK * leases.keysOf(id).size;
     return keysInOrder(versions, leases.keysOf(id), after);
   }
 
@@ -347,8 +354,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** All leases, ordered by expiry time. */
   leases(): readonly Lease[] {
-    this.#state.versions.work += LISTED_WORK * this.leaseCount;
-    return this.#state.leases.byEnd();
+    this.#state.versions.work += LIST_ITEM_WORK * this.leaseCount;
+    return this.#state.leases.byExpiry();
   }
 
   get leaseCount(): number {
@@ -426,8 +433,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Checks the permissions for an action as applying it does, but whether or not authentication is
-   * enabled. Returns null if it is allowed. `rights` must come from the current {@link access}.
+   * Runs the same permission check as applying the action would, even if authentication is
+   * disabled. Returns null if it is allowed. `rights` must come from the current {@link access}.
    */
   refuseAction(rights: Rights, action: Action): StoreRefusal | null {
     return checkAction(this.#state, rights, action);
@@ -452,16 +459,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The revision of the last compaction that etcd's clients can know of. Later compactions, up to
-   * {@link compactRevision}, were automatic.
+   * The compaction revision as etcd's clients see it. Later compactions, up to
+   * {@link compactRevision}, were automatic, so those clients do not expect them.
    */
   get requestedCompaction(): number {
     return this.#state.versions.compactedDeletes.since;
   }
 
   /**
-   * Creates a check of whether a watched range was unchanged during compacted revisions. Valid
-   * until a snapshot is restored.
+   * Creates a scan that can prove that a watched range did not change in the compacted revisions.
+   * Valid until a snapshot is restored.
    */
   idleRange(range: WatchedRange): IdleRange {
     return new IdleRange(this.#state.versions, range);
@@ -542,7 +549,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * certainly differ if any keys, values, revisions, leases, sessions or the cluster time differ.
    */
   stateHash(): string {
-    return this.#split.hashBeforeEntry ?? this.viewHash();
+    return this.#splitWork.hashBeforeEntry ?? this.viewHash();
   }
 
   /**
@@ -555,7 +562,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #applyCommand(entry: LogEntry): KvResult {
     const state = this.#state;
-    const command = this.#split.takeCommand(entry);
+    const command = this.#splitWork.takeCommand(entry);
     if (command.kind === "invalid") {
       return { kind: "invalid", revision: state.revision, reason: command.reason };
     }
@@ -593,7 +600,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
   }
 
-  /** A member that skipped the application's commands would permanently diverge from the others. */
+  /**
+   * Throws if this node has no application. Skipping the application's commands instead would make
+   * this member diverge permanently from the others.
+   */
   readonly #requireApplication = (): HostedApplication => {
     assert(!this.#isLoading, "a command was applied during a load");
     if (this.#application !== null) return this.#application;
@@ -616,7 +626,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }: { readonly compactRevision: number; readonly check: StateCheck | null },
   ): KvResult {
     const state = this.#state;
-    this.#split.expireLeases(this.#lastRevision);
+    this.#splitWork.expireLeases(this.#lastRevision);
     const { versions, revision } = state;
     if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
       versions.compact(compactRevision, state.servesEtcd);
@@ -633,8 +643,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The hash for the members' state comparison, or null if the application's hash is unavailable. A
-   * match of the store's hash alone would wrongly clear an alarm about diverged application state.
+   * The hash for the members' state comparison, or null if the application's hash is unavailable.
+   * It does not fall back to the store's hash alone, because a match would wrongly clear an alarm
+   * about diverged application state.
    */
   #checkAt(index: number): StateCheck | null {
     const storeHash = this.#state.digest();
@@ -647,7 +658,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const applicationHash = application.hashForCheck(isDue && index > this.#replayIndex);
     if (applicationHash === null) return null;
     const stateHash = shortHash(storeHash + applicationHash);
-    const ownVersion = application.hashVersion << 2;
-    return { index, hashVersion: HASH_VERSION | WITH_APPLICATION | ownVersion, stateHash };
+    const applicationVersionBits = application.hashVersion << 2;
+    return {
+      index,
+      hashVersion: HASH_VERSION | WITH_APPLICATION | applicationVersionBits,
+      stateHash,
+    };
   }
 }

@@ -16,8 +16,8 @@ const SCANNED_MAX = 256;
 const REPLY_MAX_BYTES: number =
   LIMITS.longReturnedRecords.value * RECORD_BYTES + LIMITS.returnedBytes.value;
 
-const ONE_KEY = new Uint8Array(0);
-const WHOLE = { revision: 0, limit: 0, keysOnly: false } as const;
+const NO_RANGE_END = new Uint8Array(0);
+const DEFAULT_READ_OPTIONS = { revision: 0, limit: 0, keysOnly: false } as const;
 
 /** Estimates the memory that the records of one reply would take, if it were built now. */
 export class ReplySize {
@@ -37,16 +37,16 @@ export class ReplySize {
   }
 
   ofKey(key: Uint8Array): number {
-    return this.#ofKeys({ key, rangeEnd: ONE_KEY }, WHOLE);
+    return this.#ofKeys({ key, rangeEnd: NO_RANGE_END }, DEFAULT_READ_OPTIONS);
   }
 
   ofRange(selection: RangeSelection): number {
     if (selection.countOnly || checkRevision(this.#state, selection.revision) !== null) return 0;
     const { sortOrder, sortTarget, minModRevision, maxModRevision, limit } = selection;
-    const filter =
+    const filterBoundsSum =
       minModRevision + maxModRevision + selection.minCreateRevision + selection.maxCreateRevision;
-    const takesFirst = sortOrder !== "descend" && sortTarget === "key" && filter === 0;
-    const bytes = this.#ofKeys(selection, takesFirst ? selection : { ...selection, limit: 0 });
+    const stopsAtLimit = sortOrder !== "descend" && sortTarget === "key" && filterBoundsSum === 0;
+    const bytes = this.#ofKeys(selection, stopsAtLimit ? selection : { ...selection, limit: 0 });
     const recordMaxBytes =
       RECORD_BYTES + KEY_MAX_BYTES + (selection.keysOnly ? 0 : VALUE_MAX_BYTES);
     return limit > 0 ? Math.min(bytes, limit * recordMaxBytes) : bytes;
@@ -58,13 +58,14 @@ export class ReplySize {
       if (step.kind === "txn") bytes += this.ofTransaction(step);
       else if (step.kind === "range") bytes += this.ofRange(step);
       else if (step.prevKv) {
-        bytes += step.kind === "put" ? this.ofKey(step.key) : this.#ofKeys(step, WHOLE);
+        bytes +=
+          step.kind === "put" ? this.ofKey(step.key) : this.#ofKeys(step, DEFAULT_READ_OPTIONS);
       }
     }
     return bytes;
   }
 
-  #ofKeys(range: KeyRange, read: Pick<RangeSelection, keyof typeof WHOLE>): number {
+  #ofKeys(range: KeyRange, read: Pick<RangeSelection, keyof typeof DEFAULT_READ_OPTIONS>): number {
     const { versions } = this.#state;
     const moment = {
       revision: read.revision > 0 ? read.revision : this.#state.revision,
@@ -78,10 +79,10 @@ export class ReplySize {
       if (!isOneKey(range)) this.#scansLeft -= 1;
       return count !== read.limit && this.#scansLeft >= 0;
     });
-    return this.#scansLeft < 0 && !isOneKey(range) ? this.#largest() : bytes;
+    return this.#scansLeft < 0 && !isOneKey(range) ? this.#worstCaseBytes() : bytes;
   }
 
-  #largest(): number {
+  #worstCaseBytes(): number {
     const { keyCount, payloadBytes, oldVersionBytes } = this.#state.versions;
     return Math.min(REPLY_MAX_BYTES, keyCount * RECORD_BYTES + payloadBytes + oldVersionBytes);
   }

@@ -10,6 +10,10 @@ import { type PreparedTransaction, findRunStart } from "./store-change.ts";
 import { isConditionalWrite } from "./transaction/conditional-write.ts";
 import { TransactionRun } from "./transaction/transaction-run.ts";
 
+/**
+ * A large entry is applied in parts, with yields to the event loop between them. This is the work
+ * budget of one part.
+ */
 const PART_WORK = TURN_WORK / 4;
 const SWEPT_PER_STEP = 64;
 /**
@@ -27,16 +31,16 @@ interface PreparedEntry {
 }
 
 /**
- * The work of applying entries that can be done in parts: evaluating a transaction, writing many keys,
- * expiring leases, and freeing history. An evaluation changes nothing, staged writes are hidden, and
- * each lease ends in a revision of its own. So a reader between two parts sees a state that the store
- * also passes through when the entry is applied whole.
+ * Splits the slow work of applying an entry into parts: evaluating a transaction, writing many
+ * keys, expiring leases, and freeing history. Reads between two parts are safe: an evaluation
+ * changes nothing, staged writes are hidden, and each lease ends in a revision of its own. A reader
+ * therefore sees only states that would also occur if the entry were applied at once.
  */
 export class SplitWork {
   readonly #state: KvState;
   readonly #commandsOf: (entry: LogEntry) => ClientCommands;
-  /** The number of compacted changes that are still to be freed on behalf of applied entries. */
-  #sweepDue = 0;
+  /** The backlog of compacted changes to free. Each applied entry adds to it. */
+  #sweepBacklog = 0;
   #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
   /** The expired lease whose keys are being deleted. */
   #endingLease: LeaseId | null = null;
@@ -55,7 +59,7 @@ export class SplitWork {
   /** See `StateMachine.prepare`. Changes from position `heldFrom` on are not freed. */
   prepare(entry: LogEntry, heldFrom: number, partWork: number = PART_WORK): boolean {
     const { data } = entry;
-    if (this.#sweepDue > 0) {
+    if (this.#sweepBacklog > 0) {
       this.sweep(0, heldFrom);
       return true;
     }
@@ -77,28 +81,34 @@ export class SplitWork {
     return this.#endLeases(this.#expiry.due, partWork);
   }
 
-  /** The command of the entry that is being applied, with what {@link prepare} has evaluated of it. */
+  /**
+   * Returns the entry's decoded command. Reuses the result of {@link prepare}, including an
+   * evaluated transaction, if there is one.
+   */
   takeCommand(entry: LogEntry): DecodedCommand {
     const prepared = this.#prepared;
     this.#prepared = null;
     return prepared?.entry === entry ? prepared.command : decodeCommand(entry.data);
   }
 
-  /** Ends all leases that have expired, or those that {@link prepare} has left. */
+  /** Ends the expired leases that {@link prepare} has not already ended. */
   expireLeases(lastRevision: number): void {
     const { leases, clusterTimeMs } = this.#state;
     this.#endLeases(this.#expiry?.due ?? leases.dueAt(clusterTimeMs), Infinity, lastRevision);
     this.#expiry = null;
   }
 
-  /** Frees `changes` more of the compacted changes. What exceeds one part is left for later calls. */
+  /**
+   * Adds `changes` to the backlog of compacted changes to free, and frees as many as one part's
+   * budget allows.
+   */
   sweep(changes: number, heldFrom: number): void {
     const { versions } = this.#state;
     const endWork = versions.work + PART_WORK;
-    this.#sweepDue += changes;
-    while (this.#sweepDue > 0 && versions.work < endWork) {
-      const count = Math.min(this.#sweepDue, SWEPT_PER_STEP);
-      this.#sweepDue = versions.sweep(count, heldFrom) ? this.#sweepDue - count : 0;
+    this.#sweepBacklog += changes;
+    while (this.#sweepBacklog > 0 && versions.work < endWork) {
+      const count = Math.min(this.#sweepBacklog, SWEPT_PER_STEP);
+      this.#sweepBacklog = versions.sweep(count, heldFrom) ? this.#sweepBacklog - count : 0;
     }
   }
 
@@ -119,7 +129,10 @@ export class SplitWork {
     return { entry, command: Object.assign(command, { run }) satisfies PreparedTransaction, run };
   }
 
-  /** Stages the writes of a large change, but only if applying it is certain to make them. */
+  /**
+   * Stages the writes of a large change. Staging cannot be undone, so this first checks that the
+   * change will be accepted.
+   */
   #stage(prepared: PreparedEntry, partWork: number): boolean {
     const { entry, command, run, isDecided = false } = prepared;
     const state = this.#state;
@@ -137,7 +150,7 @@ export class SplitWork {
     return true;
   }
 
-  /** Returns whether it stopped because it had done `workMax`. */
+  /** Ends the leases in `due`. Returns true if it stopped because the budget `workMax` ran out. */
   #endLeases(due: Iterator<Lease>, workMax: number, lastRevision = Infinity): boolean {
     const state = this.#state;
     const endWork = state.versions.work + workMax;

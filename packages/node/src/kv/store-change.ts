@@ -47,9 +47,9 @@ function findRetryStart(
   stored: ChangeResult & { kind: "txn" },
   clusterTimeMs: number,
 ): RunStart | null {
-  const before = stored.hasChanged ? stored.revision - 1 : stored.revision;
-  const isCompacted = before < state.versions.compactRevision;
-  return isCompacted ? null : { revision: before, clusterTimeMs, isRepeat: true };
+  const revisionBefore = stored.hasChanged ? stored.revision - 1 : stored.revision;
+  const isCompacted = revisionBefore < state.versions.compactRevision;
+  return isCompacted ? null : { revision: revisionBefore, clusterTimeMs, isRepeat: true };
 }
 
 function reuseOrCreateRun(
@@ -57,8 +57,9 @@ function reuseOrCreateRun(
   { transaction, run }: PreparedTransaction,
   start: RunStart,
 ): TransactionRun {
-  const isSame = run?.start.revision === start.revision && run.start.isRepeat === start.isRepeat;
-  return isSame ? run : new TransactionRun(state, transaction, start);
+  const canReuseRun =
+    run?.start.revision === start.revision && run.start.isRepeat === start.isRepeat;
+  return canReuseRun ? run : new TransactionRun(state, transaction, start);
 }
 
 /** Applies a client's change. `owner` is its sender. */
@@ -70,7 +71,9 @@ export function changeStore(
 ): AppliedChange {
   const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
-  const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at, owner);
+  const outcome = isKeyChange
+    ? changeKey(state, command, at)
+    : applyStoreChange(state, command, at, owner);
   if ("reply" in outcome) return outcome;
   if ("kind" in outcome) return { kept: outcome, reply: outcome };
   return refusedChange(state, outcome, at);
@@ -135,7 +138,7 @@ function changeKey(state: KvState, command: KeyChange, at: EntryId): ChangeResul
   return { kind: "deleted", revision: state.revision, deleted, at };
 }
 
-function doChange(
+function applyStoreChange(
   state: KvState,
   command: StoreChange,
   at: EntryId,
@@ -177,9 +180,9 @@ function transact(
   const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
   // Skip the fast path if the transaction was evaluated in advance, because some of its writes may
   // already have been made.
-  const direct =
+  const fastPathOutcome =
     command.run === undefined ? applyConditionalWrite(state, command.transaction) : null;
-  const outcome = direct ?? reuseOrCreateRun(state, command, start).finish();
+  const outcome = fastPathOutcome ?? reuseOrCreateRun(state, command, start).finish();
   if ("code" in outcome) return outcome;
   const { hasChanged, answer } = outcome;
   if (hasChanged) state.revision += 1;

@@ -22,15 +22,19 @@ import { LEGACY_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
  * `KEY_WORK`.
  */
 const STEP_WORK = 100;
-/** Visiting an existing key and the deleted ones around it, and sorting it by a revision. */
+/**
+ * The cost per live key in a range: visiting it and the deleted keys around it, and sorting it by
+ * revision.
+ */
 const KEY_WORK = 10;
 const DELETED_KEY_WORK = 60;
 const COMPARED_BYTES_PER_WORK = 512;
 /**
- * For a put with `ignoreValue`, which copies the current value. The copy is 20 times faster than
- * this, but is overcharged because it changes the store and so cannot yield.
+ * Bytes per work unit for a put with `ignoreValue`, which copies the current value. This
+ * overcharges the copy 20 times on purpose, because it changes the store and so cannot yield to the
+ * event loop.
  */
-const KEPT_BYTES_PER_WORK = 4;
+const COPIED_BYTES_PER_WORK = 4;
 
 const ONE_KEY: Extent = { leaves: 0, slots: 1, existing: 1 };
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -52,15 +56,15 @@ export class WorkEstimate {
   #keysLeft: number = LIMITS.scannedKeys.value;
   #deletesLeft: number;
   /**
-   * The work of the keys deducted from `#keysLeft`. It is counted for the whole transaction, not
-   * per branch.
+   * The cost of the scanned keys that count against `#keysLeft`. It is summed over the whole
+   * transaction, not per branch.
    */
   #keyWork = 0;
   #writtenBytes = 0;
   readonly #hasLargeDeletes: boolean;
   #deleteWork = 0;
   /** The work of the scans for conditions and deletes, if no limit stops them. */
-  #wholeScanWork = 0;
+  #unlimitedScanWork = 0;
 
   constructor(state: KvState, scanWork: number) {
     this.#state = state;
@@ -74,10 +78,10 @@ export class WorkEstimate {
    * size can be compared and deleted: the deletions, and a few scans of the whole store.
    */
   get exemptWork(): number {
-    if (this.#wholeScanWork === 0) return 0;
-    const all = this.#extentOf(ALL_KEYS);
-    const scanWork = FREE_SCANS * this.#costOfScan(all, this.#revision, Infinity).work;
-    return this.#deleteWork + Math.min(this.#wholeScanWork, scanWork);
+    if (this.#unlimitedScanWork === 0) return 0;
+    const storeExtent = this.#extentOf(ALL_KEYS);
+    const scanWork = FREE_SCANS * this.#costOfScan(storeExtent, this.#revision, Infinity).work;
+    return this.#deleteWork + Math.min(this.#unlimitedScanWork, scanWork);
   }
 
   ofTransaction(transaction: Transaction, session: SessionOperation | null): number {
@@ -112,15 +116,17 @@ export class WorkEstimate {
   #ofCompare(compare: Compare): number {
     const extent = this.#extentOf(compare);
     const bytes = compare.target === "value" ? extent.slots * compare.operand.length : 0;
-    const compared = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
-    return this.#ofWholeScan(compare, extent) + compared;
+    const compareWork = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
+    return this.#ofUnlimitedScan(compare, extent) + compareWork;
   }
 
   #ofPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
     const { versions } = this.#state;
     this.#writtenBytes += value.length;
-    const kept = ignoreValue ? versions.find(key) : NONE;
-    return kept === NONE ? 0 : (versions.bytesOf(kept) - key.length) / KEPT_BYTES_PER_WORK;
+    const currentVersion = ignoreValue ? versions.find(key) : NONE;
+    return currentVersion === NONE
+      ? 0
+      : (versions.bytesOf(currentVersion) - key.length) / COPIED_BYTES_PER_WORK;
   }
 
   #ofDelete(range: KeyRange): number {
@@ -128,20 +134,24 @@ export class WorkEstimate {
     const deleted = Math.min(extent.existing, this.#deletesLeft);
     this.#deletesLeft -= deleted;
     this.#deleteWork += DELETED_KEY_WORK * deleted;
-    return this.#ofWholeScan(range, extent);
+    return this.#ofUnlimitedScan(range, extent);
   }
 
-  /** The scan of a condition or a delete. */
-  #ofWholeScan(range: KeyRange, extent: Extent): number {
+  /**
+   * The cost of scanning for a condition or a delete. With the feature `largeRevisions`, the limit
+   * on scanned keys does not stop such a scan.
+   */
+  #ofUnlimitedScan(range: KeyRange, extent: Extent): number {
     if (!this.#hasLargeDeletes) return this.#ofScan(extent, this.#revision);
     const { work } = this.#costOfScan(extent, this.#revision, Infinity);
-    if (!isOneKey(range)) this.#wholeScanWork += work;
+    if (!isOneKey(range)) this.#unlimitedScanWork += work;
     return work;
   }
 
   #ofRange(selection: RangeSelection): number {
     const { revision, sortTarget, countOnly } = selection;
-    // Nothing is evaluated if a revision is compacted.
+    // A compacted revision makes the store refuse the transaction before reading, so do not charge
+    // for reading that far back.
     const isReadable = revision > 0 && revision >= this.#state.versions.compactRevision;
     const at = isReadable ? revision : this.#revision;
     const extent = this.#extentOf(selection);
@@ -167,14 +177,18 @@ export class WorkEstimate {
     keysMax: number,
   ): { keys: number; work: number } {
     const { changes, keyCount } = this.#state.versions;
-    const newer = revision < this.#state.revision ? changes.end - changes.placeOf(revision + 1) : 0;
-    const keys = Math.min(existing + newer, slots, keyCount + newer, keysMax);
-    const examined = Math.min(slots, LEAF_MAX * (2 + newer));
-    const walked = Math.min(newer, 2 * SHORTCUT_STEPS * slots);
-    return { keys, work: KEY_WORK * keys + LEAF_WORK * leaves + examined + walked };
+    const newerChanges =
+      revision < this.#state.revision ? changes.end - changes.placeOf(revision + 1) : 0;
+    const keys = Math.min(existing + newerChanges, slots, keyCount + newerChanges, keysMax);
+    const examinedSlots = Math.min(slots, LEAF_MAX * (2 + newerChanges));
+    const walkedVersions = Math.min(newerChanges, 2 * SHORTCUT_STEPS * slots);
+    return { keys, work: KEY_WORK * keys + LEAF_WORK * leaves + examinedSlots + walkedVersions };
   }
 
-  /** Each round of a merge sort compares every byte at most once. */
+  /**
+   * The cost of sorting a range by value. Each round of a merge sort compares every byte at most
+   * once.
+   */
   #ofSort(selection: RangeSelection, { slots }: Extent, revision: number): number {
     const { versions } = this.#state;
     let [count, bytes] = [0, 0];

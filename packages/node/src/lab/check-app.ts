@@ -3,12 +3,16 @@ import { inspect } from "node:util";
 import { ConfigError } from "../config/config-error.ts";
 import { checkApplicationModule, loadApplication } from "../embedding/application-module.ts";
 
-/** Work that the module began without awaiting it gets this long to fail. */
+/**
+ * How long to wait after loading the module, so that errors from asynchronous work that it started
+ * can surface.
+ */
 const SETTLE_MS = 100;
 
 /**
- * Checks the module of `quorate up --app`, to the `depth` that the command has chosen. The module may
- * print, exit or leave timers running, so this sends the result to the parent process, and exits.
+ * Checks the application module passed to `quorate up --app`. If `depth` is "link", the module is
+ * only checked statically. Otherwise it is loaded. The module may print, exit or leave timers
+ * running, so this runs in a child process, which sends the result to its parent and exits.
  */
 export async function checkApp(path: string, depth: string): Promise<never> {
   process.on("uncaughtExceptionMonitor", (error) => {

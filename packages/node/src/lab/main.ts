@@ -19,19 +19,19 @@ import { checkApp } from "./check-app.ts";
 
 async function run([
   job,
-  first = "",
-  second = "",
-  third = "",
+  firstArg = "",
+  secondArg = "",
+  thirdArg = "",
 ]: readonly string[]): Promise<unknown> {
-  if (job === "prepare") return await prepareLogs(JSON.parse(first) as PreparedLogs);
-  if (job === "simulate") return simulateStory(first, second === "with-rule");
-  if (job === "film") return recordStory(first, second === "with-rule");
-  if (job === "export-test") return await exportTest(first, second, third);
+  if (job === "prepare") return await prepareLogs(JSON.parse(firstArg) as PreparedLogs);
+  if (job === "simulate") return simulateStory(firstArg, secondArg === "with-rule");
+  if (job === "film") return recordStory(firstArg, secondArg === "with-rule");
+  if (job === "export-test") return await exportTest(firstArg, secondArg, thirdArg);
   if (job === "check-backup") return await checkBackup(process.stdin);
-  if (job === "check-app") return await checkApp(first, second);
-  if (job === "archive") return await runArchiveJob(JSON.parse(first) as ArchiveJob);
+  if (job === "check-app") return await checkApp(firstArg, secondArg);
+  if (job === "archive") return await runArchiveJob(JSON.parse(firstArg) as ArchiveJob);
   if (job === "inspect" || job === "verify") {
-    return await examineData(first, second, job === "verify");
+    return await examineData(firstArg, secondArg, job === "verify");
   }
   throw new Error("this program is started by the quorate command");
 }
@@ -67,8 +67,8 @@ async function examineData(
   isVerifying: boolean,
 ): Promise<{ report: DirectoryReport } | { refusal: StorageErrorRecord }> {
   let sentPercent = -1;
-  const onProgress = (share: number): void => {
-    const percent = Math.floor(100 * share);
+  const onProgress = (fraction: number): void => {
+    const percent = Math.floor(100 * fraction);
     if (percent !== sentPercent) process.send?.(percent, () => undefined);
     sentPercent = percent;
   };

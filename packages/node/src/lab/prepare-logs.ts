@@ -4,12 +4,15 @@ import { RAFT_DEFAULTS } from "../raft/index.ts";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
 import { preparedEntry } from "../model/stepped/cluster-start.ts";
 
-/** A cluster's initial state, as in a figure of the paper. */
+/** A cluster's initial logs, for reproducing a figure of the Raft paper. */
 export interface PreparedLogs {
   readonly clusterId: string;
   readonly currentTerm: Term;
   readonly commitIndex: LogIndex;
-  /** An entry that fills an AppendEntries, so that it is replicated without those after it. */
+  /**
+   * The index of an entry to pad to the maximum size of an AppendEntries, so that it is replicated
+   * separately from later entries.
+   */
   readonly largeIndex?: LogIndex | undefined;
   readonly nodes: readonly {
     readonly id: NodeId;

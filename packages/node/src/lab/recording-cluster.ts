@@ -2,7 +2,7 @@ import type { DescribedEntry, NodeId } from "@quorate/wire";
 import { type Cells, END, rowsOf, TRACE_VERSION } from "@quorate/wire/trace";
 import type { RaftCore } from "../raft/index.ts";
 import { describeEntry } from "../reports/entry-text.ts";
-import type { ClusterStart } from "../model/stepped/cluster-start.ts";
+import type { SteppedClusterSetup } from "../model/stepped/cluster-start.ts";
 import { Cluster } from "../model/stepped/cluster.ts";
 import { Checkpoint } from "../trace/checkpoint.ts";
 import { TracedCore } from "../trace/traced-core.ts";
@@ -11,6 +11,7 @@ import type { SimulatedCue, SimulatedPage } from "./replay/simulated-cue.ts";
 
 interface Trace {
   readonly bootId: string;
+  /** The trace rows recorded so far, as one flat array of values. */
   readonly cells: Cells;
   /** Null once the checkpoint has been included in a trace page. */
   checkpoint: object | null;
@@ -24,7 +25,7 @@ export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;
   readonly #cues: SimulatedCue[] = [];
 
-  constructor(start: ClusterStart, missingRule: MissingRule | undefined) {
+  constructor(start: SteppedClusterSetup, missingRule: MissingRule | undefined) {
     const traces = new Map<NodeId, Trace>();
     super({
       ...start,
@@ -57,12 +58,12 @@ export class RecordingCluster extends Cluster {
   }
 
   /**
-   * Starts elections at `id` until it wins, or has lost one in a term above every node's term at
-   * the call. Returns whether it won.
+   * Starts elections at node `id` until it wins, or until it loses one in a term higher than any
+   * node had before this call. Returns whether it won.
    */
   override campaign(id: NodeId): boolean {
-    const term = Math.max(...this.ids.map((one) => this.core(one).currentTerm));
-    while (this.core(id).currentTerm <= term && this.core(id).role !== "leader") {
+    const highestTerm = Math.max(...this.ids.map((one) => this.core(one).currentTerm));
+    while (this.core(id).currentTerm <= highestTerm && this.core(id).role !== "leader") {
       this.step(id, (core) => core.expireTimer());
       this.settle();
     }
@@ -107,18 +108,21 @@ function recordingCoreClass(
   missingRule: MissingRule | undefined,
 ): typeof RaftCore {
   const Core = missingRule === undefined ? TracedCore : FLAWED_CORES[missingRule];
-  let inputs = 0;
+  let inputCount = 0;
   return class extends Core {
-    constructor(...given: ConstructorParameters<typeof RaftCore>) {
+    constructor(...args: ConstructorParameters<typeof RaftCore>) {
       const cells: Cells = [];
       // Playback needs only the order of the inputs, so a counter serves as the time.
-      const stamp = (): void => void cells.push("time", (inputs += 1), END);
-      super({ cells, atRest: () => undefined, beforeTick: stamp, beforeInput: stamp }, ...given);
+      const recordTime = (): void => void cells.push("time", (inputCount += 1), END);
+      super(
+        { cells, atRest: () => undefined, beforeTick: recordTime, beforeInput: recordTime },
+        ...args,
+      );
       this.recordState();
       cells.length = 0;
-      stamp();
+      recordTime();
       const checkpoint = { ...new Checkpoint(this, null).toJSON(), missingRule };
-      traces.set(given[0].nodeId, { bootId: String(inputs), cells, checkpoint });
+      traces.set(args[0].nodeId, { bootId: String(inputCount), cells, checkpoint });
     }
   };
 }

@@ -6,7 +6,7 @@ import {
   WithoutJointConsensus,
   WithoutPreVote,
 } from "../model/stepped/missing-rules.ts";
-import type { ClusterStart } from "../model/stepped/cluster-start.ts";
+import type { SteppedClusterSetup } from "../model/stepped/cluster-start.ts";
 import { Cluster } from "../model/stepped/cluster.ts";
 import { TICKS } from "../model/stepped/inputs.ts";
 import { describeLog, RecordingCluster } from "./recording-cluster.ts";
@@ -23,9 +23,13 @@ type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | 
 })[];
 
 interface SimulatedStory {
-  readonly start: ClusterStart;
+  readonly start: SteppedClusterSetup;
+  /** A Raft core that lacks the rule that this story demonstrates. */
   readonly withoutRule: typeof RaftCore;
-  /** The rule that a recorded run omits, like `withoutRule`. Recorded runs never use pre-vote. */
+  /**
+   * The rule to omit when the story is recorded for playback, where `withoutRule` is not used. Not
+   * needed for pre-vote, which recordings never use.
+   */
   readonly missingRule?: MissingRule;
   prepare(cluster: Cluster): void;
   /** Yields at each scene. */
@@ -104,8 +108,8 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
 export function simulateStory(name: string, hasRule: boolean): Scene[] {
   const story = getStory(name);
   const coreClass = hasRule ? RaftCore : story.withoutRule;
-  // The invariant checkers would stop the run at the first violation, before its effects are
-  // visible.
+  // Without the rule, turn the invariant checkers off: they would stop the run at the first
+  // violation, before its effects are visible.
   const cluster = new Cluster({ ...story.start, coreClass, isChecked: hasRule });
   story.prepare(cluster);
   return Array.from(story.play(cluster), () =>

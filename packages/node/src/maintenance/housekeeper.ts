@@ -17,8 +17,8 @@ import type { ClusterClock } from "../service/writes/cluster-clock.ts";
 import { type HistoryLimit, RevisionRetention } from "./revision-retention.ts";
 
 /**
- * Only the parts of a node that are needed, because the simulator also runs a housekeeper on a node
- * without connections.
+ * What the housekeeper needs from a node. It is kept minimal because the simulator runs a
+ * housekeeper on a node without connections.
  */
 interface Dependencies {
   readonly config: Pick<EffectiveConfig, "storeLimits">;
@@ -62,8 +62,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #lastMaintainMs = 0;
   #checkedRevision = 0;
   /**
-   * The last term in which this node proposed an epoch (a leader's random marker, for detecting
-   * diverged histories) that was not rejected.
+   * The last term for which this node proposed an epoch (a leader's random marker, for detecting
+   * diverged histories). Reset to 0 if the proposal fails.
    */
   #epochTerm = 0;
   #applicationChecksDue = 0;
@@ -72,13 +72,13 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #appliedIndex = 0;
   #appliedTerm = 0;
   /** What {@link #appliedIndex} was at the last step. */
-  #steppedIndex = 0;
+  #appliedAtLastStep = 0;
 
   constructor(node: Dependencies) {
     this.#node = node;
     this.#retention = new RevisionRetention(node.store, node.config.storeLimits, node.clock);
-    // The epoch must precede a term's writes, but a write can arrive after an election or a disk
-    // stall, before the next `onStep`.
+    // Also check before each command. The epoch must precede a term's writes, but after an election
+    // or a disk stall, a write can arrive before the next `onStep`.
     node.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);
     };
@@ -99,7 +99,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (this.#isStopped) return;
     this.#view = after;
     this.#node.clusterClock.onStep(before, after, this.#isServingWrites(before));
-    this.#steppedIndex = this.#appliedIndex;
+    this.#appliedAtLastStep = this.#appliedIndex;
     this.#sweep();
     if (after.role !== "leader") {
       this.#timer?.cancel();
@@ -122,8 +122,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     this.#node.clusterClock.onApplied(term);
-    // Application commands do not change the revision. One check computes the hashes, and the next
-    // compares them.
+    // Application commands do not change the revision, so request two state checks explicitly: one
+    // computes the hashes, and the next compares them.
     if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
       this.#applicationChecksDue = 2;
       this.#commandAtMs = this.#node.store.clusterTimeMs;
@@ -146,19 +146,20 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /**
-   * While one entry takes many steps to apply, as a large delete does, a lease keep-alive may get
-   * no reply, and its client may send no further keep-alives. The cluster clock must therefore
-   * treat that time as an outage.
+   * False while the disk accepts no writes, or while one entry, such as a large delete, takes many
+   * steps to apply. Lease keep-alives may get no reply then, and clients may send no more, so the
+   * cluster clock must treat that time as an outage.
    */
   #isServingWrites({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
-    return this.#acceptsWrites && !(isApplying && this.#appliedIndex === this.#steppedIndex);
+    return this.#acceptsWrites && !(isApplying && this.#appliedIndex === this.#appliedAtLastStep);
   }
 
   #upgrade({ origin, currentTerm }: RaftView): void {
     const { store, roster, hold } = this.#node;
     if (origin === null || this.#isProposing || hold?.isHeld === true) return;
-    // Until a leader has applied its log, its store may look like that of a new cluster.
+    // If an operator has put upgrades on hold, wait until this leader has applied its log. Until
+    // then, its store may look like that of a new cluster.
     if ((hold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
     // If the cluster has an origin (the unique id of its history), every member runs a release that
     // supports level 2.
@@ -181,7 +182,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
     return this.#epochTerm !== term && hasFeature(this.#node.store, "epochs");
   }
 
-  /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
+  /**
+   * Proposes this term's epoch at once, even if another proposal is in flight: clients detect a
+   * restore only if the epoch precedes new writes.
+   */
   #beginEpoch(term: Term): void {
     const { proposer, random } = this.#node;
     if (!this.#acceptsWrites) return;
@@ -194,8 +198,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #check(): void {
     const { clock, store, clusterClock } = this.#node;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
-    // An idle leader may take no Raft step for a long time, which the cluster clock would mistake
-    // for a paused process.
+    // Report a step to the cluster clock. An idle leader may take no Raft step for a long time,
+    // which that clock would mistake for a paused process.
     const view = this.#view;
     if (view !== null) clusterClock.onStep(view, view, this.#isServingWrites(view));
     this.#retention.sample();

@@ -8,7 +8,7 @@ import type { Clock } from "../ports/clock.ts";
 const MIB = 1024 * 1024;
 /** Interval between samples of the store's revision. */
 const SAMPLE_MS = 5000;
-/** Kubernetes counts on this much history: one paged list may take that long. */
+/** Kubernetes needs at least this much history, because one paginated list may take that long. */
 const ETCD_RETENTION_MS: number = 5 * 60 * 1000;
 
 /** A limit that can make the history shorter than `history-ms`. */
@@ -29,13 +29,13 @@ export class RevisionRetention {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #clock: Clock;
-  readonly #beyondMargin = new CutoffFinder((store, version) => store.putBytesOf(version));
-  readonly #beforeLastPuts = new CutoffFinder((store, version) => store.putBytesOf(version));
-  readonly #beyondQuota = new CutoffFinder(replacedBytesOf);
-  readonly #beyondBytesLimit = new CutoffFinder(freedBytesOf);
+  readonly #marginCutoff = new CutoffFinder((store, version) => store.putBytesOf(version));
+  readonly #recentPutsCutoff = new CutoffFinder((store, version) => store.putBytesOf(version));
+  readonly #quotaCutoff = new CutoffFinder(replacedBytesOf);
+  readonly #bytesLimitCutoff = new CutoffFinder(freedBytesOf);
   /** Oldest first. */
   readonly #samples: Sample[] = [];
-  #lastCut: (Sample & { readonly limit: HistoryLimit }) | null = null;
+  #lastSizeCompaction: (Sample & { readonly limit: HistoryLimit }) | null = null;
 
   constructor(store: KvStateMachine, limits: StoreLimits, clock: Clock) {
     this.#store = store;
@@ -45,11 +45,11 @@ export class RevisionRetention {
 
   /** The limit that made this node compact revisions that `history-ms` would still keep, or null. */
   get shortenedBy(): HistoryLimit | null {
-    const cut = this.#lastCut;
+    const compaction = this.#lastSizeCompaction;
     const { historyMs } = this.#limits;
-    if (cut === null || this.#clock.nowMs() - cut.atMs >= historyMs) return null;
-    const revision = Math.min(cut.revision, this.#store.compactRevision);
-    return revision > this.#revisionAgo(historyMs) ? cut.limit : null;
+    if (compaction === null || this.#clock.nowMs() - compaction.atMs >= historyMs) return null;
+    const revision = Math.min(compaction.revision, this.#store.compactRevision);
+    return revision > this.#revisionAgo(historyMs) ? compaction.limit : null;
   }
 
   /** Call often, on followers too, so that a new leader knows the age of its revisions. */
@@ -58,8 +58,10 @@ export class RevisionRetention {
     const last = this.#samples.at(-1);
     if (last !== undefined && nowMs - last.atMs < SAMPLE_MS) return;
     this.#samples.push({ atMs: nowMs, revision: this.#store.revision });
-    const old = this.#samples.findLastIndex(({ atMs }) => atMs <= nowMs - this.#limits.historyMs);
-    if (old > 0) this.#samples.splice(0, old);
+    const lastExpiredIndex = this.#samples.findLastIndex(
+      ({ atMs }) => atMs <= nowMs - this.#limits.historyMs,
+    );
+    if (lastExpiredIndex > 0) this.#samples.splice(0, lastExpiredIndex);
   }
 
   /** The oldest revision to keep, or 0 if there is nothing to compact. */
@@ -75,7 +77,7 @@ export class RevisionRetention {
     }
     const isByQuota = bySize === byQuota || (bySize === byMargin && this.#hasBytesLimit);
     const limit = isByQuota ? "quota" : "history-bytes";
-    this.#lastCut = { revision: bySize, limit, atMs: this.#clock.nowMs() };
+    this.#lastSizeCompaction = { revision: bySize, limit, atMs: this.#clock.nowMs() };
     return Math.max(byAge, bySize);
   }
 
@@ -99,7 +101,7 @@ export class RevisionRetention {
     // if `history-bytes` is set.
     const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
     const keysBytes = payloadBytes + keyCount * VERSION_BYTES;
-    return this.#beyondMargin.revisionAfter(old, old.putBytes - keysBytes - marginBytes);
+    return this.#marginCutoff.revisionAfter(old, old.putBytes - keysBytes - marginBytes);
   }
 
   /**
@@ -115,8 +117,8 @@ export class RevisionRetention {
     return Math.min(
       // Plus one, because the versions that a revision replaced are freed only when that revision
       // itself is compacted.
-      this.#beyondQuota.revisionAfter(old, excessBytes) + 1,
-      this.#beforeLastPuts.revisionAfter(old, old.putBytes - exemptBytes),
+      this.#quotaCutoff.revisionAfter(old, excessBytes) + 1,
+      this.#recentPutsCutoff.revisionAfter(old, old.putBytes - exemptBytes),
     );
   }
 
@@ -129,11 +131,15 @@ export class RevisionRetention {
     const { servesEtcd, compactRevision, oldVersions: old } = this.#store;
     const { historyBytes, historyMs } = this.#limits;
     const exemptMs = this.#hasBytesLimit ? Math.min(ETCD_RETENTION_MS, historyMs) : historyMs;
-    const exempt = this.#hasBytesLimit && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
-    if (exempt <= Math.max(0, compactRevision)) return 0;
+    const firstExemptRevision =
+      this.#hasBytesLimit && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
+    if (firstExemptRevision <= Math.max(0, compactRevision)) return 0;
     const limitBytes = this.#hasBytesLimit ? historyBytes : this.#defaultMarginBytes;
-    const last = this.#beyondBytesLimit.revisionAfter(old, old.oldVersionBytes - limitBytes);
-    return Math.min(exempt, last + 1);
+    const cutoffRevision = this.#bytesLimitCutoff.revisionAfter(
+      old,
+      old.oldVersionBytes - limitBytes,
+    );
+    return Math.min(firstExemptRevision, cutoffRevision + 1);
   }
 }
 
@@ -145,11 +151,16 @@ function replacedBytesOf(store: OldVersions, version: number): number {
 function freedBytesOf(store: OldVersions, version: number): number {
   const older = store.olderOf(version);
   // If the key was put again after its deletion, the tombstone is freed with that put instead.
-  const isGone = store.isDeletion(version) && store.isNewest(version);
-  return (older === NONE ? 0 : store.bytesOf(older)) + (isGone ? store.bytesOf(version) : 0);
+  const isFinalTombstone = store.isDeletion(version) && store.isNewest(version);
+  return (
+    (older === NONE ? 0 : store.bytesOf(older)) + (isFinalTombstone ? store.bytesOf(version) : 0)
+  );
 }
 
-/** Changes examined per call, which takes about 10 ms. That outpaces the writes between two calls. */
+/**
+ * The most changes that one `revisionAfter` call examines. That takes about 10 ms, and is more than
+ * can be written between two calls.
+ */
 const STEP_CHANGES = 131_072;
 
 /** The bytes attributed to the change that created `version`. */
@@ -179,8 +190,8 @@ class CutoffFinder {
   }
 
   /**
-   * The revision at which the oldest changes total `excessBytes`, or -1 without an excess. A long
-   * scan takes several calls.
+   * Sums the sizes of the changes, oldest first, and returns the revision at which they reach
+   * `excessBytes`. Returns -1 if there is no excess. A long scan continues over several calls.
    */
   revisionAfter(store: OldVersions, excessBytes: number): number {
     const { changes } = store;

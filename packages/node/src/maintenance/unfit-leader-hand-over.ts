@@ -4,8 +4,8 @@ import type { ServiceDependencies } from "../service/member-parts.ts";
 import type { RequestContext } from "../service/request-context.ts";
 
 /**
- * Longer than the storage's retry interval, so that a brief shortage of disk space causes no
- * election.
+ * The delay before each attempt to transfer leadership. It is longer than the storage's retry
+ * interval, so that a brief shortage of disk space causes no election.
  */
 const ATTEMPT_INTERVAL_MS = 1000;
 
@@ -18,8 +18,10 @@ interface Dependencies extends ServiceDependencies {
  * is loading a snapshot. Such a member has the whole log and can be elected, but cannot serve
  * clients.
  *
- * The Raft core gives up leadership only if a log write hangs. But a checkpoint or a snapshot can
- * be the first to find the disk full. The leader then refuses writes, so no log write ever hangs.
+ * The Raft core does not cover this case, because it steps down only if a log write hangs. If a
+ * checkpoint or a snapshot hits the full disk first, the leader refuses writes, so no log write
+ * ever hangs.
+ *
  * If every voter's disk is full, the leader stays: it still serves reads, and the voters might be
  * unable to persist an election.
  */

@@ -3,18 +3,23 @@ import type { LiveView } from "../raft/index.ts";
 
 type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
-const NOTHING: Acknowledged = { term: 0, votedFor: null, lastIndex: 0, commitIndex: 0 };
+const NOTHING_ACKNOWLEDGED: Acknowledged = {
+  term: 0,
+  votedFor: null,
+  lastIndex: 0,
+  commitIndex: 0,
+};
 
 /** The term, vote and log position that each peer has acknowledged as durable. */
 export class Acknowledgements {
   readonly #nodeId: NodeId;
-  readonly #stored: (id: NodeId) => Acknowledged | null;
+  readonly #readPersisted: (id: NodeId) => Acknowledged | null;
   readonly #byPeer = new Map<NodeId, Writable<Acknowledged>>();
 
-  /** `stored` returns what an earlier process of this node has recorded. */
-  constructor(nodeId: NodeId, stored: (id: NodeId) => Acknowledged | null) {
+  /** `readPersisted` returns what this node recorded about a peer before this node last restarted. */
+  constructor(nodeId: NodeId, readPersisted: (id: NodeId) => Acknowledged | null) {
     this.#nodeId = nodeId;
-    this.#stored = stored;
+    this.#readPersisted = readPersisted;
   }
 
   get(id: NodeId): Acknowledged {
@@ -25,11 +30,12 @@ export class Acknowledgements {
    * Records what a message acknowledges. Only messages that are sent after the sender's state is
    * durable count, so an ordinary crash never looks like data loss.
    */
-  note(from: NodeId, message: RaftMessage, own: LiveView): void {
+  note(from: NodeId, message: RaftMessage, ownView: LiveView): void {
     const { term } = message;
     if (message.type === "AppendEntriesReply") {
-      // In another term, this node's commit index may refer to other entries.
-      const commitIndex = own.currentTerm === term ? own.commitIndex : 0;
+      // Use this node's commit index only if the reply is from the current term. Otherwise that
+      // index may refer to different entries than the peer acknowledged.
+      const commitIndex = ownView.currentTerm === term ? ownView.commitIndex : 0;
       this.#advance(from, term, message.matchIndex, commitIndex);
     } else if (message.type === "AppendEntries") {
       const record = this.#advance(from, term, message.durableIndex ?? 0, message.leaderCommit);
@@ -58,7 +64,7 @@ export class Acknowledgements {
   #getOrCreate(id: NodeId): Writable<Acknowledged> {
     let record = this.#byPeer.get(id);
     if (record === undefined) {
-      record = { ...(this.#stored(id) ?? NOTHING) };
+      record = { ...(this.#readPersisted(id) ?? NOTHING_ACKNOWLEDGED) };
       this.#byPeer.set(id, record);
     }
     return record;
@@ -67,8 +73,8 @@ export class Acknowledgements {
 
 /**
  * Describes the durable state that a member has lost, or returns null. Compares its current term,
- * vote and log position (`now`) with what it acknowledged earlier (`before`). The leader of a later
- * term may have removed entries, unless they were committed (Raft §5.3).
+ * vote and log position (`now`) with what it acknowledged earlier (`before`). In a later term only
+ * committed entries are required, because a new leader may have removed the others (Raft §5.3).
  */
 export function describeLoss(before: Acknowledged, now: Standing): string | null {
   if (now.term < before.term) return `it had reached term ${before.term}, and is in ${now.term}`;

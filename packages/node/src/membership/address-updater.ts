@@ -7,9 +7,12 @@ import type { Replica } from "./replica.ts";
 import type { Roster } from "./roster.ts";
 
 const POLL_INTERVAL_MS = 250;
-/** Interval between checks of a member whose address was left as it is. */
+/** How long to wait before probing a member again, after a check that did not update its address. */
 const RECHECK_INTERVAL_MS = 10_000;
-/** A probe that fails at once, as on a failed name lookup, is repeated for this long. */
+/**
+ * The configured address must keep failing for this long before it is replaced. A probe can fail
+ * instantly, as on a failed name lookup, so one failure is not enough.
+ */
 const FAILING_MIN_MS = 1000;
 
 interface Dependencies extends Replica {

@@ -6,14 +6,15 @@ import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * Time for a restarted peer to contact the other members, any of which may know that it runs on a
- * copy of its data directory.
+ * How long a restarted peer stays on probation. This gives it time to contact the other members,
+ * any of which may know that it runs on a copy of its data directory.
  */
 const PROBATION_MS = 2000;
 const RETRY_MS = 100;
 
 /**
- * Tells a restart of a member from a copy of its data directory: a clone, a backup or a reverted disk
+ * Distinguishes a member that has restarted from a process that runs on a copy of that member's
+ * data directory: a clone, a backup or a reverted disk
  * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class CopyCheck {
@@ -74,7 +75,8 @@ export class CopyCheck {
       if (this.#admission.lastStartOf(from)?.bootId === duplicateBootId) {
         return this.#refuse(hello, `another ${from} is running at ${advertiseAddress ?? "?"}`);
       }
-      // The other process is on probation too, and may yet be refused by another member.
+      // Wait and retry: the other process is on probation too, and may yet be refused by another
+      // member.
       await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
     }
     this.#onProbation.add(from);
@@ -85,32 +87,37 @@ export class CopyCheck {
   }
 
   #findCopyEvidence({ from, bootNumber, bootId, standing }: Hello): string | null {
-    const recorded = this.#admission.lastStartOf(from)?.bootNumber ?? 0;
-    if ((bootNumber ?? 0) <= recorded) {
-      const seen = `its data directory was already seen with boot number ${recorded}`;
+    const recordedBootNumber = this.#admission.lastStartOf(from)?.bootNumber ?? 0;
+    if ((bootNumber ?? 0) <= recordedBootNumber) {
+      const seen = `its data directory was already seen with boot number ${recordedBootNumber}`;
       return `${seen}, and now has ${bootNumber ?? 0}`;
     }
     const loss = standing === undefined ? null : describeLoss(this.acknowledgedBy(from), standing);
     if (loss !== null) return loss;
-    const copy = readRefusedCopy(this.#node.directory, from);
-    // A reverted disk can bring back a release that neither reports its term and log position nor
-    // records a refusal.
-    if (standing === undefined && recorded > 0 && copy?.bootNumber === recorded) {
+    const refusedCopy = readRefusedCopy(this.#node.directory, from);
+    // A reverted disk can bring back an old release, which does not report its term and log
+    // position, and forgets that it was refused. So once a copy has been refused, also refuse a
+    // hello without that report.
+    if (
+      standing === undefined &&
+      recordedBootNumber > 0 &&
+      refusedCopy?.bootNumber === recordedBootNumber
+    ) {
       return "a copy was refused before, and this release cannot show that it is the original (if it is, upgrade it)";
     }
-    return copy?.bootId === bootId ? "it was started while the original was running" : null;
+    return refusedCopy?.bootId === bootId ? "it was started while the original was running" : null;
   }
 
   #refuse({ from, bootId }: Hello, evidence: string): HelloRefused {
     if (readRefusedCopy(this.#node.directory, from)?.bootId !== bootId) {
       const recorded = this.#admission.lastStartOf(from);
-      const isOriginalOld = this.#node.transport
+      const isOriginalOldRelease = this.#node.transport
         .inboundOf(from)
         .some(
           ({ remoteHello: { bootId: id, standing } }) =>
             id === recorded?.bootId && standing === undefined,
         );
-      const bootNumber = isOriginalOld ? 0 : (recorded?.bootNumber ?? 0);
+      const bootNumber = isOriginalOldRelease ? 0 : (recorded?.bootNumber ?? 0);
       const acknowledged = this.acknowledgedBy(from);
       writeRefusedCopy(this.#node.directory, from, { bootId, bootNumber, acknowledged });
     }

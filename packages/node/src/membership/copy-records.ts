@@ -11,7 +11,7 @@ const EXCLUDED_ROW = "(excluded)";
 /** The last process that this node refused for running on a copy of a member's data directory. */
 export interface RefusedCopy {
   readonly bootId: string;
-  /** What the member had acknowledged by then. */
+  /** The term, vote and log position that the member had acknowledged at the time of the refusal. */
   readonly acknowledged: Acknowledged;
   /**
    * The member's recorded boot number at the time of the refusal. Until a later boot is recorded,

@@ -28,11 +28,11 @@ interface Dependencies extends Replica {
  */
 export class ForkCheck {
   readonly #node: Dependencies;
-  readonly #onContradicted: (evidence: string) => void;
+  readonly #onSuperseded: (evidence: string) => void;
   #isConfirmingQuorum = false;
 
-  constructor(node: Dependencies, onContradicted: (evidence: string) => void) {
-    this.#onContradicted = onContradicted;
+  constructor(node: Dependencies, onSuperseded: (evidence: string) => void) {
+    this.#onSuperseded = onSuperseded;
     this.#node = node;
   }
 
@@ -63,27 +63,30 @@ export class ForkCheck {
   #stopIfSuperseded({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
     const own = driver.view();
-    const peerAhead = (configurationIndex ?? 0) - own.configurationIndex;
+    const peerConfigLead = (configurationIndex ?? 0) - own.configurationIndex;
     const { voters, votersOutgoing } = own.configuration;
     // A node whose disk was reverted to when it was the only voter is its own quorum. A quorum
     // check would always pass, so the node excludes itself at once.
-    if (peerAhead > 0 && [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)) {
+    if (
+      peerConfigLead > 0 &&
+      [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)
+    ) {
       participation.exclude(describeCopy(identity.nodeId, evidence));
-    } else if (hasLeader === true && peerAhead >= 0 && !this.#isConfirmingQuorum) {
+    } else if (hasLeader === true && peerConfigLead >= 0 && !this.#isConfirmingQuorum) {
       this.#isConfirmingQuorum = true;
       confirmQuorum(this.#node, (hasQuorum) => {
         if (hasQuorum) this.#isConfirmingQuorum = false;
-        else this.#onContradicted(evidence);
+        else this.#onSuperseded(evidence);
       });
     }
   }
 }
 
 /**
- * The last revision that this node shares with the peer, or null if one lineage continues the
- * other. Comparing epochs detects forks that comparing terms cannot: behind a snapshot that ends
- * beyond this node's log, or in a term that was used twice. This runs for every message, and takes
- * constant time unless there is a fork.
+ * Returns the last revision that this node shares with the peer if their histories have forked, or
+ * null if one is a prefix of the other. It compares epochs, because comparing terms misses two
+ * kinds of fork: one hidden by a snapshot that ends beyond this node's log, and one in a term that
+ * was used twice. This runs for every message, and takes constant time unless there is a fork.
  */
 export function findForkRevision(
   own: AppliedRevisions,
@@ -93,24 +96,29 @@ export function findForkRevision(
   const peerLast = epochs.at(-1);
   if (ownLast === undefined || peerLast === undefined) return null;
   const conflicts = ({ number, id }: Epoch): boolean => {
-    const same = firstFrom(own.epochs, number);
-    return same?.number === number && same.id !== id;
+    const ownEpoch = firstEpochFrom(own.epochs, number);
+    return ownEpoch?.number === number && ownEpoch.id !== id;
   };
   const isOwnBehind = ownLast.number < peerLast.number;
-  const common = isOwnBehind ? firstFrom(epochs, ownLast.number) : peerLast;
-  if (common !== undefined && conflicts(common)) {
-    const first = epochs.find(conflicts) ?? common;
-    return Math.min(first.revision, firstFrom(own.epochs, first.number)?.revision ?? Infinity);
+  const peerEpochToCompare = isOwnBehind ? firstEpochFrom(epochs, ownLast.number) : peerLast;
+  if (peerEpochToCompare !== undefined && conflicts(peerEpochToCompare)) {
+    const firstConflict = epochs.find(conflicts) ?? peerEpochToCompare;
+    return Math.min(
+      firstConflict.revision,
+      firstEpochFrom(own.epochs, firstConflict.number)?.revision ?? Infinity,
+    );
   }
-  const next = isOwnBehind
-    ? firstFrom(epochs, ownLast.number + 1)
-    : firstFrom(own.epochs, peerLast.number + 1);
-  const reached = isOwnBehind ? own.revision : revision;
-  return next !== undefined && next.revision < reached ? next.revision : null;
+  const firstUnsharedEpoch = isOwnBehind
+    ? firstEpochFrom(epochs, ownLast.number + 1)
+    : firstEpochFrom(own.epochs, peerLast.number + 1);
+  const laggingNodeRevision = isOwnBehind ? own.revision : revision;
+  return firstUnsharedEpoch !== undefined && firstUnsharedEpoch.revision < laggingNodeRevision
+    ? firstUnsharedEpoch.revision
+    : null;
 }
 
 /** The first epoch with at least this number. Epochs are numbered consecutively. */
-function firstFrom(epochs: readonly Epoch[], number: number): Epoch | undefined {
+function firstEpochFrom(epochs: readonly Epoch[], number: number): Epoch | undefined {
   return epochs[Math.max(0, number - (epochs[0]?.number ?? 0))];
 }
 

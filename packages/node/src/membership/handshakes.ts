@@ -18,9 +18,9 @@ import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /**
- * To fit in a frame, a Hello lists peers only while it has few epochs (one marker per leader). With
- * more epochs, clients already know the cluster's origin (the unique id of its history), and do not
- * need the peers to identify it.
+ * A Hello to a client lists at most this many peers. To fit in a frame, it lists none once it
+ * carries `EPOCHS_BESIDE_PEERS_MAX` epochs (one marker per leader). By then, clients identify the
+ * cluster by its origin (the unique id of its history), and do not need the peers.
  */
 const PEERS_FOR_CLIENTS_MAX = 16;
 const EPOCHS_BESIDE_PEERS_MAX = 32;
@@ -52,13 +52,13 @@ interface Dependencies extends Replica {
 export class Handshakes {
   readonly #callbacks: HandshakeCallbacks;
   readonly #node: Dependencies;
-  readonly #copies: CopyCheck;
-  readonly #forks: ForkCheck;
+  readonly #copyCheck: CopyCheck;
+  readonly #forkCheck: ForkCheck;
   /**
    * The hello with which each peer was last admitted. `hasLeader` is cleared, because it may become
    * stale.
    */
-  readonly #admitted = new Map<NodeId, Hello>();
+  readonly #admittedHellos = new Map<NodeId, Hello>();
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
   readonly #events: RefusalEvents;
@@ -72,7 +72,10 @@ export class Handshakes {
    * removed the node may have failed before notifying it.
    */
   #isReportedRetired = false;
-  /** At the last check, the log was empty and the node had joined no lineage. */
+  /**
+   * Whether this node may still adopt a leader's lineage: at the last check, its log was empty and
+   * it had adopted none.
+   */
   #mayJoin = true;
   #isReplaced = false;
 
@@ -94,18 +97,18 @@ export class Handshakes {
       addressOf: (id) => node.roster.addressOf(id),
       peerStart: (id) => directory.peerIdentity(id),
       rememberPeer: (id, start) => new Promise((done) => directory.rememberPeer(id, start, done)),
-      checkRestart: (hello) => this.#copies.check(hello),
+      checkRestart: (hello) => this.#copyCheck.check(hello),
     });
-    this.#copies = new CopyCheck(node, this.#admission);
-    this.#forks = new ForkCheck(node, callbacks.onContradicted);
+    this.#copyCheck = new CopyCheck(node, this.#admission);
+    this.#forkCheck = new ForkCheck(node, callbacks.onContradicted);
   }
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
     const { etcdUrl } = this.#node;
     const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expectedIncarnation(to);
-    const { joined } = this.#admission;
-    const hello = createHello(this.#node, { joined, acquaintances }, to, bulk);
+    const { joinedOriginId } = this.#admission;
+    const hello = createHello(this.#node, { joined: joinedOriginId, acquaintances }, to, bulk);
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;
     // A node that is excluded (barred because of its data directory) still dials, to learn of its
@@ -116,7 +119,7 @@ export class Handshakes {
       ...hello,
       standing,
       ...this.#lineage(),
-      ...this.#levels(),
+      ...this.#upgradeHoldFields(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
     });
   }
@@ -136,25 +139,33 @@ export class Handshakes {
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
     // Check for a fork before admission, because what a node knows about members is valid only
     // within its own lineage.
-    const fork = isPeer ? this.#forks.check(hello) : null;
-    if (fork !== null) {
-      this.#events.refusesInbound(hello.from, fork, true);
-      return fork;
+    const forkRefusal = isPeer ? this.#forkCheck.check(hello) : null;
+    if (forkRefusal !== null) {
+      this.#events.refusesInbound(hello.from, forkRefusal, true);
+      return forkRefusal;
     }
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
-      const own = this.hello(null, false);
-      if (!isPeer) return wantsLineage(hello) ? this.#withLineage(own) : own;
+      const ownHello = this.hello(null, false);
+      if (!isPeer) return wantsLineage(hello) ? this.#withLineage(ownHello) : ownHello;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
-      this.#admitted.set(hello.from, { ...hello, hasLeader: false });
+      this.#admittedHellos.set(hello.from, { ...hello, hasLeader: false });
       this.#node.hold.record(hello);
-      const acknowledged = this.#copies.acknowledgedBy(hello.from);
-      return trimToFit({ ...own, ...this.#lineage(), ...this.#levels(), acknowledged });
+      const acknowledged = this.#copyCheck.acknowledgedBy(hello.from);
+      return trimToFit({
+        ...ownHello,
+        ...this.#lineage(),
+        ...this.#upgradeHoldFields(),
+        acknowledged,
+      });
     }
     return this.#refuse(hello, refusal, isPeer);
   }
 
-  /** The origin or the epochs have changed: notifies the clients that compare them. */
+  /**
+   * Call when the origin or the epochs have changed. Sends them to the clients that use them to
+   * detect a changed history.
+   */
   updateClients(connections: Iterable<Connection>): void {
     const { origin = null, replaces } = this.hello(null, false);
     const frame = encodeFrame({
@@ -173,7 +184,7 @@ export class Handshakes {
    */
   validateOutbound(hello: Hello): HelloRefused | null {
     this.#checkReplaced(hello.from, hello);
-    const refusal = this.#forks.check(hello) ?? this.#admission.checkOutbound(hello);
+    const refusal = this.#forkCheck.check(hello) ?? this.#admission.checkOutbound(hello);
     if (refusal !== null) return refusal;
     this.#node.hold.record(hello);
     this.#node.participation.checkReply(hello);
@@ -201,23 +212,24 @@ export class Handshakes {
     if (!this.#node.participation.isAllowed) return false;
     // Check again: if this node lagged at the handshake, the entries that it has applied since may
     // reveal a fork.
-    const hello = this.#admitted.get(from);
-    const fork = hello === undefined ? null : this.#forks.check(hello);
-    if (fork !== null) {
-      this.#node.transport.recheck((peer) => (peer.from === from ? fork : null));
+    const hello = this.#admittedHellos.get(from);
+    const forkRefusal = hello === undefined ? null : this.#forkCheck.check(hello);
+    if (forkRefusal !== null) {
+      this.#node.transport.recheck((peer) => (peer.from === from ? forkRefusal : null));
       return false;
     }
-    this.#copies.received(from, message);
+    this.#copyCheck.received(from, message);
     return true;
   }
 
   /**
-   * Call before the core receives a message. With its first entries, a node with an empty log joins
-   * the sender's lineage, and that is persisted before the entries.
+   * Call before the core receives a message. A node with an empty log adopts the lineage of the
+   * first peer that sends it entries. That choice is persisted before the entries are.
    */
   received(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
-    this.#mayJoin = this.#admission.joined === null && this.#node.driver.view().lastLogIndex === 0;
+    this.#mayJoin =
+      this.#admission.joinedOriginId === null && this.#node.driver.view().lastLogIndex === 0;
     const hello = this.#mayJoin ? this.#node.transport.inboundOf(from)[0]?.remoteHello : null;
     if (hello?.origin === undefined) return;
     this.#admission.join(hello);
@@ -260,7 +272,7 @@ export class Handshakes {
     return { epochs, revision, ...(driver.view().leaderId === null ? {} : { hasLeader: true }) };
   }
 
-  #levels(): Pick<Hello, "heldLevel"> {
+  #upgradeHoldFields(): Pick<Hello, "heldLevel"> {
     const { heldLevel } = this.#node.hold;
     return heldLevel === 0 ? {} : { heldLevel };
   }
@@ -274,9 +286,9 @@ export class Handshakes {
   }
 
   /**
-   * The id of the data directory that this node expects `peer` to have. A peer with a new
-   * directory, in a new cluster, learns from the mismatch not to record this node as a member.
-   * Otherwise it would later refuse this node's replacement.
+   * The data directory id that this node has recorded for `peer`, to send in the hello. If the peer
+   * has since started a new cluster on a new directory, the mismatch tells it not to record this
+   * node as a member. Otherwise it would later refuse the node that replaces this one.
    */
   #expectedIncarnation(peer: NodeId | null): readonly Founder[] | null {
     const start = peer === null ? null : this.#node.directory.peerIdentity(peer);
@@ -287,17 +299,17 @@ export class Handshakes {
    * Adds the epochs and the members' data directory ids to a hello for a client. A client that
    * knows no origin identifies its cluster by those ids.
    */
-  #withLineage(own: Hello): Hello {
+  #withLineage(ownHello: Hello): Hello {
     const { store, driver } = this.#node;
     const { epochs } = store;
-    const admitted = allMembers(driver.view().configuration).flatMap(
+    const knownIncarnations = allMembers(driver.view().configuration).flatMap(
       (id) => this.#expectedIncarnation(id) ?? [],
     );
-    const max = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
+    const peersMax = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
     return trimToFit({
-      ...own,
+      ...ownHello,
       epochs,
-      acquaintances: own.acquaintances ?? admitted.slice(0, max),
+      acquaintances: ownHello.acquaintances ?? knownIncarnations.slice(0, peersMax),
     });
   }
 

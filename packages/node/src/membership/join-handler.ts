@@ -46,9 +46,11 @@ export class JoinHandler {
     const isNewLeader = before.role !== "leader";
     if (isNewLeader || before.configuration !== after.configuration) {
       const nowMs = this.#node.clock.nowMs();
-      const known = isNewLeader ? null : this.#monitoredSinceMs;
+      const previousSinceMs = isNewLeader ? null : this.#monitoredSinceMs;
       const members = allMembers(after.configuration);
-      this.#monitoredSinceMs = new Map(members.map((id) => [id, known?.get(id) ?? nowMs]));
+      this.#monitoredSinceMs = new Map(
+        members.map((id) => [id, previousSinceMs?.get(id) ?? nowMs]),
+      );
     }
     if (after.configuration.learners.length > 0) this.#sweepWhenDue();
   }
@@ -135,7 +137,7 @@ export class JoinHandler {
     sameNameIds: NodeId[],
   ): JoinStep {
     const { config, membership, driver } = this.#node;
-    const [id = "", ...others] = sameNameIds;
+    const [id = "", ...otherSameNameIds] = sameNameIds;
     if (membership.isReplacingWith(withId)) return null;
     if (!mayReplace || config.autoReplaceMs === 0) {
       return {
@@ -145,13 +147,18 @@ export class JoinHandler {
     const responsive = sameNameIds.find((one) => !this.#isSilent(one));
     if (responsive !== undefined) return this.#describeReplacementWait(responsive);
     // A disk that was wiped again during its replacement has left a learner behind.
-    const leftover = others.find((one) => driver.view().configuration.learners.includes(one));
+    const leftover = otherSameNameIds.find((one) =>
+      driver.view().configuration.learners.includes(one),
+    );
     if (leftover !== undefined) return { kind: "remove", id: leftover };
     const replace = { kind: "replace", id, withId, address } as const;
     return this.#checkReplacement(replace) ?? replace;
   }
 
-  /** Checked again just before the old member is removed. */
+  /**
+   * Returns why the replacement must not proceed, or null. Runs again just before the old member is
+   * removed.
+   */
   #checkReplacement(change: Extract<MembersChange, { kind: "replace" }>): Blocker | null {
     const { id, withId, address } = change;
     if (!this.#isSilent(change.id)) return `${id} is responding again`;
@@ -191,7 +198,8 @@ export class JoinHandler {
   /** Resolves with the reason for a refusal, or null. */
   #propose(change: MembersChange): Promise<Blocker | null> {
     const { membership, driver } = this.#node;
-    // Of two nodes with one name that ask at once, only the first may be added.
+    // Make the change conditional on the current configuration, so that if two nodes with the same
+    // name ask at once, only the first is added.
     const expectedConfigurationIndex = driver.view().configurationIndex;
     const request = {
       requestId: 0,
@@ -244,7 +252,10 @@ function blockerMessage(blocker: Blocker | null): string | null {
   return blocker === null || typeof blocker === "string" ? blocker : blocker.forOperator;
 }
 
-/** The other members with the name of `id`: voters first, and then the one with the plain name. */
+/**
+ * The other members whose name, ignoring any join suffix, is that of `id`. Voters come first.
+ * Within each group, the member without a suffix comes first.
+ */
 function membersWithSameName(id: NodeId, { voters, learners }: Configuration): NodeId[] {
   const name = nameOfMember(id);
   return [...voters, ...learners].filter(
@@ -253,9 +264,9 @@ function membersWithSameName(id: NodeId, { voters, learners }: Configuration): N
 }
 
 /**
- * Whether `id` is a learner that is not meant to vote. Only an operator adds such a learner, under
- * a name without the suffix that automatic joins append. A learner with a suffix has either
- * replaced such a learner, or has not finished joining.
+ * Whether `id` is a permanent learner: one that is never meant to vote. Only an operator adds one,
+ * so its id lacks the suffix that automatic joins append. A learner with a suffix counts only if it
+ * has replaced the member without the suffix. Otherwise it has just not finished joining.
  */
 function isPermanentLearner(id: NodeId, { learners, staging, retired }: Configuration): boolean {
   const name = nameOfMember(id);

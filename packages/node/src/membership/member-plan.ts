@@ -11,7 +11,10 @@ export interface MemberPlan {
   readonly finalVoters: readonly NodeId[];
   /** The plan in words, for the operator. */
   readonly steps: readonly string[];
-  /** The member that is removed once `withId` has caught up. */
+  /**
+   * The second step of a replacement: which member to remove once its successor has caught up.
+   * Otherwise null.
+   */
   readonly replaces: Replacement | null;
   /** A new address, which is probed before the change is proposed. */
   readonly newAddress: NewAddress | null;
@@ -81,11 +84,11 @@ function planAdd(
     staging: asLearner ? staging : [...staging, id],
     addresses: withAddress(known, id, address),
   };
-  const added = `add ${id} at ${address} as a learner, which does not vote`;
+  const addStep = `add ${id} at ${address} as a learner, which does not vote`;
   return {
     target,
     finalVoters: asLearner ? voters : [...voters, id],
-    steps: asLearner ? [added] : [added, describePromotion(id)],
+    steps: asLearner ? [addStep] : [addStep, describePromotion(id)],
     replaces: null,
     newAddress: { id, address, isNewcomer: true, takenBy: null },
   };
@@ -175,21 +178,23 @@ export function planReplace(
       (peer) => peer.id === withId && peer.recentlyActive && peer.matchIndex >= view.commitIndex,
     );
   if (voters.includes(withId) || (learners.includes(withId) && isCaughtUp)) {
-    const isKept = (one: NodeId): boolean => one !== id && !finalVoters.includes(one);
+    const staysNonVoter = (one: NodeId): boolean => one !== id && !finalVoters.includes(one);
     const target = {
       voters: finalVoters,
-      learners: learners.filter(isKept),
-      staging: staging.filter(isKept),
+      learners: learners.filter(staysNonVoter),
+      staging: staging.filter(staysNonVoter),
       addresses: toAddressList(known).filter((member) => member.id !== id),
     };
     const steps = [`replace ${id} with ${withId} in one step`];
     return { target, finalVoters, steps, replaces: null, newAddress: null };
   }
   const isNewcomer = !learners.includes(withId);
-  // A host that lost its disk keeps its address. The probe verifies that `id` no longer responds
-  // there.
-  const others = new Map([...known].filter(([member]) => member !== id));
-  const problem = isNewcomer ? checkNewMember(view.configuration, withId, address, others) : null;
+  // The new member may reuse the address of the one it replaces, as when a host has lost its disk.
+  // The probe verifies that `id` no longer responds there.
+  const otherAddresses = new Map([...known].filter(([member]) => member !== id));
+  const problem = isNewcomer
+    ? checkNewMember(view.configuration, withId, address, otherAddresses)
+    : null;
   if (problem !== null) return problem;
   const target = {
     voters,
@@ -221,10 +226,10 @@ function checkAddressFormat(text: string): string | null {
  */
 function checkLoopback(id: NodeId, text: string, known: Addresses): string | null {
   if (!isLoopback(text)) return null;
-  const other = [...known].find((member) => member[0] !== id && !isLoopback(member[1]));
-  if (other === undefined) return null;
+  const remoteMember = [...known].find((member) => member[0] !== id && !isLoopback(member[1]));
+  if (remoteMember === undefined) return null;
   return (
-    `${text} is a loopback address, but ${other[0]} is at ${other[1]}: use the machine's address, ` +
+    `${text} is a loopback address, but ${remoteMember[0]} is at ${remoteMember[1]}: use the machine's address, ` +
     "or force the change if every machine forwards that port"
   );
 }
@@ -244,10 +249,10 @@ function checkNewMember(
 ): string | null {
   if ([...voters, ...learners].includes(id)) return `${id} is already a member`;
   if (retired.includes(id)) return `${id} was a member before, and names cannot be reused`;
-  const other = [...known].find((member) => member[1] === address);
-  if (other === undefined) return null;
-  const replace = `quorate member replace ${other[0]} ${id} ${address}`;
-  return `${address} is the address of ${other[0]}; if that member is lost: ${replace}`;
+  const addressOwner = [...known].find((member) => member[1] === address);
+  if (addressOwner === undefined) return null;
+  const replace = `quorate member replace ${addressOwner[0]} ${id} ${address}`;
+  return `${address} is the address of ${addressOwner[0]}; if that member is lost: ${replace}`;
 }
 
 function withAddress(known: Addresses, id: NodeId, address: string): MemberAddress[] {

@@ -50,8 +50,8 @@ const PROBES_MAX = 16;
 
 /**
  * Finds out what listens at an address before the address is proposed. It connects as a client,
- * which every node accepts and identifies itself to. So it works the same for a member, a server
- * that is waiting to be added, and a server of another cluster.
+ * because every node accepts clients and tells them its identity. So it works the same for a
+ * member, a server that is waiting to be added, and a server of another cluster.
  */
 export class MemberProbe {
   readonly #options: MemberProbeOptions;
@@ -109,8 +109,8 @@ function classifyError({
   if (tlsFailure !== null) {
     return { kind: "unfit", reason: `cannot be reached securely: ${message}` };
   }
-  // The reply is not a hello of this protocol. A node at its connection limit refuses, but may be
-  // the right one.
+  // Only a protocol mismatch proves that this is the wrong server. Other refusals, such as for a
+  // connection limit, may come from the right node.
   const isForeign = kind === "protocol" || refusal?.code === "protocolVersion";
   if (isForeign) {
     return {

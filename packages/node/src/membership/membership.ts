@@ -54,7 +54,7 @@ interface Dependencies extends Replica {
  */
 export class Membership {
   readonly #node: Dependencies;
-  #pending: (Replacement & Precondition) | null = null;
+  #pendingReplacement: (Replacement & Precondition) | null = null;
   #isReplacing = false;
 
   constructor(node: Dependencies) {
@@ -88,20 +88,20 @@ export class Membership {
     );
   }
 
-  /** Whether this node is waiting for `id` to catch up, and then makes it replace another member. */
+  /** Whether `id` is the new member of a pending replacement, which completes once it has caught up. */
   isReplacingWith(id: NodeId): boolean {
-    return this.#pending?.withId === id;
+    return this.#pendingReplacement?.withId === id;
   }
 
   /** Call after each step of the core. Continues a replacement that this node began. */
   observe(view: RaftView): void {
-    if (this.#pending === null || this.#isReplacing) return;
-    const { withId } = this.#pending;
+    if (this.#pendingReplacement === null || this.#isReplacing) return;
+    const { withId } = this.#pendingReplacement;
     if (view.role !== "leader") {
       this.#endReplacement(describeLeaderChange(view.leaderId));
       return;
     }
-    if (isReplaced(view.configuration, this.#pending)) {
+    if (isReplaced(view.configuration, this.#pendingReplacement)) {
       // A repeated request has completed the replacement. Wait until its entry is committed,
       // because it can still be lost.
       if (view.configurationIndex <= view.commitIndex) this.#endReplacement(null);
@@ -131,8 +131,8 @@ export class Membership {
     }
     const hasOrigin = this.#node.driver.view().configuration.origin !== undefined;
     const { identity, directory } = this.#node;
-    const own = { ...identity, bootNumber: directory.identity.bootNumber };
-    const known = id === identity.nodeId ? own : directory.peerIdentity(id);
+    const ownIdentity = { ...identity, bootNumber: directory.identity.bootNumber };
+    const known = id === identity.nodeId ? ownIdentity : directory.peerIdentity(id);
     const facts = { answer, known, force: request.force, hasOrigin };
     const check = plan.newAddress === null ? NO_NEW_ADDRESS : checkAddress(plan.newAddress, facts);
     if (check.kind === "refused") done(refused(check.code, check.message));
@@ -141,18 +141,18 @@ export class Membership {
 
   #beginReplacement(replaces: Replacement | null, findBlocker: Precondition["obstacle"]): void {
     if (replaces === null) return;
-    const { id, withId } = this.#pending ?? replaces;
-    const isOther = id !== replaces.id || withId !== replaces.withId;
-    if (isOther) {
+    const { id, withId } = this.#pendingReplacement ?? replaces;
+    const supersedesPending = id !== replaces.id || withId !== replaces.withId;
+    if (supersedesPending) {
       this.#endReplacement(`${replaces.id} is being replaced with ${replaces.withId} instead`);
     }
-    this.#pending = { ...replaces, obstacle: findBlocker };
+    this.#pendingReplacement = { ...replaces, obstacle: findBlocker };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
   #endReplacement(failure: string | null): void {
-    const pending = this.#pending;
-    this.#pending = null;
+    const pending = this.#pendingReplacement;
+    this.#pendingReplacement = null;
     if (pending === null) return;
     const { id, withId } = pending;
     const pair = `${id} with ${withId}`;
@@ -165,7 +165,7 @@ export class Membership {
   }
 
   #replace(): void {
-    const pending = this.#pending;
+    const pending = this.#pendingReplacement;
     const view = this.#node.driver.view();
     if (pending === null || view.role !== "leader") {
       this.#isReplacing = false;
@@ -190,10 +190,10 @@ export class Membership {
     const { force } = pending;
     this.#node.driver.changeMembers(plan.target, { expectedIndex: null, force }, (outcome) => {
       this.#isReplacing = false;
-      if (this.#pending !== pending) return;
-      const isEarly =
+      if (this.#pendingReplacement !== pending) return;
+      const shouldRetryLater =
         outcome.kind === "refused" && ["changeInProgress", "notReady"].includes(outcome.code);
-      if (isEarly) return;
+      if (shouldRetryLater) return;
       const failure =
         outcome.kind === "applied"
           ? null
@@ -215,9 +215,9 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // Add `id` to the confirmed members, unless this is an automatic change of a provisional
-    // member. The first member with a given name is added too, or a later, abandoned replacement
-    // with that name would make it count as provisional.
+    // Mark `id` as confirmed, unless it is provisional and the change is automatic. This includes
+    // the first member with a given name: without the mark, a later, abandoned replacement with
+    // that name would make it look provisional.
     if (request.obstacle !== null && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
@@ -235,10 +235,10 @@ export class Membership {
   ): void {
     const view = this.#node.driver.view();
     const { identity, lag } = this.#node;
-    const arithmetic = describeQuorum(view, identity.nodeId, finalVoters, lag);
-    const lines = [...steps, ...arithmetic.lines];
-    if (!force && arithmetic.toleranceAfter < 0) {
-      done(refused("quorumAtRisk", `the cluster would lose its quorum: ${arithmetic.after}`));
+    const quorumImpact = describeQuorum(view, identity.nodeId, finalVoters, lag);
+    const lines = [...steps, ...quorumImpact.lines];
+    if (!force && quorumImpact.toleranceAfter < 0) {
+      done(refused("quorumAtRisk", `the cluster would lose its quorum: ${quorumImpact.after}`));
       return;
     }
     if (dryRun) {

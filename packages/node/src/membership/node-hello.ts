@@ -90,8 +90,8 @@ export function createHello(
 
 /**
  * Drops the oldest epochs (one marker per leader, used to detect diverged histories) until the
- * hello fits in a frame. That is needed with the longest names and addresses. The receiver then
- * compares fewer epochs, as if the sender had discarded them already.
+ * hello fits in a frame. A hello is too large only if names and addresses are very long. The
+ * receiver then compares fewer epochs, as if the sender had discarded them already.
  */
 export function trimToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;
@@ -137,8 +137,8 @@ function baseHello(identity: NodeIdentity): Hello {
 /** What a node knows about its cluster, for deciding which peers to admit. */
 export function knownMembersOf(view: RaftView): KnownMembers {
   const { configuration, configurationIndex, origin, commitIndex, lastLogIndex } = view;
-  const isWhole = view.voteFloor === null;
+  const hasIntactLog = view.voteFloor === null;
   const isCommitted = configurationIndex <= commitIndex;
   const isEmpty = lastLogIndex === 0;
-  return { configuration, configurationIndex, isCommitted, origin, isEmpty, isWhole };
+  return { configuration, configurationIndex, isCommitted, origin, isEmpty, isWhole: hasIntactLog };
 }

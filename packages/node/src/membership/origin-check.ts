@@ -20,14 +20,15 @@ export async function probeWithOrigin(
 ): Promise<ProbeResult> {
   const answer = await probe.ask(id, address);
   if (answer.kind !== "answered") return answer;
-  const own = { ...identity, ...knownMembersOf(driver.view()), level: store.level };
-  const reason = checkNewMember(own, await addIsEmpty(answer.hello, address));
+  const ownState = { ...identity, ...knownMembersOf(driver.view()), level: store.level };
+  const reason = checkNewMember(ownState, await addIsEmpty(answer.hello, address));
   return reason === null ? answer : { kind: "unfit", reason };
 }
 
 /**
- * Early 0.1 nodes report an empty log only in their status, not in their hello. They have no TLS, so a
- * probe reaches one only while plaintext is allowed.
+ * Fills in `isEmpty` for early 0.1 nodes, which report an empty log only in their status, not in
+ * their hello. The status request needs no credentials: those nodes have no TLS, so a probe reaches
+ * one only while plaintext is allowed.
  */
 async function addIsEmpty(hello: Hello, address: string): Promise<Hello> {
   if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;

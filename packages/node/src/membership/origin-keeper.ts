@@ -43,18 +43,19 @@ export class OriginKeeper implements DriverObserver {
   #originFor({ configuration }: RaftView): Origin | null {
     const { nodeId, incarnation, outboundHelloOf } = this.#options;
     const founders: Founder[] = [];
-    let known: string | null = null;
+    let existingOriginId: string | null = null;
     for (const id of allMembers(configuration)) {
       const hello = id === nodeId ? null : outboundHelloOf(id);
-      const directory = id === nodeId ? incarnation : (hello?.incarnation ?? null);
-      const canRead = id === nodeId || hello?.capabilities.includes(ORIGIN_CAPABILITY) === true;
-      if (directory === null || !canRead) return null;
-      founders.push({ id, incarnation: directory });
-      known ??= hello?.origin ?? null;
+      const memberIncarnation = id === nodeId ? incarnation : (hello?.incarnation ?? null);
+      const supportsOrigins =
+        id === nodeId || hello?.capabilities.includes(ORIGIN_CAPABILITY) === true;
+      if (memberIncarnation === null || !supportsOrigins) return null;
+      founders.push({ id, incarnation: memberIncarnation });
+      existingOriginId ??= hello?.origin ?? null;
     }
     // Reuse an origin that a member still has. That happens if it was down while all others were
     // downgraded to early 0.1, which drops the origin.
-    return { id: known ?? randomOriginId(this.#options.random), founders };
+    return { id: existingOriginId ?? randomOriginId(this.#options.random), founders };
   }
 }
 

@@ -22,7 +22,7 @@ export class Participation {
     this.#hasContactedPeers = node.directory.identity.bootNumber === 1;
   }
 
-  /** Why this node is excluded, and the repair. Null if it is not. */
+  /** Why this node is excluded, and how to fix that. Null if it is not excluded. */
   get exclusion(): HelloRefused | null {
     return this.#exclusion;
   }
@@ -56,9 +56,9 @@ export class Participation {
   }
 
   /**
-   * Excludes this node if it has less than it once acknowledged to the peer. The peer cannot check
-   * this itself: a virtual machine that is reverted with its memory keeps its boot id, so its hello
-   * looks like a delayed one.
+   * Excludes this node if its term, vote or log is behind what it once acknowledged to the peer.
+   * The peer cannot check this itself: a virtual machine restored from a memory snapshot keeps its
+   * boot id, so to the peer its hello looks merely delayed.
    */
   checkReply({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);

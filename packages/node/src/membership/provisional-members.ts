@@ -19,11 +19,12 @@ export function checkPromotionRisk(
 ): string | null {
   if (!isProvisional(id, configuration)) return null;
   const isUnconfirmed = (one: NodeId): boolean => isProvisional(one, configuration);
-  const others = [...configuration.voters, ...configuration.staging.filter(isUnconfirmed)].filter(
-    (one) => nameOfMember(one) !== nameOfMember(id),
-  );
-  const unreliable = others.filter((one) => isUnconfirmed(one) || isSilent(one));
-  if (others.length - unreliable.length >= majorityOf(others.length + 1)) return null;
+  const otherVoters = [
+    ...configuration.voters,
+    ...configuration.staging.filter(isUnconfirmed),
+  ].filter((one) => nameOfMember(one) !== nameOfMember(id));
+  const unreliable = otherVoters.filter((one) => isUnconfirmed(one) || isSilent(one));
+  if (otherVoters.length - unreliable.length >= majorityOf(otherVoters.length + 1)) return null;
   const reasons = unreliable.map(
     (one) => `${one} is ${isUnconfirmed(one) ? "provisional" : "silent"}`,
   );

@@ -7,7 +7,7 @@ import type { LagMonitor } from "../reports/lag-monitor.ts";
 export interface QuorumArithmetic {
   /** The votes before, during and after the change, for the operator. */
   readonly lines: readonly string[];
-  /** The last line, without its label. */
+  /** The description of the votes after the change: the last of `lines`, without its label. */
   readonly after: string;
   /** Voter failures tolerated after the change. Negative if too few voters are responding. */
   readonly toleranceAfter: number;
@@ -28,11 +28,11 @@ export function describeQuorum(
   live.add(nodeId);
   const lagging = view.configuration.voters.filter((id) => live.has(id) && lag.isLagging(id));
   const before = countVotes(view.configuration.voters, live, lagging);
-  const known = new Set(view.peers.map(({ id }) => id));
-  const newcomers = voters.filter((id) => id !== nodeId && !known.has(id));
+  const peerIds = new Set(view.peers.map(({ id }) => id));
+  const newcomers = voters.filter((id) => id !== nodeId && !peerIds.has(id));
   const after = countVotes(voters, live, lagging, newcomers);
-  const changes = !sameVoters(view.configuration.voters, voters);
-  if (!changes) {
+  const votersChange = !sameVoters(view.configuration.voters, voters);
+  if (!votersChange) {
     // A change that keeps the same voters is not refused because of lag: correcting an address may
     // be what fixes the lag.
     const toleranceAfter = before.tolerance + lagging.length;
@@ -62,11 +62,11 @@ function countVotes(
   const behind = voters.filter((id) => lagging.includes(id));
   const tolerance = voters.length - silent.length - behind.length - majority;
   const responding = voters.length - silent.length - newcomers.length;
-  const answer = `${responding} of ${voters.length} voters respond`;
-  const added = newcomers.map((id) => `, ${id} counts once it has caught up`).join("");
-  const missing = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
-  const lag = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
-  const text = `${answer}${missing}${lag}${added}, the quorum is ${majority}; ${describeTolerance(tolerance)}`;
+  const respondingText = `${responding} of ${voters.length} voters respond`;
+  const newcomersText = newcomers.map((id) => `, ${id} counts once it has caught up`).join("");
+  const silentText = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
+  const laggingText = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
+  const text = `${respondingText}${silentText}${laggingText}${newcomersText}, the quorum is ${majority}; ${describeTolerance(tolerance)}`;
   return { text, tolerance };
 }
 

@@ -45,8 +45,9 @@ export interface NodeDirectory extends Storage {
   /** Calls `onLost` once if a file is lost beyond repair. No write completes after that. */
   whenLost?(onLost: (loss: string) => void): void;
   /**
-   * Calls `onChange` when only the snapshot file is lost, and with null once a snapshot at the same or
-   * a later index has durably replaced it. Writes complete meanwhile, but must not be acknowledged.
+   * Calls `onChange` with a description if the snapshot file, and nothing else, is lost. Calls it
+   * with null once a snapshot at the same or a later index has durably replaced that file. Writes
+   * complete meanwhile, but must not be acknowledged.
    */
   whenSnapshotLost?(onChange: (loss: string | null) => void): void;
 }
@@ -71,9 +72,9 @@ export interface NodeEnvironment {
 }
 
 /**
- * The lowest-level components of a running node. A higher-level component receives this object, and
- * calls them directly. Its constructor may use only the components that `NodeAssembly` has created
- * before it.
+ * The lowest-level components of a running node. Higher-level components receive this object and
+ * call them directly. While a component is being constructed, it may use only those that
+ * `NodeAssembly` has already created.
  */
 export interface Replica extends NodeEnvironment {
   readonly security: PortSecurity;

@@ -2,7 +2,7 @@ import type { LogIndex } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 
-/** A shorter replay is not logged. */
+/** The replay of the log at startup is logged only if it takes at least this long. */
 const LOG_THRESHOLD_MS = 1000;
 
 /**
@@ -15,8 +15,8 @@ export class StartupReplay {
   readonly #log: Pick<Log, "info">;
   readonly #entries: number;
   readonly #commitIndex: LogIndex;
-  /** Null once the replay is over. */
-  #waiting: (() => void)[] | null;
+  /** The callbacks that wait for the replay to finish. Null once it has. */
+  #callbacks: (() => void)[] | null;
   /** When the first entry was applied. Loading a snapshot comes before that. */
   #startedMs: number | null = null;
   #isLogged = false;
@@ -30,21 +30,21 @@ export class StartupReplay {
     this.#log = log;
     this.#entries = start.commitIndex - start.lastApplied;
     this.#commitIndex = start.commitIndex;
-    this.#waiting = start.lastApplied < start.commitIndex ? [] : null;
+    this.#callbacks = start.lastApplied < start.commitIndex ? [] : null;
   }
 
   /** Calls `done` immediately if the replay has finished, and otherwise asynchronously once it has. */
   whenDone(done: () => void): void {
-    if (this.#waiting === null) done();
-    else this.#waiting.push(done);
+    if (this.#callbacks === null) done();
+    else this.#callbacks.push(done);
   }
 
   applied(index: LogIndex): void {
-    if (this.#waiting === null) return;
+    if (this.#callbacks === null) return;
     this.#report(this.#commitIndex - index);
     if (index < this.#commitIndex) return;
-    for (const done of this.#waiting) this.#clock.soon(done);
-    this.#waiting = null;
+    for (const done of this.#callbacks) this.#clock.soon(done);
+    this.#callbacks = null;
   }
 
   /**

@@ -13,8 +13,8 @@ import type { NodeEnvironment } from "./replica.ts";
 export class UpgradeGuard {
   readonly #node: NodeEnvironment;
   readonly #onRaised: () => void;
-  /** The first entry with the highest level in the log. */
-  #logged = { index: 0, level: 0 };
+  /** The highest `upgrade` level in the log, and the index of the first entry with that level. */
+  #highestUpgrade = { index: 0, level: 0 };
 
   /** `onRaised` must disconnect the peers that lack {@link UpgradeGuard.level}. */
   constructor(node: NodeEnvironment, onRaised: () => void) {
@@ -25,7 +25,7 @@ export class UpgradeGuard {
 
   /** The level that a peer must support. */
   get level(): number {
-    return Math.max(this.#node.store.level, this.#logged.level);
+    return Math.max(this.#node.store.level, this.#highestUpgrade.level);
   }
 
   /** Call before a message is sent: a leader sends its entries before it stores them. */
@@ -39,7 +39,7 @@ export class UpgradeGuard {
    * Wraps the storage, so that the directory's format is upgraded before the `upgrade` entry is
    * written.
    */
-  around(storage: Storage): Storage {
+  wrap(storage: Storage): Storage {
     return {
       get recovered() {
         return storage.recovered;
@@ -57,19 +57,19 @@ export class UpgradeGuard {
     const replacesFrom = snapshot?.keepsLog === false ? 0 : (entries[0]?.index ?? Infinity);
     // If the `upgrade` entry is truncated, peers on older releases may connect again. The data
     // directory keeps its upgraded format.
-    if (replacesFrom <= this.#logged.index) this.#logged = { index: 0, level: 0 };
+    if (replacesFrom <= this.#highestUpgrade.index) this.#highestUpgrade = { index: 0, level: 0 };
     if (this.#scanForUpgrades(entries)) this.#onRaised();
-    this.#node.directory.requireStoreLevel(this.#logged.level);
+    this.#node.directory.requireStoreLevel(this.#highestUpgrade.level);
   }
 
   /** Returns whether the level has risen. */
   #scanForUpgrades(entries: readonly LogEntry[]): boolean {
-    const before = this.#logged;
+    const before = this.#highestUpgrade;
     for (const entry of entries) {
       const level = entry.kind === "command" ? upgradeLevelOf(entry.data) : 0;
-      if (level <= this.#logged.level) continue;
-      this.#logged = { index: entry.index, level: upgradedLevel(1, level) };
+      if (level <= this.#highestUpgrade.level) continue;
+      this.#highestUpgrade = { index: entry.index, level: upgradedLevel(1, level) };
     }
-    return this.#logged !== before;
+    return this.#highestUpgrade !== before;
   }
 }

@@ -7,8 +7,8 @@ const POOLS = ["users", "strangers"] as const;
 
 /**
  * Metrics of the memory held for clients. The pool `strangers` is for unauthenticated connections.
- * The metrics port has no authentication, so users are labelled by their rank in memory use. The
- * node's log names them.
+ * Anyone can read the metrics port, so users are labelled by their rank in memory use, not by name.
+ * Their names are in the node's log.
  */
 export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
   [

@@ -31,7 +31,10 @@ const AUTH_REASONS = [
 const COMMON_TYPES: readonly MeteredType[] = ["Get", "Range", "Put", "Delete", "Txn"];
 const COMMON_CODES: readonly MeteredCode[] = ["ok", "noLeader", "overloaded", "storageFull"];
 
-/** The counters and histograms of what happens on a node. Labels come from fixed sets, or name members. */
+/**
+ * The counters and histograms of what happens on a node. Each label value is a member id or comes
+ * from a fixed set, so the number of series is bounded.
+ */
 export class EventMetrics implements Meter {
   readonly #requests: Counter;
   readonly #authRefusals: Counter;

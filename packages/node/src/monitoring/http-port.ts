@@ -7,7 +7,10 @@ import type { Clock } from "../ports/clock.ts";
 import { sourceKey } from "../service/access/source-key.ts";
 import type { Log } from "../reports/log.ts";
 
-/** These connections use the file descriptors that the node reserves for itself. */
+/**
+ * The limit on open HTTP connections. They use the file descriptors that the node reserves for its
+ * own use.
+ */
 export const HTTP_CONNECTIONS_MAX = 32;
 /** Covers a connection's whole lifetime: its single request and the reply. */
 export const HTTP_DEADLINE_MS = 10_000;
@@ -35,7 +38,10 @@ export class HttpPort implements Listener {
   readonly connections: Listener["connections"] = new Set();
   readonly #options: HttpPortOptions;
   readonly #servers: Http.Server[] = [];
-  /** Oldest first. */
+  /**
+   * The open sockets, oldest first. `source` identifies the remote host. `isServed`: a reply is
+   * being built.
+   */
   readonly #sockets = new Map<Socket, { readonly source: string; isServed: boolean }>();
   #isClosed = false;
 
@@ -78,8 +84,8 @@ export class HttpPort implements Listener {
   }
 
   /**
-   * Evicts a connection at the limit: if idle connections blocked a liveness probe, the node would
-   * be restarted.
+   * Accepts a connection. At the limit, an existing one is evicted. Otherwise idle connections
+   * could block a liveness probe and get the node restarted.
    */
   #admit(socket: Socket): void {
     const victim =
@@ -97,11 +103,14 @@ export class HttpPort implements Listener {
     });
   }
 
-  /** The oldest socket of the host that has the most, and if possible one whose reply is not being built. */
+  /**
+   * Picks from the remote host with the most connections: its oldest socket that awaits no reply,
+   * or else its oldest socket.
+   */
   #pickSocketToEvict(): Socket | undefined {
     const byHost = Map.groupBy(this.#sockets, ([, { source }]) => source);
-    const [most = []] = [...byHost.values()].toSorted((a, b) => b.length - a.length);
-    return (most.find(([, { isServed }]) => !isServed) ?? most[0])?.[0];
+    const [busiestHostSockets = []] = [...byHost.values()].toSorted((a, b) => b.length - a.length);
+    return (busiestHostSockets.find(([, { isServed }]) => !isServed) ?? busiestHostSockets[0])?.[0];
   }
 
   async #respond(request: Http.IncomingMessage, response: Http.ServerResponse): Promise<void> {
@@ -127,7 +136,8 @@ export class HttpPort implements Listener {
     try {
       return await this.#options.serve(parsed);
     } catch (error) {
-      // Reporting changes no state, so the node can continue.
+      // Serving metrics and probes changes no state, so the node can safely continue after this
+      // error.
       this.#options.log.warn({ err: error }, "an HTTP reply failed");
       return { status: 500, text: "the reply failed; see the node's log\n" };
     }

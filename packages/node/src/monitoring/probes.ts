@@ -19,16 +19,17 @@ const NOT_SERVING = {
   stopping: "the node is stopping",
 } as const;
 
-/** `/livez` and `/readyz`, with the checks, parameters and output of etcd's. */
+/** Serves `/livez` and `/readyz`, with the same checks, parameters and output as etcd. */
 export class Probes {
   readonly #clock: Clock;
   readonly #phase: () => NodePhase;
-  /** The probes that wait for the one read in flight. */
+  /** Callbacks of the probes that are waiting. All of them share one linearizable read. */
   readonly #readers = new Set<(failure: Failure) => void>();
   #isReading = false;
   readonly #checks: Readonly<Record<"livez" | "readyz", Readonly<Record<string, Check>>>> = {
-    // Always passes, because the status was read from the store. A restart would fix neither a
-    // waiting node nor a lost quorum.
+    // Always passes: `run` has already read the node's status, which shows that the process
+    // responds. A failure would cause a restart, which helps neither a node that waits for data nor
+    // one that has lost its quorum.
     livez: { serializable_read: () => null },
     readyz: {
       data_corruption: (_phase, status) => (status === null ? null : checkCorruption(status)),
@@ -52,8 +53,8 @@ export class Probes {
     only: string | undefined,
     query: URLSearchParams,
   ): Promise<HttpReply> {
-    const all = Object.entries(this.#checks[probe]);
-    const names = all.map(([name]) => name);
+    const checks = Object.entries(this.#checks[probe]);
+    const names = checks.map(([name]) => name);
     const usage = `the checks of /${probe} are ${names.join(", ")}\n`;
     if (only !== undefined && !names.includes(only)) return { status: 404, text: usage };
     const excluded = query.getAll("exclude").flatMap((list) => list.split(","));
@@ -61,7 +62,7 @@ export class Probes {
     const status = "node" in phase ? phase.node.status() : null;
     const lines: string[] = [];
     let isFailed = false;
-    for (const [name, check] of all) {
+    for (const [name, check] of checks) {
       if (excluded.includes(name) || (only ?? name) !== name) continue;
       const failure = await check(phase, status);
       lines.push(failure === null ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`);
@@ -106,8 +107,8 @@ function checkCorruption({ storageLoss = null, differsFrom = null }: NodeStatus)
 }
 
 function checkIsVoter({ members, nodeId, retired }: NodeStatus): Failure {
-  const own = members.find(({ id }) => id === nodeId);
+  const ownMember = members.find(({ id }) => id === nodeId);
   if (retired) return "the node was removed from its cluster";
-  if (own === undefined) return "the node is not a member yet";
-  return own.voter ? null : "the node is a learner";
+  if (ownMember === undefined) return "the node is not a member yet";
+  return ownMember.voter ? null : "the node is a learner";
 }

@@ -21,8 +21,9 @@ export interface ProcessState {
 }
 
 /**
- * The library's default metrics are not used: they start timers that an embedded node could never
- * stop, and some fail `promtool check metrics`. The `process_` ones here have the standard meaning.
+ * Process-level metrics. The Prometheus library's defaults are not used: they start timers that an
+ * embedded node could never stop, and some fail `promtool check metrics`. The `process_` metrics
+ * here have their standard meaning.
  */
 export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   [

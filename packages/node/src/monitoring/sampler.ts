@@ -4,7 +4,7 @@ import type { EventMetrics } from "./event-metrics.ts";
 import type { NodePhase } from "./monitored-node.ts";
 
 const INTERVAL_MS = 100;
-/** Peers are pinged once a second. */
+/** Round-trip times and disk space are sampled once a second, which is how often peers are pinged. */
 const TICKS_PER_SLOW_SAMPLE = 10;
 
 export interface SamplerOptions {
@@ -26,7 +26,7 @@ export class Sampler {
   diskFreeBytes: number | null = null;
   readonly #options: SamplerOptions;
   #timer: Timer | null = null;
-  #count = 0;
+  #tickCount = 0;
   #isSamplingDisk = false;
 
   constructor(options: SamplerOptions) {
@@ -39,7 +39,7 @@ export class Sampler {
     this.#timer = clock.after(INTERVAL_MS, () => {
       events.onLoopDelay(Math.max(0, clock.nowMs() - dueMs));
       this.start();
-      if (this.#count++ % TICKS_PER_SLOW_SAMPLE !== 0) return;
+      if (this.#tickCount++ % TICKS_PER_SLOW_SAMPLE !== 0) return;
       const current = phase();
       events.onRoundTrips("node" in current ? current.node.roundTripsMs() : new Map());
       if (!this.#isSamplingDisk) void this.#sampleDisk();

@@ -28,8 +28,8 @@ export interface SnapshotWriter {
    */
   write(chunk: Uint8Array, done: () => void): void;
   /**
-   * Syncs the complete file and its directory. Only then may a batch switch to the snapshot. If
-   * `check` rejects the file, no batch may, and the caller must {@link abort}.
+   * Syncs the complete file and its directory. Only then may a storage batch make it the current
+   * snapshot. If `check` rejects the file, it must not be used, and the caller must {@link abort}.
    */
   finish(done: () => void, check?: ContentCheck): void;
   /** Discards the file. */
@@ -49,7 +49,7 @@ export interface SnapshotReceiver {
   write(chunk: Uint8Array, done: () => void): void;
   /**
    * Syncs and verifies the complete file. It is deleted if it is corrupted or `check` rejects it.
-   * `check` is finished only for an intact file.
+   * `check.finish` is called only for an intact file.
    */
   finish(done: (isValid: boolean) => void, check?: ContentCheck): void;
   /**

@@ -11,8 +11,9 @@ export interface StateSnapshot {
    */
   read(maxBytes: number): Uint8Array | null;
   /**
-   * Call before each read. Returns null if data is ready, or else a promise to wait for. That never
-   * rejects: the read throws instead. Absent: data is always ready.
+   * Call before each read. Returns null if data is ready, or else a promise to wait for. The
+   * promise never rejects: after an error, the read throws instead. If this method is absent, data
+   * is always ready.
    */
   fill?(clock: Clock): Promise<void> | null;
   /**
@@ -73,16 +74,20 @@ export interface StateMachine<Result> {
    */
   snapshot(): StateSnapshot;
   /**
-   * Bytes that the state shares with entries applied since the last snapshot began. Taking a
-   * snapshot would not free them. Absent: none.
+   * Bytes of memory that the state shares with the log entries applied since the last snapshot
+   * began. Compacting the log after a snapshot would not free this memory. Default: 0.
    */
   readonly borrowedBytes?: number;
   /**
-   * Bytes of large values that were added since the last snapshot began or was loaded. Replaying
-   * them costs little more than a copy, so a snapshot would only write them again. Absent: none.
+   * Bytes of large values that were added since the last snapshot began or was loaded. A new
+   * snapshot gains little for these: replaying them from the log costs little more than copying
+   * them. Default: 0.
    */
   readonly grownBytes?: number;
-  /** Whether it is freeing memory incrementally, which a snapshot would suspend. Absent: never. */
+  /**
+   * Whether the state machine is currently freeing memory in small steps. Taking a snapshot would
+   * suspend that work. Default: false.
+   */
   readonly isFreeing?: boolean;
   /** Starts loading a snapshot that this state machine wrote, on this server or another. */
   restore(): StateRestorer;

@@ -36,8 +36,9 @@ export interface Transport {
   /** Whether bulk data is known to be in flight to `to`, so that no reply can be expected yet. */
   isDelivering?(to: NodeId): boolean;
   /**
-   * Whether bulk data saturates a slow link used by messages to or from `peer`. Silence then proves
-   * little: a router drops packets, and TCP needs several round trips to retransmit them.
+   * Whether bulk data saturates a slow link used by messages to or from `peer`. If so, a silent
+   * peer may well be alive: routers drop packets, and TCP needs several round trips to retransmit
+   * them.
    */
   isCongested?(peer: NodeId): boolean;
   /**

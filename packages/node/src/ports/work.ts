@@ -15,8 +15,8 @@ export function workOfBytes(bytes: number): number {
 }
 
 /**
- * Converts a duration to work units, for an application's methods, whose work can only be timed. In
- * a simulated run they take no time.
+ * Converts a duration to work units. This is for the methods of a user's application, whose work
+ * cannot be counted, only timed. In a simulated run they take no time.
  */
 export function workOfMs(durationMs: number): number {
   return Math.round((durationMs * TURN_WORK) / 10);

@@ -10,8 +10,9 @@ import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
 export const UNAPPLIED_MAX_BYTES: number = 32 * 1024 * 1024;
 
 /**
- * Receiver side of AppendEntries (Raft Figure 2). The term rule has run: `request.term` is
- * `currentTerm`, so its sender is the leader of this term, and a candidate gives up (Raft §5.2).
+ * Receiver side of AppendEntries (Raft Figure 2). The caller has already handled higher and lower
+ * terms, so `request.term` equals `currentTerm`. The sender is therefore the leader of this term,
+ * and a candidate becomes its follower (Raft §5.2).
  */
 export function handleAppendEntries(state: RaftState, from: NodeId, request: AppendEntries): void {
   if (!mayLead(state, from, request.leaderId) || !isWellFormed(state, request)) return;
@@ -111,8 +112,8 @@ function acknowledge(
  */
 function rejection(state: RaftState, request: AppendEntries): AppendEntriesReply {
   const { log } = state;
-  const isShort = request.prevLogIndex > log.lastIndex;
-  const conflictIndex = isShort
+  const isLogTooShort = request.prevLogIndex > log.lastIndex;
+  const conflictIndex = isLogTooShort
     ? log.lastIndex + 1
     : Math.max(log.firstIndexOfTermAt(request.prevLogIndex), state.commitIndex + 1);
   return {
@@ -121,7 +122,7 @@ function rejection(state: RaftState, request: AppendEntries): AppendEntriesReply
     success: false,
     prevLogIndex: request.prevLogIndex,
     matchIndex: 0,
-    conflictTerm: isShort ? null : log.termAt(request.prevLogIndex),
+    conflictTerm: isLogTooShort ? null : log.termAt(request.prevLogIndex),
     conflictIndex,
     round: request.round,
   };

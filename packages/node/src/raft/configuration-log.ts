@@ -14,6 +14,10 @@ interface IndexedConfiguration {
   readonly configuration: Configuration;
 }
 
+/**
+ * The state of a {@link ConfigurationLog} as plain data: the configuration at the start of the log,
+ * those in later entries, and the cluster's origin (history id) if it is known to be committed.
+ */
 export type ConfigurationsImage = readonly [
   base: IndexedConfiguration,
   placed: IndexedConfiguration[],
@@ -29,8 +33,9 @@ export class ConfigurationLog {
   #base: IndexedConfiguration;
   #entries: IndexedConfiguration[] = [];
   /**
-   * The cluster's origin (the unique id of its history), once a later configuration entry has
-   * proved it committed. Remains valid if that entry is truncated.
+   * The cluster's origin (the unique id of its history), set once the configuration that contains
+   * it has a successor. A leader appends a configuration only after the previous one is committed,
+   * so the origin is then committed, even if the successor is later truncated.
    */
   #provenOrigin: Origin | null = null;
 
@@ -91,7 +96,7 @@ export class ConfigurationLog {
   }
 
   /** Whether `configuration` can be encoded and decoded again. */
-  canHold(configuration: Configuration): boolean {
+  canRoundTrip(configuration: Configuration): boolean {
     try {
       this.#codec.decode(this.#codec.encode(configuration));
       return true;

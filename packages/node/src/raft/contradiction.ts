@@ -9,7 +9,10 @@ export class ContradictionError extends Error {
   override readonly name = "ContradictionError";
 }
 
-/** @throws ContradictionError if no log can have both the leader's `entry` and the committed log. */
+/**
+ * @throws ContradictionError if the leader's `entry` conflicts with this server's committed
+ * entries.
+ */
 export function requireAgreement(state: RaftState, leaderId: NodeId, entry: EntryId): void {
   if (agreesWithCommitted(state, entry)) return;
   throw new ContradictionError(

@@ -19,8 +19,9 @@ type HandlerTable = { readonly [R in Role]: { readonly [T in RaftMessage["type"]
 function ignore(): void {}
 
 /**
- * The handler for each role and message type in the current term. The term rule of Raft §5.1 has
- * already run. A new role or message type does not compile until it has all its handlers.
+ * The handler for each role and message type. Messages of a higher or lower term have already been
+ * dealt with (Raft §5.1). A new role or message type does not compile until it has all its
+ * handlers.
  *
  * An AppendEntries that reaches a leader in its own term would come from a second leader of that
  * term. Election Safety rules that out, so it is forged and is ignored.

@@ -44,8 +44,8 @@ export function expireTimer(state: RaftState): ExpiryResult {
 }
 
 /**
- * Holds a follower one tick short of timing out its leader. Waiting longer is always safe (Raft
- * §5.6).
+ * If `peer` is the leader and this follower is about to time it out, waits one more tick. Waiting
+ * longer is always safe (Raft §5.6).
  */
 export function deferLeaderTimeout(state: RaftState, peer: NodeId): void {
   if (state.leaderId !== peer || state.leaderSilenceTicks !== state.config.electionTicks - 1) {
@@ -55,7 +55,10 @@ export function deferLeaderTimeout(state: RaftState, peer: NodeId): void {
   state.electionElapsedTicks = Math.max(0, state.electionElapsedTicks - 1);
 }
 
-/** Begins a campaign, if this server {@link RaftState.mayCampaign | may}. */
+/**
+ * Begins a campaign if {@link RaftState.mayCampaign} allows it. Otherwise restarts the timer as a
+ * follower.
+ */
 function campaign(state: RaftState, reason: Transition): void {
   if (state.hurriedElections > 0) state.hurriedElections -= 1;
   if (!state.mayCampaign) {
@@ -221,7 +224,7 @@ function decidePreVote(state: RaftState): void {
     // This server's disk may have stalled since it sent the pre-vote requests.
     if (state.mayCampaign) startElection(state, "preVotesWon");
     else stopCampaign(state, "mayNotCampaign");
-  } else if (isLost(state)) {
+  } else if (isElectionLost(state)) {
     stopCampaign(state, "preVotesLost");
   }
 }
@@ -233,17 +236,20 @@ function decideElection(state: RaftState): void {
     // Committing this no-op also commits the entries of earlier terms, and reads wait for it (Raft
     // §5.4.2, Diss. §6.4).
     state.appendOwn("noop", new Uint8Array(0));
-  } else if (isLost(state)) {
+  } else if (isElectionLost(state)) {
     stopCampaign(state, "votesLost");
   }
 }
 
 /** Whether a majority is impossible, even if all outstanding replies grant their vote. */
-function isLost(state: RaftState): boolean {
+function isElectionLost(state: RaftState): boolean {
   return !hasQuorum(state.configuration, (id) => state.votes.get(id) !== false);
 }
 
-/** The campaign's timer keeps running, so that a failed campaign does not retry any sooner. */
+/**
+ * Returns to the follower role. The election timer keeps running, so that a failed campaign does
+ * not retry any sooner.
+ */
 function stopCampaign(state: RaftState, reason: Transition): void {
   state.observer?.changes(reason);
   state.role = "follower";

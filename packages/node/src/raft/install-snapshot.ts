@@ -8,8 +8,9 @@ import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
 
 /**
- * A follower that is further behind than this is sent a snapshot instead of the log, because
- * entries that are kept take memory at every member.
+ * The most bytes of log entries that are kept after a snapshot covers them ("trailing entries").
+ * They take memory at every member, so a follower that is further behind is sent the snapshot
+ * instead.
  */
 export const TRAILING_MAX_BYTES: number = 16 * 1024 * 1024;
 
@@ -69,7 +70,7 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
     state.observer?.changes("mayNotCampaign");
     becomeFollower(state, null);
   }
-  state.outbox.dropAcknowledgements(1, state.persistence.handedSequence);
+  state.outbox.dropAcknowledgements(1, state.persistence.submittedSequence);
   state.log.startAfter(beforeFirst);
   state.persistence.logStartedAfter(lastIncludedIndex);
   state.persistence.switchTo({ point, beforeFirst, keepsLog: false });
@@ -99,7 +100,8 @@ export function compactLog(
   const term = state.log.termAt(index);
   assert(term !== null, `a snapshot at ${index}, which is not in the log`);
   const { configuration, index: configurationIndex } = state.configurations.at(index);
-  // This server joined after `index`, and never saw the bootstrap configuration in force there.
+  // The configuration at `index` is unknown, so no snapshot can be taken there: this server joined
+  // later, and never saw the bootstrap configuration.
   if (configuration.voters.length === 0) return null;
   const point = {
     lastIncludedIndex: index,
@@ -139,13 +141,14 @@ export function handleInstallSnapshotReply(
   // Index 0 marks the rejection of a chunk that this server sent as the leader of an earlier term.
   // Ignore it.
   if (reply.lastIncludedIndex === 0) return;
-  progress.heard();
+  progress.recordReply();
   if (reply.installed) {
-    const awaited = progress.state === "snapshot";
+    const wasAwaitingSnapshot = progress.state === "snapshot";
     progress.snapshotInstalled(reply.lastIncludedIndex);
-    // The logs match at the snapshot's index, so skip probing. A probe's entries would be sent
-    // again after the next heartbeat's reply.
-    if (awaited && state.revision > 1) progress.state = "replicate";
+    // The logs match at the snapshot's index, so skip probing, which would send the next entries
+    // twice: in the probe, and after the next heartbeat's reply. Revision 1 of the core, kept for
+    // replaying old traces, did probe.
+    if (wasAwaitingSnapshot && state.revision > 1) progress.state = "replicate";
     advanceCommitIndex(state);
   } else if (progress.state === "snapshot") {
     const { snapshotId, nextOffset } = reply;

@@ -42,8 +42,8 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
   }
   if (before.role !== "leader" || after.role !== "leader") return;
   assert(after.lastLogIndex >= before.lastLogIndex, "a leader truncated its log (Raft §5.3)");
-  const isKept = after.configurationIndex >= before.configurationIndex;
-  assert(isKept, "a leader reverted to an earlier configuration (Raft §6)");
+  const keepsConfiguration = after.configurationIndex >= before.configurationIndex;
+  assert(keepsConfiguration, "a leader reverted to an earlier configuration (Raft §6)");
   for (const peer of after.peers) {
     const matchBefore = before.peers.find(({ id }) => id === peer.id)?.matchIndex ?? 0;
     // 0 means that the follower has reported the loss of its log.
@@ -52,13 +52,16 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
   }
 }
 
-/** A change can be undone until it is committed. After that, a server it retired stays retired. */
+/**
+ * A membership change can be undone only until it is committed. After that, the ids of the servers
+ * that it removed stay retired.
+ */
 function checkMembersTransition(before: RaftView, after: RaftView): void {
   const keepsOrigin = before.origin === null || before.origin.id === after.origin?.id;
   assert(keepsOrigin, "the cluster's origin changed after it was committed");
   if (before.configurationIndex > before.commitIndex) return;
-  const isKept = after.configurationIndex >= before.configurationIndex;
-  assert(isKept, "a committed configuration was rolled back (Raft §6)");
+  const keepsConfiguration = after.configurationIndex >= before.configurationIndex;
+  assert(keepsConfiguration, "a committed configuration was rolled back (Raft §6)");
   const hasRejoined = before.configuration.retired.some(
     (id) => !after.configuration.retired.includes(id),
   );

@@ -45,9 +45,9 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Whether this is a leader that has lost contact with a majority, but remains leader as in the
- * paper. Its clients are told that there is no leader. With lease reads it steps down instead,
- * because its followers would refuse to vote for another.
+ * Whether this is a leader that has lost contact with a majority but does not step down, as in the
+ * Raft paper (`plainElections`). Its clients are told that there is no leader. With lease reads it
+ * does step down, because its followers would otherwise refuse to vote for another server.
  */
 export function isCutOff(state: RaftState): boolean {
   const { leader, config, revision } = state;
@@ -107,8 +107,8 @@ export function handleFollowerDown(state: RaftState, leader: LeaderState, id: No
 }
 
 /**
- * Keeps a follower one tick short of counting as unresponsive. This is safe, because reads and
- * leases rely on acknowledged heartbeat rounds, not on this timer.
+ * Gives a follower that is about to count as unresponsive one more tick. This is safe, because
+ * reads and leases rely on acknowledged heartbeat rounds, not on this timer.
  */
 export function deferFollowerTimeout(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);
@@ -125,12 +125,12 @@ export function handleAppendEntriesReply(
   assert(leader !== null, "a leader without its state");
   const progress = leader.progress.get(from);
   if (progress === undefined || !isValidReply(state, leader, reply)) return;
-  progress.heard();
+  progress.recordReply();
   progress.ackedRound = Math.max(progress.ackedRound, reply.round);
   if (reply.success) {
     progress.matched(reply.matchIndex, reply.prevLogIndex);
     advanceCommitIndex(state);
-    // The commit of its own removal ends its leadership.
+    // This server has stepped down if it just committed its own removal.
     if (state.leader !== leader) return;
     continueTransfer(state, leader);
   } else if (reply.prevLogIndex <= progress.matchIndex) {
@@ -156,7 +156,7 @@ function checkForLostLog(
     leader.round += 1;
     progress.doubtedFromRound = leader.round;
   } else if (reply.round >= progress.doubtedFromRound) {
-    progress.lostItsLog(nextIndexAfterRejection(state, reply));
+    progress.resetAfterLogLoss(nextIndexAfterRejection(state, reply));
   }
 }
 
@@ -168,13 +168,15 @@ function checkForLostLog(
 export function advanceCommitIndex(state: RaftState): void {
   const { leader } = state;
   if (leader === null) return;
-  const reached = quorumReached(state.configuration, (id) => matchIndexOf(state, leader, id));
-  if (reached <= state.commitIndex || state.log.termAt(reached) !== state.currentTerm) return;
-  for (const entry of state.log.range(state.commitIndex + 1, reached)) {
-    const isOwn = entry.kind === "command" && entry.index > leader.noopIndex;
-    if (isOwn) leader.uncommittedBytes -= entrySizeBytes(entry);
+  const quorumIndex = quorumReached(state.configuration, (id) => matchIndexOf(state, leader, id));
+  if (quorumIndex <= state.commitIndex || state.log.termAt(quorumIndex) !== state.currentTerm) {
+    return;
   }
-  state.commitIndex = reached;
+  for (const entry of state.log.range(state.commitIndex + 1, quorumIndex)) {
+    const isOwnProposal = entry.kind === "command" && entry.index > leader.noopIndex;
+    if (isOwnProposal) leader.uncommittedBytes -= entrySizeBytes(entry);
+  }
+  state.commitIndex = quorumIndex;
   settleConfiguration(state);
 }
 
@@ -196,10 +198,9 @@ function isQuorumActive(state: RaftState, leader: LeaderState): boolean {
 }
 
 /**
- * Whether `reply` can belong to a request that this leader sent in this term. A follower that is
- * already in this term rejects a request of an earlier term with this term's number. If the sender
- * was re-elected, it gets a rejection that belongs to none of its current rounds. Such a rejection
- * has no hint.
+ * Whether `reply` can belong to a request that this leader sent in this term. The reply's term does
+ * not prove that: a follower also puts the current term in its rejection of a request that this
+ * server sent in an earlier term. Such a rejection is recognized by its missing conflict hint.
  */
 function isValidReply(state: RaftState, leader: LeaderState, reply: AppendEntriesReply): boolean {
   const { lastIndex } = state.log;
@@ -218,7 +219,8 @@ function isStaleRejection(progress: Progress, reply: AppendEntriesReply): boolea
 
 /**
  * The next index to probe (Raft §5.3): after the leader's last entry of the conflicting term if it
- * has one, otherwise the follower's first entry of that term. Each reply skips a term of one log.
+ * has one, otherwise the follower's first entry of that term. Each rejection thus skips a whole
+ * term, not one entry.
  */
 function nextIndexAfterRejection(state: RaftState, reply: AppendEntriesReply): LogIndex {
   const { conflictTerm, conflictIndex, prevLogIndex } = reply;

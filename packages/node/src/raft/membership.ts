@@ -6,8 +6,8 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./raft-state.ts";
 
 /**
- * Catch-up rounds after which the leader gives up on a staging learner, which is one that awaits
- * automatic promotion (Diss. §4.2.1).
+ * The most catch-up rounds that a staging learner (one that awaits automatic promotion) may take.
+ * After that, the leader cancels its promotion (Diss. §4.2.1).
  */
 const CATCH_UP_ROUNDS_MAX = 10;
 
@@ -81,7 +81,7 @@ export function changeMembers(
   const { configuration } = state;
   const changesVoters = !sameIds(target.voters, configuration.voters);
   const next = changesVoters ? enterJoint(configuration, target) : nonJoint(configuration, target);
-  if (!state.configurations.canHold(next)) {
+  if (!state.configurations.canRoundTrip(next)) {
     return { kind: "refused", code: "invalid", reason: "an id or an address is not well-formed" };
   }
   return { kind: "accepted", ...appendConfiguration(state, leader, next) };
@@ -107,8 +107,9 @@ export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
 }
 
 /**
- * Acts on a committed configuration: leaves a joint one, whichever leader started it, and retires a
- * leader that is not in the new one (Raft §6).
+ * Acts on a committed configuration (Raft §6). If it is joint, appends the final configuration,
+ * even if another leader started the change. Otherwise the leader steps down if it is no longer a
+ * voter.
  */
 export function settleConfiguration(state: RaftState): void {
   const { leader, configuration, configurations } = state;
@@ -208,10 +209,10 @@ function checkTargetQuorum(
   const live = target.voters.length - silent.length;
   const needed = majorityOf(target.voters.length);
   if (live >= needed) return null;
-  const awaited = silent.filter(isRecentlyActive);
-  if (live + awaited.length >= needed) {
+  const awaitingFirstReply = silent.filter(isRecentlyActive);
+  if (live + awaitingFirstReply.length >= needed) {
     // A leader this new cannot know yet which voters have failed.
-    const reason = `${awaited.join(", ")} has not replied to this leader yet`;
+    const reason = `${awaitingFirstReply.join(", ")} has not replied to this leader yet`;
     return { kind: "refused", code: "notReady", reason };
   }
   const reason =
@@ -239,20 +240,27 @@ function nextConfiguration(
   const removed = allMembers(current).filter((id) => !members.has(id));
   const { origin } = current;
   const confirmed = (target.confirmed ?? current.confirmed ?? []).filter((id) => members.has(id));
-  const known = [...current.addresses, ...target.addresses].filter(({ id }) => members.has(id));
+  const memberAddresses = [...current.addresses, ...target.addresses].filter(({ id }) =>
+    members.has(id),
+  );
   return {
     voters: target.voters.toSorted(),
     votersOutgoing,
     learners: target.learners.toSorted(),
     staging: target.staging.toSorted(),
-    addresses: [...new Map(known.map((member) => [member.id, member])).values()].toSorted(byId),
+    addresses: [...new Map(memberAddresses.map((member) => [member.id, member])).values()].toSorted(
+      byId,
+    ),
     retired: [...new Set([...current.retired, ...removed])].toSorted(),
     ...(origin === undefined ? {} : { origin: withFoundersIn(origin, members) }),
     ...(confirmed.length === 0 ? {} : { confirmed: confirmed.toSorted() }),
   };
 }
 
-/** A removed founder never returns, so its data directory need not be remembered. */
+/**
+ * Drops removed members from the origin's founders (the members when the origin was set). They
+ * never return, so their data directory ids are no longer needed.
+ */
 function withFoundersIn(origin: Origin, members: ReadonlySet<NodeId>): Origin {
   return { ...origin, founders: origin.founders.filter((founder) => members.has(founder.id)) };
 }
@@ -269,17 +277,18 @@ function appendConfiguration(
 }
 
 /**
- * A round ends when the learner has all that the leader had at its start. The learner is promoted
- * after a round that took at most an election timeout. While it keeps up and only waits for another
- * change to finish, rounds do not count against it.
+ * One tick of a learner's catch-up. A round ends when the learner has every entry that the leader
+ * had when the round began. The learner is promoted after a round that took at most an election
+ * timeout. Such a round also resets the round count, so a learner that only waits for another
+ * membership change to finish never reaches the limit.
  */
 function tickStaging(state: RaftState, progress: Progress): void {
   const { catchUp } = progress;
   const { electionTicks } = state.config;
   catchUp.elapsedTicks += 1;
   if (progress.matchIndex >= catchUp.targetIndex) {
-    const isClose = catchUp.targetIndex > 0 && catchUp.elapsedTicks <= electionTicks;
-    if (isClose) {
+    const isCaughtUp = catchUp.targetIndex > 0 && catchUp.elapsedTicks <= electionTicks;
+    if (isCaughtUp) {
       promote(state, progress.id);
       progress.endCatchUp();
     } else if (catchUp.rounds >= CATCH_UP_ROUNDS_MAX) {
@@ -291,7 +300,10 @@ function tickStaging(state: RaftState, progress: Progress): void {
   }
 }
 
-/** Refused while another change is in progress; the next round retries soon. */
+/**
+ * Makes a learner a voter. If that is refused because another change is in progress, the next
+ * catch-up round retries.
+ */
 function promote(state: RaftState, id: NodeId): void {
   const { voters, learners, staging, addresses } = state.configuration;
   const target = {

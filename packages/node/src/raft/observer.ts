@@ -2,7 +2,12 @@ import type { EntryId } from "@quorate/wire";
 
 /** Why a server refuses a vote or a pre-vote. */
 export type Refusal =
-  /** The request names another candidate than its sender. */
+  /**
+   * `wrongSender`: the request names a candidate other than its sender. `termReached`: this server
+   * is already in the proposed term, or a later one. `hearsLeader`: it heard from a leader
+   * recently. `belowVoteFloor`: the candidate's log is behind where this server's log ended before
+   * it was damaged.
+   */
   "wrongSender" | "termReached" | "hearsLeader" | "alreadyVoted" | "logBehind" | "belowVoteFloor";
 
 /** Why a server starts, advances or ends a campaign, or stops leading. */
@@ -36,8 +41,13 @@ export type FollowReason = "laterTerm" | "leaderHeard" | "voteGranted";
  * change it.
  */
 export interface Observer {
-  /** @param isSilent - whether the request gets no reply */
+  /**
+   * The server is about to refuse a vote or a pre-vote.
+   *
+   * @param isSilent - whether the request gets no reply
+   */
   refuses(reason: Refusal, isSilent: boolean): void;
+  /** The server is about to change its role or its campaign. */
   changes(reason: Transition): void;
   /**
    * The server is about to adopt a later term, follow a leader or grant a vote. May be called

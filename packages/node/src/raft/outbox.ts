@@ -20,10 +20,10 @@ export class Outbox {
   deferred: DeferredEnvelope[] = [];
 
   /**
-   * Whether there is nothing to take, given that the write batches up to `handedSequence` were
-   * handed to the driver.
+   * Whether there is nothing to take, given that the write batches up to `submittedSequence` were
+   * submitted to the driver.
    */
-  isEmpty(handedSequence: number): boolean {
+  isEmpty(submittedSequence: number): boolean {
     return (
       this.messages.length === 0 &&
       this.readStates.length === 0 &&
@@ -32,7 +32,7 @@ export class Outbox {
       this.snapshotChunks.length === 0 &&
       this.snapshotsToSend.length === 0 &&
       this.snapshotAcks.length === 0 &&
-      !this.deferred.some(({ afterSequence }) => afterSequence <= handedSequence)
+      !this.deferred.some(({ afterSequence }) => afterSequence <= submittedSequence)
     );
   }
 
@@ -48,25 +48,28 @@ export class Outbox {
   }
 
   /**
-   * Takes the deferred messages whose write batch has been handed to the driver. The others stay,
-   * because the entries that they acknowledge may still be truncated.
+   * Takes the deferred messages whose write batch has been submitted to the driver. The others
+   * stay, because the entries that they acknowledge may still be truncated.
    */
-  takeDeferred(handedSequence: number): DeferredEnvelope[] {
-    const taken = this.deferred.filter(({ afterSequence }) => afterSequence <= handedSequence);
+  takeDeferred(submittedSequence: number): DeferredEnvelope[] {
+    const taken = this.deferred.filter(({ afterSequence }) => afterSequence <= submittedSequence);
     if (taken.length > 0) {
-      this.deferred = this.deferred.filter(({ afterSequence }) => afterSequence > handedSequence);
+      this.deferred = this.deferred.filter(
+        ({ afterSequence }) => afterSequence > submittedSequence,
+      );
     }
     return taken;
   }
 
   /**
    * The log was truncated from `index` onwards. Drops the acknowledgements of truncated entries
-   * that are in no batch up to `handedSequence`, because those entries will never reach the disk.
+   * that are in no batch up to `submittedSequence`, because those entries will never reach the
+   * disk.
    */
-  dropAcknowledgements(index: LogIndex, handedSequence: number): void {
+  dropAcknowledgements(index: LogIndex, submittedSequence: number): void {
     this.deferred = this.deferred.filter(
       ({ afterSequence, message }) =>
-        afterSequence <= handedSequence ||
+        afterSequence <= submittedSequence ||
         message.type !== "AppendEntriesReply" ||
         message.matchIndex < index,
     );
@@ -79,19 +82,20 @@ export class Outbox {
 }
 
 /**
- * Adds `later` to the messages that wait for the disk, and removes those that it supersedes. A disk
- * may stall for hours, while every heartbeat produces a reply.
+ * Adds `later` to the messages that wait for the disk, and removes those that it supersedes.
+ * Otherwise the list would grow with every heartbeat while the disk is stalled, which can last
+ * hours.
  */
 export function addWaiting(waiting: DeferredEnvelope[], later: DeferredEnvelope): void {
   for (let at = waiting.length - 1; at >= 0; at -= 1) {
     const earlier = waiting[at];
-    if (earlier !== undefined && isCoveredBy(earlier, later)) waiting.splice(at, 1);
+    if (earlier !== undefined && isSupersededBy(earlier, later)) waiting.splice(at, 1);
   }
   waiting.push(later);
 }
 
 /** Acknowledgements of appends are cumulative, and identical rejections are redundant. */
-function isCoveredBy(earlier: DeferredEnvelope, later: DeferredEnvelope): boolean {
+function isSupersededBy(earlier: DeferredEnvelope, later: DeferredEnvelope): boolean {
   if (earlier.to !== later.to) return false;
   // A message of an earlier term is obsolete: the receiver has left that term, or is about to.
   if (earlier.message.term < later.message.term) return true;

@@ -10,13 +10,13 @@ import type {
   Term,
 } from "@quorate/wire";
 
-/** Raft Figure 2's persistent state without the log, and a hint of the commit point. */
+/** Raft Figure 2's persistent state without the log, plus a lower bound on the commit index. */
 export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;
   /**
-   * Known to be committed when this was written: never ahead of the entries stored with or before
-   * it. It may lag; a change of it alone is not persisted.
+   * The commit index when this state was written. It never exceeds the last entry on disk. It may
+   * be stale, because a new commit index alone does not cause a write.
    */
   readonly commitIndex: LogIndex;
 }
@@ -39,9 +39,9 @@ export interface RecoveredState {
   readonly entries: readonly LogEntry[];
   /**
    * The end of the log before corruption truncated it; null if it is intact. Until the log is at
-   * least as up to date again, this server may have lost entries that it acknowledged. So it votes
-   * only for logs that reach this point, and does not campaign (Raft §5.4.1 refers to the log that
-   * it had).
+   * least as up to date again, this server may lack entries that it acknowledged. To keep the
+   * election restriction of Raft §5.4.1, it votes only for candidates whose logs reach this point,
+   * and does not campaign.
    */
   readonly voteFloor: EntryId | null;
 }
@@ -65,7 +65,10 @@ export interface SnapshotSwitch {
   readonly keepsLog: boolean;
 }
 
-/** One atomic, durable write: first the snapshot's switch, then hard state and entries. */
+/**
+ * One atomic, durable write. It first switches to the new snapshot, if any, and then stores the
+ * hard state and the entries.
+ */
 export interface PersistBatch {
   /** 1, 2, 3, … within a process. At most one batch is in flight. */
   readonly sequence: number;
@@ -112,14 +115,14 @@ export interface ReadState {
   readonly readIndex: LogIndex;
 }
 
-/** Everything that a step of the core asks of its driver: see README.md for the duties. */
+/** Everything that the driver must do after a step of the core. README.md has the rules. */
 export interface Output {
   /** May be sent at once, before anything in this output is persisted (Diss. §10.2.1). */
   readonly messages: readonly Envelope[];
   readonly messagesAfterPersist: readonly DeferredEnvelope[];
   /** Make this durable, then call `persisted(sequence)`. */
   readonly persist: PersistBatch | null;
-  /** Apply in order, once. More may wait: see `hasOutput`. */
+  /** Apply these in order, each once. If more committed entries remain, `hasOutput` stays true. */
   readonly committedEntries: readonly LogEntry[];
   readonly readStates: readonly ReadState[];
   /** Reads to retry, because the leader has changed, is unknown or is stuck. */

@@ -4,10 +4,11 @@ import type { HardState, PersistBatch, SnapshotSwitch } from "./output.ts";
 import type { RaftLog } from "./raft-log.ts";
 
 /**
- * Ticks by which the stored commit index may lag. After that it is written, with the next batch or
- * by itself. It is the only way for a server that restarts alone to know what was committed.
+ * Ticks by which the commit index on disk may lag the one in memory. It is then written, with the
+ * next batch or by itself, because a server that restarts without its peers has no other way to
+ * know what was committed.
  */
-const COMMIT_POINT_LAG_TICKS = 10;
+const COMMIT_INDEX_LAG_TICKS = 10;
 
 interface InFlightBatch {
   readonly sequence: number;
@@ -19,10 +20,13 @@ interface InFlightBatch {
 export interface PersistenceImage {
   readonly durableIndex: LogIndex;
   readonly durable: HardState;
+  /** The newest hard state that was submitted to the driver for writing. */
   readonly handedHardState: HardState;
+  /** The first entry that has not been submitted to the driver for writing. */
   readonly firstUnhandedIndex: LogIndex;
   readonly inFlight: InFlightBatch | null;
   readonly inFlightTicks: number;
+  /** Ticks for which a newer commit index has been waiting to be written. */
   readonly commitPointLagTicks: number;
   readonly nextSequence: number;
   readonly snapshot: SnapshotSwitch | null;
@@ -31,19 +35,20 @@ export interface PersistenceImage {
 
 /**
  * Tracks what is durable. At most one batch is in flight, and all changes in the meantime form the
- * next one (group commit). Batches are identified by sequence, not by (term, index), so that an
- * entry that was truncated and written again by another leader is never mistaken for the first.
+ * next one (group commit). Batches are identified by sequence number, not by (term, index): an
+ * entry can be truncated and later appended again, and its first write must not count for the
+ * second.
  */
 export class Persistence {
-  /** The log up to here is durable as it stands in memory. */
+  /** Up to this index, the log on disk matches the log in memory. */
   durableIndex: LogIndex;
   /** The newest hard state that is durable. */
   durable: HardState;
-  #handedHardState: HardState;
-  #firstUnhandedIndex: LogIndex;
+  #submittedHardState: HardState;
+  #firstUnsubmittedIndex: LogIndex;
   #inFlight: InFlightBatch | null = null;
   #inFlightTicks = 0;
-  #commitPointLagTicks = 0;
+  #commitIndexLagTicks = 0;
   #nextSequence = 1;
   #snapshot: SnapshotSwitch | null = null;
   #clearsVoteFloor = false;
@@ -51,24 +56,27 @@ export class Persistence {
   constructor(hardState: HardState, lastIndex: LogIndex) {
     this.durable = hardState;
     this.durableIndex = lastIndex;
-    this.#handedHardState = hardState;
-    this.#firstUnhandedIndex = lastIndex + 1;
+    this.#submittedHardState = hardState;
+    this.#firstUnsubmittedIndex = lastIndex + 1;
   }
 
-  /** The sequence of the newest batch that was handed to the driver; 0 before the first. */
-  get handedSequence(): number {
+  /** The sequence of the newest batch that was submitted to the driver; 0 before the first. */
+  get submittedSequence(): number {
     return this.#nextSequence - 1;
   }
 
-  /** Ages the batch in flight, and a commit index that is not stored yet. */
+  /**
+   * Counts how long the current batch has been in flight, and how long a new commit index has gone
+   * unwritten.
+   */
   tick(commitIndex: LogIndex): void {
     if (this.#inFlight !== null) this.#inFlightTicks += 1;
-    if (commitIndex > this.#handedHardState.commitIndex) this.#commitPointLagTicks += 1;
+    if (commitIndex > this.#submittedHardState.commitIndex) this.#commitIndexLagTicks += 1;
   }
 
   /** Whether no batch is in flight, and no commit index is waiting to be stored. */
   isSettled(commitIndex: LogIndex): boolean {
-    return this.#inFlight === null && commitIndex <= this.#handedHardState.commitIndex;
+    return this.#inFlight === null && commitIndex <= this.#submittedHardState.commitIndex;
   }
 
   /** Ticks for which the current batch has been in flight. */
@@ -77,8 +85,8 @@ export class Persistence {
   }
 
   /**
-   * Makes the next batch switch to `snapshot`. This replaces any earlier switch that was not handed
-   * to the driver yet.
+   * Makes the next batch switch to `snapshot`. This replaces any earlier switch that was not
+   * submitted to the driver yet.
    */
   switchTo(snapshot: SnapshotSwitch): void {
     const dropsLog = !snapshot.keepsLog || this.#snapshot?.keepsLog === false;
@@ -88,7 +96,7 @@ export class Persistence {
   /** The whole log was discarded, so everything after `lastIncludedIndex` is new. */
   logStartedAfter(lastIncludedIndex: LogIndex): void {
     this.logChangedFrom(1);
-    this.#firstUnhandedIndex = lastIncludedIndex + 1;
+    this.#firstUnsubmittedIndex = lastIncludedIndex + 1;
   }
 
   /**
@@ -102,7 +110,7 @@ export class Persistence {
   /** The log was changed from `index` onwards, so it is no longer durable from there. */
   logChangedFrom(index: LogIndex): void {
     this.durableIndex = Math.min(this.durableIndex, index - 1);
-    this.#firstUnhandedIndex = Math.min(this.#firstUnhandedIndex, index);
+    this.#firstUnsubmittedIndex = Math.min(this.#firstUnsubmittedIndex, index);
     if (this.#inFlight !== null) {
       this.#inFlight.lastIndex = Math.min(this.#inFlight.lastIndex, index - 1);
     }
@@ -120,21 +128,21 @@ export class Persistence {
   isReady(hardState: HardState, log: RaftLog): boolean {
     if (this.#inFlight !== null) return false;
     return (
-      this.#firstUnhandedIndex <= log.lastIndex ||
+      this.#firstUnsubmittedIndex <= log.lastIndex ||
       this.#snapshot !== null ||
       this.#clearsVoteFloor ||
       this.#mustWrite(hardState)
     );
   }
 
-  /** Hands out the next batch, or null while one is in flight or nothing changed. */
+  /** Returns the next batch to write, or null if one is in flight or nothing has changed. */
   take(hardState: HardState, log: RaftLog): PersistBatch | null {
     if (!this.isReady(hardState, log)) return null;
     const writesHardState = this.#mustWrite(hardState);
     const batch: PersistBatch = {
       sequence: this.#nextSequence,
       hardState: writesHardState ? hardState : null,
-      entries: log.range(this.#firstUnhandedIndex, log.lastIndex),
+      entries: log.range(this.#firstUnsubmittedIndex, log.lastIndex),
       ...(this.#snapshot === null ? {} : { snapshot: this.#snapshot }),
       ...(this.#clearsVoteFloor ? { clearsVoteFloor: true } : {}),
     };
@@ -143,10 +151,10 @@ export class Persistence {
     this.#inFlightTicks = 0;
     this.#nextSequence += 1;
     if (writesHardState) {
-      this.#handedHardState = hardState;
-      this.#commitPointLagTicks = 0;
+      this.#submittedHardState = hardState;
+      this.#commitIndexLagTicks = 0;
     }
-    this.#firstUnhandedIndex = log.lastIndex + 1;
+    this.#firstUnsubmittedIndex = log.lastIndex + 1;
     this.#inFlight = {
       sequence: batch.sequence,
       hardState: batch.hardState,
@@ -159,8 +167,8 @@ export class Persistence {
    * Like {@link take}, at shutdown: writes the commit index without waiting for its lag to expire.
    */
   takeLast(hardState: HardState, log: RaftLog): PersistBatch | null {
-    const isBehind = hardState.commitIndex > this.#handedHardState.commitIndex;
-    if (isBehind) this.#commitPointLagTicks = COMMIT_POINT_LAG_TICKS;
+    const isBehind = hardState.commitIndex > this.#submittedHardState.commitIndex;
+    if (isBehind) this.#commitIndexLagTicks = COMMIT_INDEX_LAG_TICKS;
     return this.take(hardState, log);
   }
 
@@ -179,11 +187,11 @@ export class Persistence {
     return {
       durableIndex: this.durableIndex,
       durable: this.durable,
-      handedHardState: this.#handedHardState,
-      firstUnhandedIndex: this.#firstUnhandedIndex,
+      handedHardState: this.#submittedHardState,
+      firstUnhandedIndex: this.#firstUnsubmittedIndex,
       inFlight: this.#inFlight,
       inFlightTicks: this.#inFlightTicks,
-      commitPointLagTicks: this.#commitPointLagTicks,
+      commitPointLagTicks: this.#commitIndexLagTicks,
       nextSequence: this.#nextSequence,
       snapshot: this.#snapshot,
       clearsVoteFloor: this.#clearsVoteFloor,
@@ -193,24 +201,24 @@ export class Persistence {
   load(image: PersistenceImage): void {
     this.durableIndex = image.durableIndex;
     this.durable = image.durable;
-    this.#handedHardState = image.handedHardState;
-    this.#firstUnhandedIndex = image.firstUnhandedIndex;
+    this.#submittedHardState = image.handedHardState;
+    this.#firstUnsubmittedIndex = image.firstUnhandedIndex;
     this.#inFlight = image.inFlight;
     this.#inFlightTicks = image.inFlightTicks;
-    this.#commitPointLagTicks = image.commitPointLagTicks;
+    this.#commitIndexLagTicks = image.commitPointLagTicks;
     this.#nextSequence = image.nextSequence;
     this.#snapshot = image.snapshot;
     this.#clearsVoteFloor = image.clearsVoteFloor;
   }
 
   #mustWrite(hardState: HardState): boolean {
-    const isLate = this.#commitPointLagTicks >= COMMIT_POINT_LAG_TICKS;
-    return isLate || termOrVoteDiffers(hardState, this.#handedHardState);
+    const isCommitIndexDue = this.#commitIndexLagTicks >= COMMIT_INDEX_LAG_TICKS;
+    return isCommitIndexDue || termOrVoteDiffers(hardState, this.#submittedHardState);
   }
 
   #sequenceForHardState(hardState: HardState): number {
     if (!termOrVoteDiffers(hardState, this.durable)) return 0;
-    if (this.#inFlight !== null && !termOrVoteDiffers(hardState, this.#handedHardState)) {
+    if (this.#inFlight !== null && !termOrVoteDiffers(hardState, this.#submittedHardState)) {
       return this.#inFlight.sequence;
     }
     return this.#nextSequence;

@@ -28,7 +28,10 @@ export interface ProgressImage {
  */
 export class Progress {
   readonly id: NodeId;
-  /** Highest index known to be durable on the follower and equal to ours. Never falls in a term. */
+  /**
+   * The highest index up to which the follower's durable log is known to match the leader's. Within
+   * a term it decreases only if the follower loses its log.
+   */
   matchIndex: LogIndex = 0;
   /** Next index to send. Invariant: matchIndex < nextIndex. */
   nextIndex: LogIndex;
@@ -43,14 +46,19 @@ export class Progress {
   /** Whether it has ever replied to this leader. */
   hasAnswered = false;
   /**
-   * Set when the follower rejects entries that it had acknowledged. Another such rejection in this
-   * heartbeat round or a later one proves that it has lost them.
+   * Set to a new heartbeat round when the follower rejects entries that it had acknowledged. That
+   * rejection may just be a late reply, but another one for this round or a later one proves that
+   * it has lost the entries.
    */
   doubtedFromRound: number | null = null;
-  /** Highest confirmation round that the follower echoed (Diss. §6.4). */
+  /**
+   * The highest heartbeat round that the follower has acknowledged. Rounds confirm leadership for
+   * reads (Diss. §6.4).
+   */
   ackedRound = 0;
   /**
-   * Highest confirmation round sent without entries, so that the reply does not wait for a disk.
+   * The highest round sent in a heartbeat. Messages with entries do not count, because their
+   * replies wait for the follower's disk.
    */
   sentRound = 0;
   /** Whether it was in the quorum that confirmed the last reads, with no tick since. */
@@ -90,7 +98,7 @@ export class Progress {
   }
 
   /** The follower has replied. */
-  heard(): void {
+  recordReply(): void {
     this.silentTicks = 0;
     this.hasAnswered = true;
   }
@@ -136,13 +144,16 @@ export class Progress {
   }
 
   /** The follower has lost entries that it had stored, so probing starts from scratch. */
-  lostItsLog(nextIndex: LogIndex): void {
+  resetAfterLogLoss(nextIndex: LogIndex): void {
     this.matchIndex = 0;
     this.doubtedFromRound = null;
     this.probeFrom(nextIndex);
   }
 
-  /** The follower holds the log durably up to `matchIndex`, and agrees with it up to `agreedIndex`. */
+  /**
+   * The follower's log matches the leader's: on disk up to `matchIndex`, and at least in memory up
+   * to `agreedIndex`.
+   */
   matched(matchIndex: LogIndex, agreedIndex: LogIndex): void {
     this.#raiseMatch(matchIndex);
     if (this.state === "probe") {
@@ -151,7 +162,7 @@ export class Progress {
       this.probeSent = false;
     }
     this.nextIndex = Math.max(this.nextIndex, this.matchIndex + 1);
-    this.#release();
+    this.#releaseAcknowledged();
   }
 
   /** The logs differ before `nextIndex`: probes for the match point, one message at a time. */
@@ -173,7 +184,7 @@ export class Progress {
     this.doubtedFromRound = null;
   }
 
-  #release(): void {
+  #releaseAcknowledged(): void {
     let released = 0;
     for (const message of this.#inFlight) {
       if (message.lastIndex > this.matchIndex) break;

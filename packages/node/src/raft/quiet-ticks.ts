@@ -2,8 +2,9 @@ import { needsUpdate } from "./leader.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
 /**
- * How many of the next ticks would only advance timers, unless an input comes first. The result
- * errs towards 0, and is 0 once a peer is overdue: from then on the driver runs every tick on time.
+ * How many of the next ticks would only advance timers, provided that no input arrives. The driver
+ * may sleep through these "quiet" ticks. The count is conservative, and is 0 once a peer's message
+ * is overdue, so that the driver then runs every tick on time.
  */
 export function countQuietTicks(state: RaftState): number {
   if (!state.persistence.isSettled(state.commitIndex) || state.forwardedReads.size > 0) return 0;

@@ -5,12 +5,18 @@ export function majorityOf(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }
 
-/** Whether `id` counts in elections and commitment: in either half while the change is joint. */
+/**
+ * Whether `id` counts in elections and commitment. In a joint configuration, both old and new
+ * voters do.
+ */
 export function isVoter(configuration: Configuration, id: NodeId): boolean {
   return configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
 }
 
-/** All voters of both halves, sorted, each once. */
+/**
+ * All voters, sorted and without duplicates. In a joint configuration, that is the old and the new
+ * ones.
+ */
 export function allVoters(configuration: Configuration): readonly NodeId[] {
   if (configuration.votersOutgoing.length === 0) return configuration.voters;
   return [...new Set([...configuration.voters, ...configuration.votersOutgoing])].sort();
@@ -21,7 +27,10 @@ export function allMembers(configuration: Configuration): readonly NodeId[] {
   return [...new Set([...allVoters(configuration), ...configuration.learners])].sort();
 }
 
-/** Whether `holds` is true for a majority of the voters; of each half while joint (Raft §6). */
+/**
+ * Whether `holds` is true for a majority of the voters. A joint configuration needs a majority of
+ * both the old and the new voters (Raft §6).
+ */
 export function hasQuorum(configuration: Configuration, holds: (id: NodeId) => boolean): boolean {
   return (
     hasMajority(configuration.voters, holds) &&
@@ -29,7 +38,10 @@ export function hasQuorum(configuration: Configuration, holds: (id: NodeId) => b
   );
 }
 
-/** Highest number that a majority has reached: the lower of the two halves' while joint. */
+/**
+ * The highest value, such as a match index, that a majority of the voters has reached. A joint
+ * configuration needs a majority of both the old and the new voters.
+ */
 export function quorumReached(
   configuration: Configuration,
   reached: (id: NodeId) => number,

@@ -12,29 +12,35 @@ export interface RaftConfig {
    * (broadcastTime << electionTimeout, Raft §5.6).
    */
   readonly electionTicks: number;
-  /** Entries in one AppendEntries stop at this many bytes; one entry always fits. */
+  /** Maximum bytes of entries in one AppendEntries. A single entry may exceed it. */
   readonly appendEntriesMaxBytes: number;
   /** Maximum number of AppendEntries with entries in flight to one follower. */
   readonly inFlightMaxMessages: number;
-  /** Maximum bytes of entries in flight to one follower; one message always fits. */
+  /** Maximum bytes of entries in flight to one follower. The last message sent may exceed it. */
   readonly inFlightMaxBytes: number;
-  /** Bytes of uncommitted entries at which a leader refuses proposals; one always fits. */
+  /**
+   * Bytes of uncommitted entries at which a leader refuses proposals. The last accepted one may
+   * exceed it.
+   */
   readonly uncommittedMaxBytes: number;
-  /** Entries that stay in the log below a snapshot, for followers that are a little behind. */
+  /**
+   * The number of entries that stay in the log although a snapshot covers them, for followers that
+   * are slightly behind.
+   */
   readonly trailingEntries: number;
   /**
-   * Serve reads without a confirmation round for a while after the last one (Diss. §6.4.1). Voters
-   * then refuse other candidates for a whole election timeout after hearing from the leader, even
-   * if they know that it has failed. All members must agree on this setting.
+   * Lets the leader serve reads locally for a while after a quorum last confirmed its leadership
+   * (Diss. §6.4.1). Voters then refuse other candidates for a whole election timeout after hearing
+   * from the leader, even if they know that it has failed. All members must agree on this setting.
    */
   readonly leaseReads: boolean;
   /**
-   * Elections as in Figure 2 of the paper: no pre-votes, a failure is noticed by silence alone, and
-   * only a voter's later term deposes the leader. As safe, but a voter that was cut off causes an
-   * election when it returns.
+   * Elections as in Figure 2 of the Raft paper: there are no pre-votes, failures are detected only
+   * by timeouts, and only a voter's later term deposes the leader. This is equally safe, but a
+   * voter that was cut off causes an election when it returns.
    */
   readonly plainElections?: boolean;
-  /** Bytes of committed entries handed out for applying at a time; one entry always fits. */
+  /** Maximum bytes of committed entries in one output of the core. A single entry may exceed it. */
   readonly applyMaxBytes: number;
 }
 

@@ -73,11 +73,14 @@ export interface PeerView {
   readonly inFlightBytes: number;
   /** Ticks since it last replied, or since replication to it began. */
   readonly silentTicks: number;
-  /** Whether that is less than an election timeout. */
+  /** Whether `silentTicks` is less than an election timeout. */
   readonly recentlyActive: boolean;
   /** Catch-up rounds of a staging learner so far. */
   readonly catchUpRounds: number;
-  /** It has been removed, and is only replicated to so that it learns of that. */
+  /**
+   * The peer has been removed from the cluster. It is still sent entries, so that it learns of its
+   * removal.
+   */
   readonly isDeparting: boolean;
 }
 
@@ -108,7 +111,10 @@ export interface RaftView {
   readonly isStalled: boolean;
   /** The end of the log before corruption truncated it, or null. See {@link RecoveredState}. */
   readonly voteFloor: EntryId | null;
-  /** A leader's newest confirmation round, and the newest that a quorum has echoed; else 0. */
+  /**
+   * The leader's newest heartbeat round. `confirmedRound` is the newest that a quorum has
+   * acknowledged. Both are 0 on other servers.
+   */
   readonly round: number;
   readonly confirmedRound: number;
   /** Votes or pre-votes so far; null where there is no campaign. */
@@ -179,8 +185,8 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Handles a message from `from`, whose identity the transport has established. Any message is
-   * safe.
+   * Handles a message from `from`, whose identity the transport has established. The caller need
+   * not validate the message's content.
    *
    * @throws ContradictionError if it shows that the leader lacks committed entries.
    */
@@ -219,9 +225,9 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The index at which a read may be served without a round, provided that the driver's clock shows
-   * the lease of the last confirmed round to be valid (Diss. §6.4.1). Null if lease reads are not
-   * possible.
+   * The index at which a read may be served under the leader's lease, or null if lease reads are
+   * not possible. The driver must check with its own clock that the lease has not expired (Diss.
+   * §6.4.1).
    */
   leaseReadIndex(): LogIndex | null {
     const { leader, commitIndex } = this.#state;
@@ -284,7 +290,7 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The link to `peer` is congested, so its silence must not reach an election timeout at the next
+   * The link to `peer` is congested. If `peer` would time out at the next tick, it gets one more
    * tick.
    */
   peerDelayed(peer: NodeId): void {
@@ -316,7 +322,7 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     this.#prepare();
     return (
-      !state.outbox.isEmpty(state.persistence.handedSequence) ||
+      !state.outbox.isEmpty(state.persistence.submittedSequence) ||
       (state.lastApplied < state.commitIndex && !state.applyingIsPaused) ||
       state.persistence.isReady(state.hardState(), state.log)
     );
@@ -331,7 +337,7 @@ export class RaftCore implements LiveView {
     const committedEntries = this.#takeCommitted();
     const output: Output = {
       messages: outbox.messages,
-      messagesAfterPersist: outbox.takeDeferred(state.persistence.handedSequence),
+      messagesAfterPersist: outbox.takeDeferred(state.persistence.submittedSequence),
       persist,
       committedEntries,
       readStates: outbox.readStates,
@@ -451,7 +457,10 @@ export class RaftCore implements LiveView {
     return this.#state.log.bytesAfter(index, this.lastLogIndex);
   }
 
-  /** Term of the entry at `index` (the snapshot's last included); null where it is not known. */
+  /**
+   * The term of the entry at `index`, which may be the last compacted entry. Null if it is not
+   * known.
+   */
   termAt(index: LogIndex): Term | null {
     return this.#state.log.termAt(index);
   }
@@ -469,7 +478,8 @@ export class RaftCore implements LiveView {
   #applyTermRule(from: NodeId, message: Exclude<RaftMessage, { type: "PreVote" }>): boolean {
     const state = this.#state;
     if (message.term < state.currentTerm) {
-      // A voter that is still in an earlier term may grant a pre-vote: `preVoteTerm` says which.
+      // A voter that is still in an earlier term may grant a pre-vote. The handler checks
+      // `preVoteTerm` instead.
       if (message.type === "PreVoteReply") return true;
       this.#rejectEarlierTerm(from, message);
       return false;
@@ -485,7 +495,8 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Rejects a request of an earlier term with ours, which updates its sender. Replies are dropped.
+   * Rejects a request from an earlier term. The rejection carries the current term, so that the
+   * sender updates its own. Replies from an earlier term are dropped.
    */
   #rejectEarlierTerm(from: NodeId, message: Exclude<RaftMessage, { type: "PreVote" }>): void {
     const state = this.#state;
@@ -560,9 +571,9 @@ export class RaftCore implements LiveView {
 }
 
 /**
- * Whether this is a reply from a removed server. Whatever its term, it must not depose the leader
- * that is informing it (Diss. §4.2.3). If its removal is rolled back, a later leader's requests
- * will show that.
+ * Whether this is a reply from a removed server, which the leader contacts only to tell it of its
+ * removal. A higher term in such a reply must not depose the leader (Diss. §4.2.3). If a later
+ * leader has undone the removal, this server learns the new term from that leader instead.
  */
 function isReplyFromRemoved(state: RaftState, from: NodeId, { type }: RaftMessage): boolean {
   if (type !== "AppendEntriesReply" && type !== "InstallSnapshotReply") return false;

@@ -20,11 +20,14 @@ export function isAsUpToDate(end: EntryId, other: EntryId): boolean {
  */
 export class RaftLog {
   #entries: LogEntry[] = [];
-  /** For each entry, the size of all that were appended up to and including it. */
-  #endBytes: number[] = [];
+  /**
+   * Running totals: element i is the size of all entries appended up to and including
+   * `#entries[i]`.
+   */
+  #cumulativeBytes: number[] = [];
   #beforeFirst: EntryId;
 
-  /** `entries` follow `beforeFirst`, the last compacted entry (0@0 if there is none). */
+  /** `entries` follow `beforeFirst`, the last compacted entry (index and term 0 if there is none). */
   constructor(beforeFirst: EntryId, entries: readonly LogEntry[]) {
     this.#beforeFirst = beforeFirst;
     this.replaceFrom(entries);
@@ -51,7 +54,10 @@ export class RaftLog {
     return this.#entries[index - this.firstIndex] ?? null;
   }
 
-  /** Term of the entry at `index`, the one before the first included; null where there is none. */
+  /**
+   * The term of the entry at `index`, which may be the last compacted entry. Null for any other
+   * index outside the log.
+   */
   termAt(index: LogIndex): Term | null {
     if (index === this.#beforeFirst.index) return this.#beforeFirst.term;
     return this.entryAt(index)?.term ?? null;
@@ -62,7 +68,7 @@ export class RaftLog {
     assert(entry.index === this.lastIndex + 1, `entry ${entry.index} after ${this.lastIndex}`);
     assert(entry.term >= this.lastTerm, `term ${entry.term} after term ${this.lastTerm}`);
     this.#entries.push(entry);
-    this.#endBytes.push((this.#endBytes.at(-1) ?? 0) + entrySizeBytes(entry));
+    this.#cumulativeBytes.push((this.#cumulativeBytes.at(-1) ?? 0) + entrySizeBytes(entry));
   }
 
   /** Drops what the log holds from `entries[0].index` on and adds `entries`. */
@@ -74,7 +80,7 @@ export class RaftLog {
       `entry ${first.index} outside ${this.firstIndex}..${this.lastIndex + 1}`,
     );
     this.#entries.length = first.index - this.firstIndex;
-    this.#endBytes.length = this.#entries.length;
+    this.#cumulativeBytes.length = this.#entries.length;
     for (const entry of entries) this.append(entry);
   }
 
@@ -83,7 +89,7 @@ export class RaftLog {
     const term = this.termAt(index);
     assert(term !== null, `compacting to ${index}, which is not in the log`);
     this.#entries = this.#entries.slice(index - this.#beforeFirst.index);
-    this.#endBytes = this.#endBytes.slice(index - this.#beforeFirst.index);
+    this.#cumulativeBytes = this.#cumulativeBytes.slice(index - this.#beforeFirst.index);
     this.#beforeFirst = { index, term };
   }
 
@@ -92,7 +98,7 @@ export class RaftLog {
    */
   startAfter(beforeFirst: EntryId): void {
     this.#entries = [];
-    this.#endBytes = [];
+    this.#cumulativeBytes = [];
     this.#beforeFirst = beforeFirst;
   }
 
@@ -104,13 +110,16 @@ export class RaftLog {
   /** The size of the entries after `index`, up to `toIndex`. 0 unless the log has both. */
   bytesAfter(index: LogIndex, toIndex: LogIndex): number {
     const [from, to] = [
-      this.#endBytes[index - this.firstIndex],
-      this.#endBytes[toIndex - this.firstIndex],
+      this.#cumulativeBytes[index - this.firstIndex],
+      this.#cumulativeBytes[toIndex - this.firstIndex],
     ];
     return from === undefined || to === undefined ? 0 : to - from;
   }
 
-  /** Entries from `fromIndex` up to `toIndex` and `maxBytes`; at least one where there is one. */
+  /**
+   * Entries from `fromIndex` to `toIndex`, limited to `maxBytes`. The first entry is included even
+   * if it is larger.
+   */
   rangeWithin(fromIndex: LogIndex, toIndex: LogIndex, maxBytes: number): LogEntry[] {
     let bytes = 0;
     let endIndex = fromIndex;
@@ -124,8 +133,8 @@ export class RaftLog {
   }
 
   /**
-   * The index up to which the log may be compacted for a snapshot at `index`, so that at most
-   * `maxEntries` entries and `maxBytes` up to the snapshot are kept.
+   * The index up to which the log may be compacted after a snapshot at `index`. Of the entries that
+   * the snapshot covers, at most `maxEntries` and `maxBytes` remain.
    */
   trailingFrom(index: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
     const oldest = Math.max(index - maxEntries, this.#beforeFirst.index);

@@ -40,12 +40,18 @@ export interface ReadRound {
 export interface LeaderState {
   /** Every server that is sent the log, sorted by id. */
   progress: Map<NodeId, Progress>;
-  /** The index of this term's no-op: nothing is read or handed over before it is committed. */
+  /**
+   * The index of the no-op entry that begins this term. Reads and membership changes need it to be
+   * committed.
+   */
   readonly noopIndex: LogIndex;
   heartbeatElapsedTicks: number;
-  /** Number of the newest confirmation round; every AppendEntries carries it. */
+  /**
+   * The number of the newest heartbeat round, which confirms leadership for reads. Every
+   * AppendEntries carries it.
+   */
   round: number;
-  /** Highest round that a quorum has echoed. */
+  /** The highest round that a quorum has acknowledged. */
   confirmedRound: number;
   roundInFlight: ReadRound | null;
   waitingReads: PendingRead[];
@@ -109,12 +115,13 @@ export class RaftState {
   /** This server's data is known to be out of date, so it never campaigns again. */
   isWithdrawn = false;
   role: Role = "follower";
-  /** The leader of `currentTerm`, once it was heard. */
+  /** The leader of `currentTerm`; null if it is not known. */
   leaderId: NodeId | null = null;
   electionElapsedTicks = 0;
   electionTimeoutTicks: number;
   /**
-   * Ticks since the leader of `currentTerm` was heard from. Voters refuse others while this is low.
+   * Ticks since the leader of `currentTerm` was heard from. A voter refuses other candidates until
+   * this reaches an election timeout.
    */
   leaderSilenceTicks: number;
   /**
@@ -127,7 +134,10 @@ export class RaftState {
 
   // Volatile state on candidates and pre-candidates: each voter's reply.
   votes: Map<NodeId, boolean> = new Map();
-  /** The leader requested this election, so voters need not wait for its silence (Diss. §3.10). */
+  /**
+   * The leader requested this election, so voters may vote even though they heard from it recently
+   * (Diss. §3.10).
+   */
   campaignIsTransfer = false;
 
   // Volatile state on leaders.
@@ -166,8 +176,8 @@ export class RaftState {
     );
     this.lastApplied = snapshot.lastIncludedIndex;
     this.persistence = new Persistence(recovered.hardState, this.log.lastIndex);
-    // With leases, the leader's lease may rely on a reply that this voter sent just before it
-    // restarted.
+    // With lease reads, start as if the leader had just been heard from: its lease may rely on a
+    // reply that this voter sent just before it restarted.
     this.leaderSilenceTicks = config.leaseReads ? 0 : config.electionTicks;
     this.electionTimeoutTicks = drawElectionTimeout(this);
     this.nextReadId = random.below(2 ** 48);
@@ -189,9 +199,8 @@ export class RaftState {
 
   /**
    * Whether this server may campaign. Voters may, including one that is being removed, until it
-   * knows that the change is committed (Diss. §4.2.2). It may not with a stalled disk, with a
-   * damaged log, or in the highest safe term, which only a forged message can reach and which
-   * cannot be incremented.
+   * knows that the change is committed (Diss. §4.2.2). It may not with a stalled disk or a damaged
+   * log, or if its term is too large to increment, which only a forged message can cause.
    */
   get mayCampaign(): boolean {
     if (this.isStalled || this.voteFloor !== null) return false;
@@ -225,7 +234,7 @@ export class RaftState {
     else this.outbox.defer({ to, message, afterSequence });
   }
 
-  /** Adds the leader's own entry and counts its bytes as uncommitted. */
+  /** Appends an entry of the current term to the leader's own log. */
   appendOwn(kind: LogEntry["kind"], data: Uint8Array): LogEntry {
     const entry = { index: this.log.lastIndex + 1, term: this.currentTerm, kind, data };
     this.log.append(entry);
@@ -239,7 +248,7 @@ export class RaftState {
     const first = entries[0];
     if (first === undefined) return;
     if (first.index <= this.log.lastIndex) this.observer?.truncates?.(first);
-    this.outbox.dropAcknowledgements(first.index, this.persistence.handedSequence);
+    this.outbox.dropAcknowledgements(first.index, this.persistence.submittedSequence);
     this.log.replaceFrom(entries);
     this.configurations.cutFrom(first.index);
     for (const entry of entries) this.configurations.appended(entry);
@@ -269,8 +278,8 @@ export function adoptTerm(state: RaftState, term: Term): void {
 }
 
 /**
- * Ends the short timeouts on entering a later term. That term already has a candidate, whose vote
- * requests may still be waiting for its disk.
+ * Restores the normal election timeout on entering a later term. That term already has a candidate,
+ * and a short timeout could expire while its vote requests still wait for its disk.
  */
 function restoreNormalTimeout(state: RaftState): void {
   const { electionTicks } = state.config;
@@ -359,8 +368,8 @@ export function drawShortTimeout({ config, random }: RaftState): number {
 
 function drawElectionTimeout(state: RaftState): number {
   const { config, random, hurriedElections } = state;
-  // Unlike pre-votes, votes wait for two disk writes in sequence, which may outlast a short
-  // timeout.
+  // A candidate always uses the normal timeout: unlike a pre-vote, a vote needs two disk writes in
+  // sequence, which may outlast a short one.
   const awaitsDisks = state.role === "candidate" && state.revision > 1;
   if (hurriedElections > 0 && !awaitsDisks) return drawShortTimeout(state);
   return config.electionTicks + random.below(config.electionTicks);

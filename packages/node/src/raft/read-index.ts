@@ -6,8 +6,9 @@ import type { LeaderState, PendingRead, RaftState } from "./raft-state.ts";
 import { abortReads } from "./raft-state.ts";
 
 /**
- * Election timeouts that a forwarded read may take. It needs up to three round trips: its own, the rest
- * of the leader's round in flight, and the next round.
+ * How long a read that a follower forwards may take, in election timeouts. It needs up to three
+ * round trips: one to the leader, the heartbeat round already in flight, and the round that
+ * confirms this read.
  */
 const FORWARDED_READ_ELECTIONS = 3;
 
@@ -39,9 +40,10 @@ export function tickForwardedReads(state: RaftState): void {
 }
 
 /**
- * Aborts reads that wait for a no-op that no majority can persist. The leader stays in office as
- * long as heartbeats are acknowledged, so nothing else would end their wait or bound their number.
- * Followers time out their forwarded reads themselves.
+ * Aborts reads that have waited an election timeout for the leader's no-op to commit, as when a
+ * majority's disks are stalled. The leader stays in office as long as heartbeats are acknowledged,
+ * so nothing else would end their wait or bound their number. Followers time out their forwarded
+ * reads themselves.
  */
 export function tickWaitingReads(state: RaftState, leader: LeaderState): void {
   const waits = state.commitIndex < leader.noopIndex && leader.waitingReads.length > 0;
@@ -106,7 +108,10 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
   }
 }
 
-/** Releases the reads of a round that a quorum has echoed: this server led after it began. */
+/**
+ * Releases the reads of a round once a quorum has acknowledged it, which proves that this server
+ * was still the leader after the round began.
+ */
 export function confirmReads(state: RaftState, leader: LeaderState): void {
   const { roundInFlight } = leader;
   if (roundInFlight === null && !state.config.leaseReads) return;

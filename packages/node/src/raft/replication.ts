@@ -5,8 +5,9 @@ import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
 /**
- * The most commit indexes that are sent early in one burst (see {@link announceCommit}). Enough for
- * a few writes in a row, such as a session, a lease, a lock and a put.
+ * How many times in a row a new commit index may be announced without waiting for a tick (see
+ * {@link announceCommit}). Enough for a short series of writes, such as opening a session, granting
+ * a lease, taking a lock and a put.
  */
 const ANNOUNCEMENTS_MAX = 4;
 
@@ -52,15 +53,16 @@ function chooseLogOrSnapshot(state: RaftState, progress: Progress): void {
     return;
   }
   progress.awaitSnapshot();
-  // A removed server needs no snapshot. It learns of its removal only if the log still allows it.
+  // A removed server is sent no snapshot, even though it then cannot learn of its removal from the
+  // log.
   if (progress.departedTicks === null) state.outbox.snapshotsToSend.push(progress.id);
 }
 
 /**
- * Asserts leadership and keeps a follower from campaigning (Raft §5.2). It has no entries, so the
- * reply does not wait for a disk: a follower with a stalled disk stays active and confirms reads.
- * The reply also ends the wait for a lost probe, and with a full window it reveals that earlier
- * messages were lost.
+ * Asserts leadership and keeps a follower from campaigning (Raft §5.2). A heartbeat has no entries,
+ * so the reply does not wait for a disk: a follower with a stalled disk stays active and confirms
+ * reads. The reply also restarts replication if a probe was lost, or if lost messages fill the
+ * in-flight window.
  */
 export function sendHeartbeat(state: RaftState, leader: LeaderState, progress: Progress): void {
   sendAppend(state, leader, progress, []);
@@ -113,7 +115,7 @@ function sendAppend(
   };
   progress.sentCommit = state.commitIndex;
   if (entries.length === 0) progress.sentRound = leader.round;
-  // Sent before the leader's own disk has the entries; it counts itself only afterwards (Diss.
-  // §10.2.1).
+  // The leader sends entries before its own disk has them. It counts toward their quorum only once
+  // they are durable (Diss. §10.2.1).
   state.send(progress.id, request);
 }

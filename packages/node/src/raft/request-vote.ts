@@ -11,16 +11,16 @@ import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
  */
 export function hasRecentLeader(state: RaftState): boolean {
   if (state.role === "leader") return true;
-  // With leases this holds for the whole timeout, even if the leader is no longer known.
+  // With lease reads, the voter waits out the whole timeout even if it no longer knows a leader.
   const mayHaveLeader = state.leaderId !== null || state.config.leaseReads;
   return mayHaveLeader && state.leaderSilenceTicks < state.config.electionTicks;
 }
 
 /**
  * Whether a vote request from a later term is ignored, to protect the current leader (Diss.
- * §4.2.3). Without pre-votes, ignoring a voter is pointless, because its next reply would depose
- * the leader with the higher term. Requests are then ignored only from non-voters, such as removed
- * servers, or if lease reads depend on it.
+ * §4.2.3). Without pre-votes (`plainElections`), ignoring a campaigning voter is pointless: its
+ * next reply to the leader would carry the higher term anyway. Requests are then ignored only if
+ * they come from non-voters, such as removed servers, or if lease reads are on.
  */
 export function ignoresCandidate(state: RaftState, from: NodeId, request: RequestVote): boolean {
   if (request.leadershipTransfer || !hasRecentLeader(state)) return false;
@@ -32,7 +32,8 @@ export function ignoresCandidate(state: RaftState, from: NodeId, request: Reques
 export function handlePreVote(state: RaftState, from: NodeId, request: PreVote): void {
   const refusal = preVoteRefusal(state, from, request);
   if (refusal !== null) state.observer?.refuses(refusal, false);
-  // The reply's term updates a candidate that is behind. Nothing durable is promised.
+  // The reply's term updates a candidate that is behind. A pre-vote promises nothing, so the reply
+  // need not wait for the disk.
   state.send(from, {
     type: "PreVoteReply",
     term: state.currentTerm,

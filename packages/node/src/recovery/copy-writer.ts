@@ -14,10 +14,11 @@ import type { SealedData } from "../storage/directory/seal.ts";
 
 /** Bytes processed before yielding to the event loop, so that the node stays responsive. */
 const SLICE_BYTES = 256 * 1024;
-/** What an entry costs to apply, besides its size. */
+/** The fixed cost of applying an entry, expressed in bytes and added to its size. */
 const ENTRY_COST_BYTES = 128;
 
 export interface CopyWriterOptions {
+  /** The data that the node had as a member, preserved for the recovery. */
   readonly kept: SealedData;
   /**
    * The user's state machine. It must be in its initial state, and is reset to that after each
@@ -39,14 +40,15 @@ export class CopyWriter {
   readonly #closed = new AbortController();
   #running: Promise<void> | null = null;
   #failure: Error | null = null;
-  #workedBytes = 0;
+  #processedBytes = 0;
 
   constructor(options: CopyWriterOptions) {
     this.#options = options;
   }
 
+  /** A progress counter: roughly the bytes read, applied and written so far. */
   get workedBytes(): number {
-    return this.#workedBytes;
+    return this.#processedBytes;
   }
 
   /**
@@ -85,7 +87,7 @@ export class CopyWriter {
 
   async #write(): Promise<void> {
     const { kept, application, log } = this.#options;
-    // Frees the store that the node had as a member.
+    // Garbage-collects the store that the node had as a member, before a second one is built.
     collectDropped();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
@@ -95,7 +97,7 @@ export class CopyWriter {
     const snapshot = store.view("current");
     try {
       const content = this.#trackProgress(this.#readChunks(snapshot));
-      await kept.writeCopy({ header, content }, (bytes) => (this.#workedBytes += bytes));
+      await kept.writeCopy({ header, content }, (bytes) => (this.#processedBytes += bytes));
     } finally {
       snapshot.release();
       await store.close();
@@ -108,9 +110,9 @@ export class CopyWriter {
     const { kept, clock } = this.#options;
     const loading: { restorer: StateRestorer | null } = { restorer: null };
     const recovered = await kept.read({
-      onLogRead: () => (this.#workedBytes += 1),
+      onLogRead: () => (this.#processedBytes += 1),
       onSnapshotRead: (chunk) => {
-        this.#workedBytes += chunk.length;
+        this.#processedBytes += chunk.length;
         (loading.restorer ??= store.restore()).write(chunk);
       },
       onSnapshotAgain: () => (loading.restorer = null),
@@ -119,9 +121,9 @@ export class CopyWriter {
     await loading.restorer?.loadApplication?.(content, clock);
     loading.restorer?.finish();
     const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
-    const planned = kept.seal.log.lastLogIndex;
-    if (lastIndex === planned) return recovered;
-    throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${planned}`);
+    const expectedLastIndex = kept.seal.log.lastLogIndex;
+    if (lastIndex === expectedLastIndex) return recovered;
+    throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${expectedLastIndex}`);
   }
 
   /** Returns the leader's time at the last change of users or roles, or null if there is none. */
@@ -130,7 +132,7 @@ export class CopyWriter {
     { snapshot, entries }: RecoveredState,
   ): Promise<number | null> {
     let accessChangedAtMs: number | null = null;
-    let pausedAtBytes = this.#workedBytes;
+    let pausedAtBytes = this.#processedBytes;
     let pausedAtWork = store.applicationCost.work;
     for (const entry of entries) {
       if (entry.kind !== "command") continue;
@@ -141,13 +143,13 @@ export class CopyWriter {
       if (command?.kind === "changeAccess") {
         accessChangedAtMs = command.wallClockMs ?? this.#options.wallMs();
       }
-      this.#workedBytes += entry.data.length + ENTRY_COST_BYTES;
+      this.#processedBytes += entry.data.length + ENTRY_COST_BYTES;
       const { work } = store.applicationCost;
-      if (this.#workedBytes - pausedAtBytes < SLICE_BYTES && work - pausedAtWork < TURN_WORK) {
+      if (this.#processedBytes - pausedAtBytes < SLICE_BYTES && work - pausedAtWork < TURN_WORK) {
         continue;
       }
       pausedAtWork = work;
-      pausedAtBytes = this.#workedBytes;
+      pausedAtBytes = this.#processedBytes;
       await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
       this.#closed.signal.throwIfAborted();
     }
@@ -164,7 +166,7 @@ export class CopyWriter {
   async *#trackProgress(chunks: Chunks): AsyncIterable<Uint8Array> {
     for await (const chunk of chunks) {
       this.#closed.signal.throwIfAborted();
-      this.#workedBytes += chunk.length;
+      this.#processedBytes += chunk.length;
       yield chunk;
     }
   }

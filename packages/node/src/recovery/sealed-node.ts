@@ -21,8 +21,9 @@ const CHUNK_BYTES = 1024 * 1024;
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
 /**
- * A sealed node is a former member that was stopped for a recovery from quorum loss, with its data
- * preserved. It runs as a waiting node: one that is not a member of any cluster yet.
+ * The running node that hosts a {@link SealedNode}. "Sealed" means stopped as a member, with its
+ * data preserved, for a recovery from quorum loss. Meanwhile the node is "waiting": it belongs to
+ * no cluster.
  */
 interface WaitingNodeHandle {
   readonly status: WaitingStatus;
@@ -31,7 +32,9 @@ interface WaitingNodeHandle {
 }
 
 export interface SealedNodeOptions {
+  /** The data that the node had as a member, preserved for the recovery. */
   readonly kept: SealedData;
+  /** Writes that data as a backup, from which the new cluster is restored. */
   readonly copy: CopyWriter;
   readonly log: Log;
   /**
@@ -110,8 +113,8 @@ export class SealedNode {
     const { kept, copy } = this.#options;
     try {
       const sizeBytes = copy.sizeOrStart();
-      const isWithin = offset < (sizeBytes ?? 0);
-      const data = isWithin ? await kept.readCopy(offset, CHUNK_BYTES) : new Uint8Array();
+      const hasDataAtOffset = offset < (sizeBytes ?? 0);
+      const data = hasDataAtOffset ? await kept.readCopy(offset, CHUNK_BYTES) : new Uint8Array();
       return { type: "CopyReply", requestId, sizeBytes, workedBytes: copy.workedBytes, data };
     } catch (error) {
       return conflict(`${kept.seal.log.name} cannot copy its data: ${(error as Error).message}`);

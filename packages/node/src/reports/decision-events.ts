@@ -16,8 +16,9 @@ export interface DecisionEventsOptions {
 type Reason = Transition | FollowReason;
 
 /**
- * The events of the core's decisions, with the reasons that the core gives. One step of the driver
- * may hold many decisions, so each is reported before the next message or decision changes the state.
+ * Emits an event for each decision of the Raft core, with the reason that the core gives. One step
+ * of the driver may contain many decisions, so each is reported before the next message or decision
+ * changes the state.
  */
 export class DecisionEvents implements Observer {
   /** Why the node has withdrawn from elections, which the core does not know. */
@@ -41,14 +42,16 @@ export class DecisionEvents implements Observer {
     this.#options = options;
   }
 
+  /** The core is about to change its role or its campaign. */
   changes(reason: Transition): void {
-    // `firstInOrder` belongs to the same decision as the preceding `timerShortened`, so the two are
-    // reported together.
+    // When the leader's process exits, the core shortens its timer (`timerShortened`), and may then
+    // campaign at once (`firstInOrder`). That is one decision, so nothing is reported in between.
     if (reason !== "firstInOrder") this.#report();
     if (reason === "timerShortened") this.#downLeader = this.#options.view().leaderId;
     this.#reason = reason;
   }
 
+  /** The core is about to adopt a later term, follow a leader or grant a vote. */
   defers(reason: FollowReason): void {
     this.#downLeader = null;
     if (this.#reason !== null) return;
@@ -121,9 +124,9 @@ export class DecisionEvents implements Observer {
     if (reason !== null && (campaigns || before.role !== after.role)) {
       this.#roleChanged(reason, before, after);
     }
-    const voted = this.#voteChanged(before, after);
-    const led = this.#leaderChanged(before, after);
-    if (isNewTerm && !voted && !led && !campaigns) {
+    const reportedVote = this.#voteChanged(before, after);
+    const reportedLeader = this.#leaderChanged(before, after);
+    if (isNewTerm && !reportedVote && !reportedLeader && !campaigns) {
       const details = { term: after.currentTerm, previousTerm: before.currentTerm };
       this.#emit("termChanged", "info", `entered term ${after.currentTerm}`, details);
     }
@@ -214,22 +217,22 @@ export class DecisionEvents implements Observer {
   }
 
   #transferChanged(before: RaftView, after: RaftView): void {
-    const [was, is] = [before.transferTarget, after.transferTarget];
-    if (was === is) return;
-    if (was !== null) {
+    const [oldTarget, newTarget] = [before.transferTarget, after.transferTarget];
+    if (oldTarget === newTarget) return;
+    if (oldTarget !== null) {
       const stillLeads = after.role === "leader";
       // The transfer succeeded only if the target began a later term. The leader may also have
       // stepped down in its own term, or for another candidate.
-      const moved = after.currentTerm > before.currentTerm && this.#sender === was;
+      const moved = after.currentTerm > before.currentTerm && this.#sender === oldTarget;
       const failure = stillLeads
-        ? `aborted the leadership transfer to ${was}`
-        : `stepped down before the leadership transfer to ${was} completed`;
-      const text = moved ? `transferred leadership to ${was}` : failure;
-      this.#emit("transferEnded", moved ? "good" : "warning", text, { target: was, moved });
+        ? `aborted the leadership transfer to ${oldTarget}`
+        : `stepped down before the leadership transfer to ${oldTarget} completed`;
+      const text = moved ? `transferred leadership to ${oldTarget}` : failure;
+      this.#emit("transferEnded", moved ? "good" : "warning", text, { target: oldTarget, moved });
     }
-    if (is !== null) {
-      this.#emit("transferStarted", "info", `started transferring leadership to ${is}`, {
-        target: is,
+    if (newTarget !== null) {
+      this.#emit("transferStarted", "info", `started transferring leadership to ${newTarget}`, {
+        target: newTarget,
       });
     }
   }

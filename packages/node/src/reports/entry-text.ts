@@ -12,10 +12,10 @@ const LISTED_MAX = 6;
 
 /** Summarizes a log entry in one human-readable line. */
 export function describeEntry({ index, term, kind, data }: LogEntry): DescribedEntry {
-  const describeAs = (word: string, text: string): DescribedEntry => ({
+  const describeAs = (kindLabel: string, text: string): DescribedEntry => ({
     index,
     term,
-    kind: word,
+    kind: kindLabel,
     text: startOfText(text, TEXT_MAX_UNITS).toWellFormed(),
   });
   if (kind === "noop") return describeAs("noop", `no-op: term ${term} begins`);

@@ -6,24 +6,24 @@ export const COALESCE_WINDOW_MS = 10_000;
 export const DISTINCT_EVENTS_MAX = 32;
 
 /**
- * Rate-limits events that clients can cause at will. The first of each text in a window is emitted at
- * once. Its repeats are emitted together when the window ends, and `details.count` says how many an
- * event stands for, so the counts add up to the true number.
+ * Rate-limits events that clients can cause at will. Within a time window, the first event with a
+ * given text is emitted at once, and its repeats are emitted as one event when the window ends.
+ * `details.count` says how many occurrences an event stands for.
  */
 export class EventCoalescer {
   readonly #clock: Clock;
   readonly #emit: (draft: EventDraft) => void;
-  /** Describes the events beyond {@link DISTINCT_EVENTS_MAX}. */
-  readonly #others: EventDraft;
+  /** The event that summarizes all those beyond {@link DISTINCT_EVENTS_MAX}. */
+  readonly #overflowSummary: EventDraft;
   readonly #repeats = new Map<string, { readonly draft: EventDraft; count: number }>();
-  #othersCount = 0;
+  #overflowCount = 0;
   #timer: Timer | null = null;
   #isStopped = false;
 
-  constructor(clock: Clock, emit: (draft: EventDraft) => void, others: EventDraft) {
+  constructor(clock: Clock, emit: (draft: EventDraft) => void, overflowSummary: EventDraft) {
     this.#clock = clock;
     this.#emit = emit;
-    this.#others = others;
+    this.#overflowSummary = overflowSummary;
   }
 
   add(draft: EventDraft): void {
@@ -33,7 +33,7 @@ export class EventCoalescer {
     if (known !== undefined) {
       known.count += 1;
     } else if (this.#repeats.size >= DISTINCT_EVENTS_MAX) {
-      this.#othersCount += 1;
+      this.#overflowCount += 1;
     } else {
       this.#repeats.set(draft.text, { draft, count: 0 });
       this.#emit({ ...draft, details: { ...draft.details, count: 1 } });
@@ -49,9 +49,12 @@ export class EventCoalescer {
   #endWindow(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    const pending = [...this.#repeats.values(), { draft: this.#others, count: this.#othersCount }];
+    const pending = [
+      ...this.#repeats.values(),
+      { draft: this.#overflowSummary, count: this.#overflowCount },
+    ];
     this.#repeats.clear();
-    this.#othersCount = 0;
+    this.#overflowCount = 0;
     for (const { draft, count } of pending) {
       if (count === 0) continue;
       const text = `${draft.text} (${count} more)`;

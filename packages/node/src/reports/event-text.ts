@@ -41,6 +41,7 @@ interface DecisionContext {
   readonly silenceMs: number | null;
   /** The leader whose exit shortened the election timer. */
   readonly goneLeader: NodeId | null;
+  /** Why the node has withdrawn from elections, or null. */
   readonly withdrawal: string | null;
 }
 

@@ -11,8 +11,8 @@ const LAG_LIMIT_MIN_MS = 1000;
 const LAG_LIMIT_ELECTIONS = 3;
 
 /**
- * Multiplier of that limit for an uncommitted entry. The other followers have not stored it either,
- * so it is probably a large entry on a slow network.
+ * A follower may take this many times longer for an uncommitted entry. A quorum has not stored that
+ * entry either, so the likely cause is a large entry on a slow network, not this follower.
  */
 const UNCOMMITTED_FACTOR = 10;
 
@@ -23,7 +23,10 @@ interface Dependencies {
 }
 
 interface Follower {
-  /** The current round ends when the follower has stored this index. */
+  /**
+   * The commit index when the current measuring round began. The round ends when the follower has
+   * stored this index.
+   */
   targetIndex: LogIndex;
   roundStartMs: number;
   wasLastRoundLate: boolean;
@@ -38,8 +41,9 @@ interface Follower {
  * Replies to heartbeats do not show that: a network path that drops large packets passes heartbeats
  * but no entries.
  *
- * Lag is measured in time, because a number of entries means nothing without the write rate. As for
- * a learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
+ * Lag is measured in time, because a number of entries means nothing without the write rate. It is
+ * measured in rounds, like a learner's catch-up (Diss. §4.2.1): a round lasts until the follower
+ * has every entry that was committed when the round began.
  */
 export class LagMonitor {
   readonly #node: Dependencies;
@@ -76,7 +80,8 @@ export class LagMonitor {
     const follower = this.#followers.get(peer.id) ?? this.#add(peer, commitIndex, nowMs);
     const isRoundLate = nowMs - follower.roundStartMs > this.#limitMs;
     if (matchIndex >= follower.targetIndex) {
-      // A follower that stays far behind completes rounds too, and must not look healthy after each.
+      // Remember that the round was late. Otherwise a follower that stays far behind would look
+      // healthy at the start of each new round.
       follower.wasLastRoundLate = isRoundLate;
       follower.targetIndex = commitIndex;
       follower.roundStartMs = nowMs;

@@ -1,5 +1,6 @@
 /**
- * How long the sorted copy is cached. Sorting a full window costs more than the rest of a status.
+ * How long the sorted samples are cached. Sorting a full window costs more than building the rest
+ * of a node's status.
  */
 const SORTED_MAX_AGE_MS = 500;
 
@@ -25,8 +26,9 @@ export class LatencyWindow {
   percentiles(percents: readonly number[], nowMs: number): (number | null)[] {
     const filled = Math.min(this.#count, this.#samples.length);
     if (filled === 0) return percents.map(() => null);
-    const isOld = this.#sortedCount < this.#count && nowMs - this.#sortedMs >= SORTED_MAX_AGE_MS;
-    if (isOld || this.#sorted.length < filled) {
+    const isCacheStale =
+      this.#sortedCount < this.#count && nowMs - this.#sortedMs >= SORTED_MAX_AGE_MS;
+    if (isCacheStale || this.#sorted.length < filled) {
       this.#sorted = this.#samples.slice(0, filled).sort();
       this.#sortedCount = this.#count;
       this.#sortedMs = nowMs;

@@ -12,9 +12,9 @@ type Level = keyof Log;
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Limits the rate of each kind of line, so that no client can fill the disk or hide other lines. The
- * next line that is written says in `skipped` how many were not. Changes of access are always written:
- * each is a committed entry that only `root` can cause.
+ * Limits the rate of each kind of log line, so that no client can fill the disk or drown out other
+ * lines. The next line of that kind reports the number of dropped lines in `skipped`.
+ * Access-control changes are always logged, because only `root` can cause them.
  */
 export function limitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
   const kinds = new Map<string, { tokens: number; atMs: number; skipped: number }>();
@@ -23,9 +23,9 @@ export function limitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
     const lineKind = `${level} ${kindOf(fields, text)}`;
     const kind = kinds.size < KINDS_MAX || kinds.has(lineKind) ? lineKind : "";
     const nowMs = clock.nowMs();
-    const before = kinds.get(kind) ?? { tokens: BURST, atMs: nowMs, skipped: 0 };
-    const tokens = Math.min(BURST, before.tokens + (nowMs - before.atMs) / REFILL_INTERVAL_MS);
-    const { skipped } = before;
+    const bucket = kinds.get(kind) ?? { tokens: BURST, atMs: nowMs, skipped: 0 };
+    const tokens = Math.min(BURST, bucket.tokens + (nowMs - bucket.atMs) / REFILL_INTERVAL_MS);
+    const { skipped } = bucket;
     if (tokens < 1) return void kinds.set(kind, { tokens, atMs: nowMs, skipped: skipped + 1 });
     kinds.set(kind, { tokens: tokens - 1, atMs: nowMs, skipped: 0 });
     log[level](skipped === 0 ? fields : { ...fields, skipped }, text);

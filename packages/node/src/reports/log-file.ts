@@ -3,8 +3,11 @@ import { dirname } from "node:path";
 import type { DestinationStream } from "pino";
 import { makeFolder } from "@quorate/wire/files";
 
-/** Bytes compared at each end to recognize a copy of a log. Timestamps make them distinctive. */
-const MARK_BYTES = 256;
+/**
+ * To tell whether a rotated file duplicates the current log, this many bytes are compared at its
+ * start and its end. That is enough, because the lines have timestamps.
+ */
+const COMPARED_BYTES = 256;
 
 /** A failed rotation is retried once the file has grown by this fraction. */
 const RETRY_GROWTH = 0.125;
@@ -83,7 +86,8 @@ export class LogFile implements DestinationStream {
   }
 
   /**
-   * Every file starts with the process's first line. `again` is the time at which it was repeated.
+   * The line that starts the file after a rotation: the process's first log line, with an added
+   * field `again` that holds the current time.
    */
   #header(): string {
     const line = this.#firstLine;
@@ -175,17 +179,20 @@ class LineWriter {
   }
 }
 
-/** Removes `<path>.1` if the log was not truncated after the copy and still contains all of it. */
+/**
+ * Cleans up after a crash during rotation: removes `<path>.1` if the current log still contains all
+ * of it.
+ */
 function removeInterruptedRotation(path: string): void {
   const rotated = `${path}.1`;
   try {
     const rotatedBytes = fs.statSync(rotated).size;
     if (rotatedBytes === 0 || fs.statSync(path).size < rotatedBytes) return;
-    const length = Math.min(MARK_BYTES, rotatedBytes);
-    const isSame = [0, rotatedBytes - length].every((at) =>
+    const length = Math.min(COMPARED_BYTES, rotatedBytes);
+    const isDuplicate = [0, rotatedBytes - length].every((at) =>
       readAt(rotated, at, length).equals(readAt(path, at, length)),
     );
-    if (isSame) fs.rmSync(rotated);
+    if (isDuplicate) fs.rmSync(rotated);
   } catch {
     // One of the files does not exist.
   }

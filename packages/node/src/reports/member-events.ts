@@ -56,7 +56,7 @@ export function addressMismatchEvent(
 function membersChanged(before: RaftView, after: RaftView): EventDraft {
   const { configuration, configurationIndex: index } = after;
   const isUndone = index < before.configurationIndex;
-  const moves = configuration.addresses.flatMap(({ id, address }) => {
+  const addressChanges = configuration.addresses.flatMap(({ id, address }) => {
     const old = before.configuration.addresses.find((member) => member.id === id);
     return old === undefined || old.address === address ? [] : [`; ${id} is now at ${address}`];
   });
@@ -64,7 +64,7 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
   return {
     kind: "membersChanged",
     severity: isUndone ? "warning" : "info",
-    text: `${what} the configuration in entry ${index}: ${memberText(configuration)}${moves.join("")}`,
+    text: `${what} the configuration in entry ${index}: ${memberText(configuration)}${addressChanges.join("")}`,
     details: {
       index,
       leaderId: after.leaderId,
@@ -82,8 +82,8 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
  */
 export function memberText({ voters, votersOutgoing, learners }: Configuration): string {
   const from = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
-  const learning = learners.length === 0 ? "" : `, non-voting ${learners.join(" ")}`;
-  return `${from}${voters.join(" ")}${learning}`;
+  const learnersText = learners.length === 0 ? "" : `, non-voting ${learners.join(" ")}`;
+  return `${from}${voters.join(" ")}${learnersText}`;
 }
 
 function promotions(before: RaftView, after: RaftView): EventDraft[] {

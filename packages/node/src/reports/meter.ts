@@ -3,8 +3,8 @@ import type { ConnectionError } from "@quorate/wire/net";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
 /**
- * The request type in a metric's label. `none` is for an error reply that belongs to no pending
- * request, as for malformed bytes or an ended stream.
+ * The request type in a metric's label. `none` labels an error reply that belongs to no pending
+ * request, such as one caused by malformed bytes or by the end of a stream.
  */
 export type MeteredType = ClientRequest["type"] | `etcd.${string}` | "none";
 export type MeteredCode = RequestErrorCode | "ok" | "cancelled";

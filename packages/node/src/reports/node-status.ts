@@ -19,7 +19,10 @@ export type NodeIdentity = Pick<
   | "messageDelayMs"
 >;
 
-/** `stored` is the part from the data directory, if any. Each call generates a new `bootId`. */
+/**
+ * Creates a process's identity, with a new `bootId`. `stored` holds the fields that come from the
+ * data directory, if there is one.
+ */
 export function createIdentity<Stored extends object>(
   config: NodeConfig,
   stored: Stored,

@@ -19,7 +19,7 @@ const PERMANENT: readonly HelloRefused["code"][] = [
 export class RefusalEvents {
   readonly #telemetry: Telemetry;
   /** The last rejection reported for each connecting peer, oldest first. */
-  readonly #reported = new Map<string, string>();
+  readonly #lastRejections = new Map<string, string>();
 
   constructor(telemetry: Telemetry) {
     this.#telemetry = telemetry;
@@ -42,12 +42,12 @@ export class RefusalEvents {
     refusal: HelloRefused,
     isPermanent: boolean = PERMANENT.includes(refusal.code) || refusal.isCopy === true,
   ): void {
-    if (!isPermanent || this.#reported.get(peer) === refusal.message) return;
-    this.#reported.delete(peer);
-    this.#reported.set(peer, refusal.message);
-    for (const oldest of this.#reported.keys()) {
-      if (this.#reported.size <= PEERS_MAX) break;
-      this.#reported.delete(oldest);
+    if (!isPermanent || this.#lastRejections.get(peer) === refusal.message) return;
+    this.#lastRejections.delete(peer);
+    this.#lastRejections.set(peer, refusal.message);
+    for (const oldest of this.#lastRejections.keys()) {
+      if (this.#lastRejections.size <= PEERS_MAX) break;
+      this.#lastRejections.delete(oldest);
     }
     this.#report(peer, `refused a connection from ${peer}`, refusal);
   }

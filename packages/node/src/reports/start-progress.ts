@@ -12,7 +12,10 @@ const INTERVAL_MS = 250;
 /** Every update is padded to this size, so that it overwrites the previous one completely. */
 const TEXT_BYTES = 127;
 
-/** CPU time per interval that the timer itself may use. Anything above it counts as progress. */
+/**
+ * The CPU time per interval that progress reporting itself may use. If the process uses more,
+ * startup counts as making progress.
+ */
 const IDLE_CPU_MS = 5;
 
 /**
@@ -53,12 +56,12 @@ export class StartProgress {
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #path: string;
-  readonly #read: Record<StartPart, number> = { log: 0, snapshot: 0 };
+  readonly #bytesRead: Record<StartPart, number> = { log: 0, snapshot: 0 };
   #totals: Bytes | null = null;
   #percent = 0;
   /** Counts the updates, which shows progress even in phases that count no bytes. */
   #updateCount = 0;
-  #lastSeen = "0,0";
+  #lastByteCounts = "0,0";
   readonly #usage: () => ResourceUsage;
   #lastUsage: ResourceUsage;
   #hasWritten = false;
@@ -75,7 +78,7 @@ export class StartProgress {
 
   /** Records that `bytes` of `part` have been read. Infinity means all of it. */
   reached(part: StartPart, bytes: number): void {
-    this.#read[part] = Math.max(this.#read[part], bytes);
+    this.#bytesRead[part] = Math.max(this.#bytesRead[part], bytes);
   }
 
   /**
@@ -96,23 +99,23 @@ export class StartProgress {
 
   /** Whether the process has loaded bytes, used the CPU or read from disk since the last call. */
   #hasProgressed(): boolean {
-    const { log, snapshot } = this.#read;
-    const seen = [log, snapshot].join();
+    const { log, snapshot } = this.#bytesRead;
+    const byteCounts = [log, snapshot].join();
     const usage = this.#usage();
     const isWorking =
       usage.cpuMs - this.#lastUsage.cpuMs > IDLE_CPU_MS ||
       usage.diskReads > this.#lastUsage.diskReads;
-    const hasProgressed = isWorking || seen !== this.#lastSeen;
+    const hasProgressed = isWorking || byteCounts !== this.#lastByteCounts;
     this.#lastUsage = usage;
-    this.#lastSeen = seen;
+    this.#lastByteCounts = byteCounts;
     return hasProgressed;
   }
 
   #write(): void {
     this.#updateCount += 1;
     const totals = (this.#totals ??= this.#measure());
-    this.#percent = Math.max(this.#percent, percentOf(this.#read, totals));
-    const part = PARTS.find((each) => this.#read[each] < totals[each]) ?? "snapshot";
+    this.#percent = Math.max(this.#percent, percentOf(this.#bytesRead, totals));
+    const part = PARTS.find((each) => this.#bytesRead[each] < totals[each]) ?? "snapshot";
     const fields = {
       pid: process.pid,
       percent: this.#percent,
@@ -147,13 +150,13 @@ export class StartProgress {
 
 /** At most 99: startup is complete only when the node replies. */
 function percentOf(read: Bytes, totals: Bytes): number {
-  let done = 0;
-  let all = 0;
+  let doneCost = 0;
+  let totalCost = 0;
   for (const part of PARTS) {
-    done += COSTS[part] * Math.min(read[part], totals[part]);
-    all += COSTS[part] * totals[part];
+    doneCost += COSTS[part] * Math.min(read[part], totals[part]);
+    totalCost += COSTS[part] * totals[part];
   }
-  return all === 0 ? 0 : Math.min(99, Math.floor((100 * done) / all));
+  return totalCost === 0 ? 0 : Math.min(99, Math.floor((100 * doneCost) / totalCost));
 }
 
 function sizeOf(path: string): number {

@@ -19,8 +19,12 @@ interface Dependencies {
 /** Emits events when the store fills up, and when its state differs from the leader's. */
 export class StoreMonitor {
   readonly #node: Dependencies;
-  /** The leader whose state hash differed at the last comparable check; null if none did. */
+  /**
+   * The leader whose state hash differed from this node's at the last comparison; null if there was
+   * no difference.
+   */
   differsFrom: NodeId | null = null;
+  /** 0: has space, 1: nearly full, 2: full. */
   #reportedFullness = 0;
 
   constructor(node: Dependencies) {

@@ -41,7 +41,7 @@ export class Subscription implements TelemetryListener {
   #lastStatus: NodeStatus | null = null;
   #lastStateMs = Number.NEGATIVE_INFINITY;
   #lastSentMs = Number.NEGATIVE_INFINITY;
-  #stateIsOld = true;
+  #hasUnsentState = true;
   #pumpScheduled = false;
   #stateTimer: Timer | null = null;
   #tickTimer: Timer | null = null;
@@ -70,8 +70,8 @@ export class Subscription implements TelemetryListener {
   }
 
   onStateChanged(): void {
-    if (this.#stateIsOld) return;
-    this.#stateIsOld = true;
+    if (this.#hasUnsentState) return;
+    this.#hasUnsentState = true;
     this.#armState();
   }
 
@@ -117,7 +117,7 @@ export class Subscription implements TelemetryListener {
   #sendState(): void {
     if (this.#lastStatus === null) {
       this.#sendWholeState();
-    } else if (this.#stateIsOld) {
+    } else if (this.#hasUnsentState) {
       const waitMs = this.#lastStateMs + this.#stateIntervalMs - this.#options.clock.nowMs();
       if (waitMs > 0) this.#armState();
       else this.#sendDelta(this.#lastStatus);
@@ -130,8 +130,8 @@ export class Subscription implements TelemetryListener {
   }
 
   #sendDelta(before: NodeStatus): void {
-    // A change that the cached status misses arrives with the next delta, because every tick of the
-    // node counts as a change.
+    // A slightly stale cached status is fine: every tick of the node triggers another delta, which
+    // carries any change missed here.
     const changed = changedFields(before, this.#takeStatus(this.#stateIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });
@@ -141,7 +141,7 @@ export class Subscription implements TelemetryListener {
     const status = this.#options.status(maxAgeMs);
     this.#lastStatus = status;
     this.#lastStateMs = this.#options.clock.nowMs();
-    this.#stateIsOld = false;
+    this.#hasUnsentState = false;
     return status;
   }
 
@@ -179,8 +179,8 @@ export class Subscription implements TelemetryListener {
 function changedFields(before: NodeStatus, after: NodeStatus): Partial<NodeStatus> {
   const changed: Record<string, unknown> = {};
   for (const name of Object.keys(after) as (keyof NodeStatus)[]) {
-    const [was, is] = [before[name], after[name]];
-    if (was !== is && !isDeepStrictEqual(was, is)) changed[name] = is;
+    const [oldValue, newValue] = [before[name], after[name]];
+    if (oldValue !== newValue && !isDeepStrictEqual(oldValue, newValue)) changed[name] = newValue;
   }
   return changed;
 }

@@ -60,7 +60,7 @@ export class Telemetry implements DriverObserver<KvResult> {
   readonly events: EventRing = new EventRing();
   /** Derives events from the driver's steps. It is a separate observer of the driver. */
   readonly source: EventSource;
-  /** Also a separate observer. */
+  /** Counts the messages from each peer. It is also a separate observer of the driver. */
   readonly rates: MessageRates;
   #readsServed = 0;
   #requestsFailed = 0;

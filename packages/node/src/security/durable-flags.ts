@@ -4,9 +4,10 @@ import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /**
  * The security flags are stored as a row in the table of peers, under this id, which no node can
- * have (docs/internals/disk-format.md).
+ * have (docs/internals/disk-format.md). The row's `incarnation` holds "tls" or "auth", and its
+ * `bootNumber` holds the flags' revision.
  */
-const ROW = "(security)";
+const FLAGS_ROW_ID = "(security)";
 
 /** The security flags, with the revision of the access-control state that they belong to. */
 export interface VersionedFlags extends SecurityFlags {
@@ -20,10 +21,12 @@ export interface FlagStorage {
 }
 
 /**
- * The cluster's security flags, which a restarted node enforces before it has applied its log again.
+ * The cluster's security flags, stored on disk so that a restarted node enforces them before it has
+ * replayed its log.
  *
- * They are written just after their entry is applied. A node that dies in between is like one that
- * was down when the entry was committed: it serves only older state, until it applies the entry again.
+ * They are written just after the entry that changes them is applied. A crash between those two
+ * steps is safe: until the node applies that entry again, it serves only state from before the
+ * change, like any node that missed the entry.
  */
 export class DurableFlags implements SecurityFlags {
   readonly #storage: FlagStorage;
@@ -31,7 +34,7 @@ export class DurableFlags implements SecurityFlags {
   #stored: VersionedFlags;
 
   constructor(storage: FlagStorage, applied: () => VersionedFlags) {
-    const row = storage.peerIdentity(ROW);
+    const row = storage.peerIdentity(FLAGS_ROW_ID);
     this.#storage = storage;
     this.#applied = applied;
     this.#stored = {
@@ -57,6 +60,6 @@ export class DurableFlags implements SecurityFlags {
     if (stored.isTlsRequired && stored.isAuthEnabled === isAuthEnabled) return;
     this.#stored = { revision, isTlsRequired, isAuthEnabled };
     const row = { incarnation: isAuthEnabled ? "auth" : "tls", bootNumber: revision, bootId: "-" };
-    this.#storage.rememberPeer(ROW, row, () => undefined);
+    this.#storage.rememberPeer(FLAGS_ROW_ID, row, () => undefined);
   }
 }

@@ -31,7 +31,12 @@ const REFUSALS: Readonly<Record<string, readonly [TlsFile["setting"], string, st
   ERR_CRYPTO_OPERATION_FAILED: ["tls-crl", "cannot be decoded", "a current list from your CA"],
 };
 
-/** @throws ConfigError unless peers that trust the same CAs would accept this node, if not revoked. */
+/**
+ * Loads and validates the node's certificate files. A revoked certificate does not throw, and is
+ * reported in the result's `revoked`.
+ *
+ * @throws ConfigError if peers that trust the same CAs would reject this node for any other reason.
+ */
 export async function checkExternalCertificate(
   [certFile, keyFile, caFile, crlFile]: readonly TlsFile[],
   holder: CertificateHolder,
@@ -60,8 +65,8 @@ export async function checkExternalCertificate(
   for (const each of [leaf, ...issuers]) checkTimes(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
     ca: trusted.map(String),
-    // Put currently valid certificates first. If a CA has several, a peer remembers only the first,
-    // and rechecks that one later.
+    // Put currently valid certificates first. If the chain has several certificates for one CA, a
+    // peer keeps only the first, and uses that one when it rechecks the open connection.
     cert: presented
       .filter(({ validTo }) => Date.parse(validTo) > nowMs)
       .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))
@@ -70,9 +75,9 @@ export async function checkExternalCertificate(
     ...(crlFile === undefined ? {} : { crl: parsePemBlocks(crlFile, "X509 CRL") }),
   };
   const revocation = await checkHandshake(credentials, certFile, crlFile);
-  const own = expiryOf(certFile, leaf);
-  const cas = issuers.map((each) => expiryOf(fileOf(each), each));
-  const lists = (credentials.crl ?? []).flatMap((list): ExpiringCredential[] => {
+  const leafExpiry = expiryOf(certFile, leaf);
+  const caExpiries = issuers.map((each) => expiryOf(fileOf(each), each));
+  const crlExpiries = (credentials.crl ?? []).flatMap((list): ExpiringCredential[] => {
     const period = crlPeriod(list);
     const subject = `a revocation list in ${crlFile?.path}`;
     const remedy = "replace it, because an expired list refuses every certificate";
@@ -81,11 +86,16 @@ export async function checkExternalCertificate(
   const facts = {
     signerId: idOf(signer),
     trustedIds: trusted.map(idOf),
-    certificateExpiresAtMs: own.expiresAtMs,
-    caExpiresAtMs: earliestExpiry(cas),
-    crlExpiresAtMs: lists.length === 0 ? null : earliestExpiry(lists),
+    certificateExpiresAtMs: leafExpiry.expiresAtMs,
+    caExpiresAtMs: earliestExpiry(caExpiries),
+    crlExpiresAtMs: crlExpiries.length === 0 ? null : earliestExpiry(crlExpiries),
   };
-  return { credentials, facts, expiring: [own, ...cas, ...lists], ...revocation };
+  return {
+    credentials,
+    facts,
+    expiring: [leafExpiry, ...caExpiries, ...crlExpiries],
+    ...revocation,
+  };
 }
 
 async function checkHandshake(
@@ -178,8 +188,10 @@ function findIssuerChain(
   );
   const issuer = issuers.find((each) => isValidAt(each, nowMs)) ?? issuers[0];
   if (issuer === undefined) return [];
-  const others = candidates.filter((each) => each !== issuer);
-  return isRoot(issuer) ? [issuer] : [issuer, ...findIssuerChain(issuer, others, nowMs)];
+  const remainingCandidates = candidates.filter((each) => each !== issuer);
+  return isRoot(issuer)
+    ? [issuer]
+    : [issuer, ...findIssuerChain(issuer, remainingCandidates, nowMs)];
 }
 
 function isRoot(certificate: X509Certificate): boolean {

@@ -15,13 +15,14 @@ export function issueOnThread(request: CertificateRequest): Promise<IssuedCertif
   return runThread(request);
 }
 
-/** Likewise creates a cluster key. Resolves with the text of its file. */
+/** Creates a cluster key on a short-lived thread. Resolves with the contents of the key file. */
 export function createKeyOnThread(clusterId: string): Promise<string> {
   return runThread(clusterId);
 }
 
 function runThread<Result>(request: CertificateRequest | string): Promise<Result> {
-  // A worker inherits its process's options, and with --input-type Node.js refuses to run a file.
+  // Start from a data: URL that imports the file. A worker inherits its process's options, and with
+  // --input-type Node.js refuses a file as the entry point.
   const program = `import ${JSON.stringify(import.meta.resolve("#certificate-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   const worker = new Worker(entryPoint, { name: "certificate", workerData: request });

@@ -1,7 +1,10 @@
 import type { NetworkStack } from "@quorate/wire/net";
 import { parseAddress, resolveHost } from "@quorate/wire/net";
 
-/** Members' host names are resolved again after this long, when a socket arrives. */
+/**
+ * When a connection arrives, members' host names are resolved again if the last lookup is older
+ * than this.
+ */
 const RESOLVE_INTERVAL_MS = 10_000;
 const LEARNED_MAX = 32;
 
@@ -33,7 +36,7 @@ export class MemberHosts {
 
   /** A node has connected from this `host:port`. */
   learn(address: string): void {
-    const ip = unmapped(parseAddress(address)?.host ?? "");
+    const ip = stripIpv4Mapping(parseAddress(address)?.host ?? "");
     this.#learned.delete(ip);
     this.#learned.add(ip);
     const [oldest = ip] = this.#learned;
@@ -56,10 +59,13 @@ export class MemberHosts {
 }
 
 export function isLoopback(ip: string): boolean {
-  return ip === "::1" || unmapped(ip).startsWith("127.");
+  return ip === "::1" || stripIpv4Mapping(ip).startsWith("127.");
 }
 
-/** A port on `::` reports an IPv4 address as `::ffff:10.0.0.1`. */
-function unmapped(ip: string): string {
+/**
+ * Removes the prefix of an IPv4-mapped address: a port on `::` reports 10.0.0.1 as
+ * `::ffff:10.0.0.1`.
+ */
+function stripIpv4Mapping(ip: string): string {
   return ip.replace(/^::ffff:(?=\d+\.)/u, "");
 }

@@ -52,7 +52,8 @@ export class OpenConnections {
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   /**
    * When a CA certificate next becomes valid or expires. All connections are rechecked then,
-   * because their chains may switch to another certificate of that CA, which may be revoked.
+   * because a chain may now depend on another certificate of the same CA, and that one may be
+   * revoked.
    */
   #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;
@@ -94,11 +95,11 @@ export class OpenConnections {
     return size;
   }
 
-  /** Empty unless `isListed`. */
+  /** Lists the plaintext connections for the node's status. Reports none if `isListed` is false. */
   plaintextStatus(isListed: boolean): PlaintextStatus {
-    const all = isListed ? [...this.#plaintext] : [];
-    const peers = all.filter(({ remoteHello }) => remoteHello.role === "peer");
-    const clients = all.filter(({ remoteHello }) => remoteHello.role === "client");
+    const connections = isListed ? [...this.#plaintext] : [];
+    const peers = connections.filter(({ remoteHello }) => remoteHello.role === "peer");
+    const clients = connections.filter(({ remoteHello }) => remoteHello.role === "client");
     const ids = new Set(peers.map(({ remoteHello }) => remoteHello.from));
     return {
       plaintextPeers: [...ids].filter((id) => isIdentifier(id)).sort(),

@@ -79,7 +79,10 @@ export function expiryOfKey({
   return { kind: "ca", subject, remedy: "run quorate key rotate", validFromMs, expiresAtMs };
 }
 
-/** etcd's clients verify the host name, and those on the node's machine mostly use loopback. */
+/**
+ * The hosts to list in the certificate. With etcd's API they include loopback, because etcd's
+ * clients verify the host name, and local ones mostly connect that way.
+ */
 function hostsOf(holder: CertificateHolder): string[] {
   const etcdHost = advertisedEtcdHost(holder);
   const forEtcd = etcdHost === null ? [] : [etcdHost, "localhost", "127.0.0.1", "::1"];

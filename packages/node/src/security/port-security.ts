@@ -21,14 +21,17 @@ import type { TlsCredentials } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
-/** A node's certificate and the CAs that it trusts. Whoever opened them closes them. */
+/**
+ * A node's certificate and the CAs that it trusts. It has no `close`, because the code that opened
+ * the {@link TlsMaterial} also closes it.
+ */
 export type NodeTls = Pick<TlsMaterial, "current" | "facts" | "isExternal" | "onChange">;
 
 export interface PortSecurityOptions {
   readonly clusterId: string;
   /** Null for a plaintext node. */
   readonly tls: NodeTls | null;
-  /** The setting `secure`. */
+  /** The setting `secure`, which requires both TLS and authentication. */
   readonly isSecure: boolean;
   /** The cluster's flags, as far as this node knows them. Default: neither is set. */
   readonly flags?: SecurityFlags;
@@ -57,7 +60,10 @@ export class PortSecurity implements SecurityFlags {
   readonly dialer: Dialer;
   /** The TLS configuration for a listener. Undefined without a certificate. */
   readonly setup: ListenerSecurity | undefined;
-  /** Set by whatever serves the clients of the node's own port, before it is opened. */
+  /**
+   * The rules for client connections on the native port. The component that serves them must set
+   * this before the port is opened.
+   */
   clients: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
   readonly #connections: OpenConnections;
@@ -128,8 +134,8 @@ export class PortSecurity implements SecurityFlags {
   }
 
   /**
-   * Opens a port. `accept` sees only callers whose certificate fits their hello, and plaintext ones
-   * only while TLS is not required.
+   * Opens a port. `accept` is called only if the remote side's certificate matches the identity in
+   * its hello message, or for a plaintext connection while TLS is not required.
    *
    * @throws ListenError if the address cannot be bound.
    */
@@ -164,9 +170,9 @@ export class PortSecurity implements SecurityFlags {
   }
 
   /**
-   * Applies the rules of {@link PortSecurity.listen} to a client of another port. Returns the
-   * refusal, or null if the client is admitted. An admitted connection is tracked, and closed once
-   * it is no longer acceptable.
+   * Applies the rules of {@link PortSecurity.listen} to a client of another port, such as that of
+   * etcd's API. Returns the refusal, or null if the client is admitted. An admitted connection is
+   * tracked, and closed once it is no longer acceptable.
    */
   admitClient(
     connection: TrackedConnection,

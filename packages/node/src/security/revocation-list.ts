@@ -1,4 +1,7 @@
-/* Node.js can use a revocation list, but cannot say when it expires, what it lists or who signed it. */
+/*
+ * Parses certificate revocation lists. Node.js can enforce such a list, but has no API for its
+ * expiry, its entries or its signer.
+ */
 import crypto from "node:crypto";
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { type DerElement, elementsOf } from "@quorate/wire/net";
@@ -6,7 +9,10 @@ import { type DerElement, elementsOf } from "@quorate/wire/net";
 const SEQUENCE = 0x30;
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;
-/** Null is for keys that have their own digest, such as Ed25519. */
+/**
+ * The digests to try when verifying a signature. Null is for key types with a built-in digest, such
+ * as Ed25519.
+ */
 const DIGESTS = ["sha256", "sha384", "sha512", "sha1", "sha224", null] as const;
 
 /**
@@ -22,7 +28,10 @@ export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: numb
   return Number.isNaN(validFromMs + expiresAtMs) ? null : { validFromMs, expiresAtMs };
 }
 
-/** A list that OpenSSL has decoded. Its signature is checked only against a given CA. */
+/**
+ * A revocation list that OpenSSL has already accepted as well-formed. Its signature is not verified
+ * until {@link isSignedBy} is called.
+ */
 export class RevocationList {
   readonly #signed: Buffer;
   readonly #signature: Buffer;
@@ -46,7 +55,10 @@ export class RevocationList {
     );
   }
 
-  /** A serial number identifies a certificate only among those of one CA. */
+  /**
+   * Whether the list contains the certificate's serial number. The caller must also check the
+   * issuer, because serial numbers are unique only within one CA.
+   */
   hasSerialOf({ serialNumber }: X509Certificate): boolean {
     const magnitude = BigInt(`0x${serialNumber.replace("-", "")}`);
     return this.#serials.has(serialNumber.startsWith("-") ? -magnitude : magnitude);
@@ -91,7 +103,10 @@ function pemToDer(pem: string): Buffer {
   return Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
 }
 
-/** The signed part of a list or a certificate, the algorithm and the signature. */
+/**
+ * Splits a revocation list or a certificate into its three parts: the signed data, the algorithm
+ * and the signature.
+ */
 function parseSignedStructure(der: Buffer): DerElement[] {
   return elementsOf(elementsOf(der)[0]?.content);
 }

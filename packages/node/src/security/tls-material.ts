@@ -54,7 +54,8 @@ export async function openTlsMaterial(
 }
 
 /**
- * Checks the files as a start does, without issuing anything. Returns the warnings that it would log.
+ * Checks the files as a starting node would, but issues no certificate. Returns the warnings that
+ * the node would log.
  *
  * @throws ConfigError if a file is missing or unusable.
  */
@@ -99,12 +100,15 @@ export class TlsMaterial {
   readonly #environment: Required<TlsEnvironment>;
   readonly #listeners = new Set<() => void>();
   #loaded: LoadedTls;
-  /** The files' state at the last poll, and when they were last read. */
+  /**
+   * Fingerprints of the files' metadata: `seen` as of the last poll, and `read` as of the last time
+   * that the files were read.
+   */
   #stamps = { seen: "", read: "" };
   readonly #failures = new Map<"reload" | "renew", { text: string; atMs: number }>();
   /** When each current warning was last logged. */
   #warned = new Map<string, number>();
-  #work: Promise<void> = Promise.resolve();
+  #taskQueue: Promise<void> = Promise.resolve();
   #timer: Timer;
   #isClosed = false;
 
@@ -157,8 +161,8 @@ export class TlsMaterial {
     return this.#enqueue(async () => {
       const before = this.current;
       await this.#reread();
-      const isSame = this.current === before && !this.#failures.has("reload");
-      if (isSame) this.#environment.log.info(this.facts, "the TLS files have not changed");
+      const isUnchanged = this.current === before && !this.#failures.has("reload");
+      if (isUnchanged) this.#environment.log.info(this.facts, "the TLS files have not changed");
     });
   }
 
@@ -170,11 +174,11 @@ export class TlsMaterial {
 
   /** Runs one task at a time, so that an older file never overtakes a newer one. */
   #enqueue(task: () => Promise<void>): Promise<void> {
-    this.#work = this.#work.then(async () => {
+    this.#taskQueue = this.#taskQueue.then(async () => {
       if (!this.#isClosed) await task();
       if (!this.#isClosed) this.#logWarnings();
     });
-    return this.#work;
+    return this.#taskQueue;
   }
 
   #pollAfter(delayMs: number): Timer {
@@ -185,7 +189,8 @@ export class TlsMaterial {
     const stamp = await readChangeStamp(this.#node.source);
     const isSettled = stamp === this.#stamps.seen;
     this.#stamps.seen = stamp;
-    // A file can also become usable without changing: a certificate that was not valid yet.
+    // A failed reload is retried even if the files are unchanged, because a certificate may have
+    // become valid since.
     if (isSettled && (stamp !== this.#stamps.read || this.#isRetryDue("reload"))) {
       this.#stamps.read = stamp;
       await this.#reread();
@@ -199,7 +204,10 @@ export class TlsMaterial {
     return this.#environment.clock.nowMs() - atMs >= RETRY_MS;
   }
 
-  /** Goes by the wall clock, as peers do. A timer would be late after a suspend or a clock jump. */
+  /**
+   * Uses the wall clock, as peers do when they validate the certificate. A timer would be late
+   * after a suspend or a clock jump.
+   */
   #isRenewalDue(): boolean {
     const ageMs = this.#environment.wallMs() - this.#loaded.atMs;
     if (this.isExternal || (ageMs > -SET_BACK_MAX_MS && ageMs < DAY_MS)) {
@@ -212,8 +220,10 @@ export class TlsMaterial {
   #reread(): Promise<void> {
     return this.#attempt("reload", async () => {
       const files = await readTlsFiles(this.#node.source);
-      const isSame = files.every(({ text }, index) => text === this.#loaded.files[index]?.text);
-      if (isSame) this.#loaded = { ...this.#loaded, files };
+      const isUnchanged = files.every(
+        ({ text }, index) => text === this.#loaded.files[index]?.text,
+      );
+      if (isUnchanged) this.#loaded = { ...this.#loaded, files };
       else await this.#adopt(files);
     });
   }

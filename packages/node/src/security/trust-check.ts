@@ -21,15 +21,15 @@ export class TrustCheck {
   readonly #authorities: readonly X509Certificate[];
   readonly #lists: readonly RevocationList[];
   /** The times at which a CA becomes valid or expires. */
-  readonly #changesMs: readonly number[];
-  /** Whether each CA is trusted. Valid until the next time in `#changesMs`. */
+  readonly #validityChangesMs: readonly number[];
+  /** Whether each CA is trusted. Valid until the next time in `#validityChangesMs`. */
   #cache = { untilMs: Infinity, isInForce: new Map<X509Certificate, boolean>() };
 
   constructor({ ca, crl = [] }: Trust) {
     const certificates = ca.map((pem) => new crypto.X509Certificate(pem));
     this.#authorities = certificates.filter((each) => isAuthority(each));
     this.#lists = crl.map((pem) => new RevocationList(pem));
-    this.#changesMs = this.#authorities.flatMap(({ validFrom, validTo }) => [
+    this.#validityChangesMs = this.#authorities.flatMap(({ validFrom, validTo }) => [
       Date.parse(validFrom),
       Date.parse(validTo),
     ]);
@@ -45,7 +45,7 @@ export class TrustCheck {
 
   /** When a trusted CA next becomes valid or expires, so that chains must be checked again. */
   nextChangeMs(nowMs: number): number {
-    return Math.min(...this.#changesMs.filter((atMs) => atMs > nowMs));
+    return Math.min(...this.#validityChangesMs.filter((atMs) => atMs > nowMs));
   }
 
   /** Checks from the root down, so that revocation lists are only ever compared with trusted CAs. */
@@ -91,10 +91,12 @@ export class TrustCheck {
   #isRevoked(certificate: X509Certificate, issuer: X509Certificate): boolean {
     const hasSerial = (list: RevocationList): boolean => list.hasSerialOf(certificate);
     if (!this.#lists.some(hasSerial)) return false;
-    const named = this.#lists.filter((list) => list.hasIssuerNameOf(certificate));
-    const signed = this.#lists.filter((list) => list.isSignedBy(issuer));
-    const own = named.filter((list) => signed.includes(list));
-    return (own.length > 0 ? own : [...named, ...signed]).some(hasSerial);
+    const listsWithName = this.#lists.filter((list) => list.hasIssuerNameOf(certificate));
+    const listsWithSignature = this.#lists.filter((list) => list.isSignedBy(issuer));
+    const listsWithBoth = listsWithName.filter((list) => listsWithSignature.includes(list));
+    return (
+      listsWithBoth.length > 0 ? listsWithBoth : [...listsWithName, ...listsWithSignature]
+    ).some(hasSerial);
   }
 }
 

@@ -49,9 +49,9 @@ export interface WaitingDependencies {
 }
 
 /**
- * Returns `member` once the data directory holds a member's data, or `covered` if a volume is
- * mounted over it. Until then the node holds the directory's lock, and listens on its port without
- * being a member.
+ * Waits until this node becomes a member. Returns `member` once the data directory holds a member's
+ * data, or `covered` if a volume is mounted over the directory meanwhile. While it waits, the node
+ * holds the directory's lock and listens on its port.
  *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
@@ -62,15 +62,21 @@ export async function awaitMembership(
   const { clock, random, log, application, monitor, sealed, signal, onWaiting } = dependencies;
   const { dataDirectory: path, clusterId, nodeId } = config;
   const addresses = startupAddresses(config);
-  const blank = { directory: path, clusterId, nodeId, addresses, isSealed: sealed !== undefined };
-  const directory = await BlankDirectory.open(blank);
+  const directoryOptions = {
+    directory: path,
+    clusterId,
+    nodeId,
+    addresses,
+    isSealed: sealed !== undefined,
+  };
+  const directory = await BlankDirectory.open(directoryOptions);
   if (directory === null) return "member";
   monitor?.enter({ kind: "waiting" });
   dependencies.etcd?.enter({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
-  // Collect garbage on return: the member is about to load the state that a restore may just have
-  // written.
+  // Collect garbage on return. A restore may have left a whole store in memory, and the member is
+  // about to load that state again from disk.
   resources.defer(collectDropped);
   resources.defer(() => directory.close());
   const security = createPortSecurity(config, dependencies);
@@ -160,8 +166,8 @@ async function waitSealed(
   });
   const signal = AbortSignal.any([unsealed.signal, ...(stopped === undefined ? [] : [stopped])]);
   try {
-    const end = await awaitMembership(config, { ...dependencies, sealed, signal });
-    if (end === "covered") throw coveredError(config.dataDirectory);
+    const outcome = await awaitMembership(config, { ...dependencies, sealed, signal });
+    if (outcome === "covered") throw coveredError(config.dataDirectory);
   } catch (error) {
     if (error !== unsealed.signal.reason) throw error;
   } finally {

@@ -21,9 +21,11 @@ export interface HandOverOptions {
 
 /**
  * Transfers leadership to a peer before this server stops (Diss. §3.10). The server must already be
- * rejecting transfer requests. Returns when another node leads, when there is no eligible target,
- * one election timeout after an attempt that left the cluster without a leader, or after
- * {@link HAND_OVER_TRIES} attempts of one election timeout each, so shutdown time is bounded.
+ * rejecting transfer requests. To bound the shutdown time, this returns as soon as:
+ * - another node leads;
+ * - there is no eligible target;
+ * - this server has stepped down, and an election timeout has passed since the attempt began; or
+ * - {@link HAND_OVER_TRIES} attempts have failed.
  */
 export async function handOver(options: HandOverOptions): Promise<void> {
   const { driver, clock, log } = options;

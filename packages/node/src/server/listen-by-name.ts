@@ -68,9 +68,10 @@ export function createPort(
 }
 
 /**
- * Opens a node's port at an address that may be a host name. At boot or in a new container, that name may not
- * resolve yet, or still to a previous address. And many systems map their own name to loopback, where no
- * other member can reach the node.
+ * Opens a node's port at an address that may be a host name, which can go wrong in two ways. At
+ * boot or in a new container, the name may not resolve yet, or may resolve to an old address, so
+ * opening retries. And many systems map their own name to loopback, so the node then also listens
+ * on an address that other members can reach.
  */
 export class ListenByName {
   readonly #options: ListenByNameOptions;

@@ -57,8 +57,9 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
     storageBytes: directory.sizeBytes(),
-    // If finishing a held (operator-confirmed) upgrade was interrupted, the directory already
-    // requires a newer format than the store uses, and cannot be downgraded.
+    // While an upgrade waits for an operator, report the directory's format rather than the
+    // store's. If the operator's attempt to finish it was interrupted, the directory already
+    // requires the newer format, and cannot be downgraded.
     format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
     newestFormat: formatOf(NEWEST_LEVEL),
     isUpgradeHeld: hold.isHeld,
@@ -109,6 +110,10 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
   };
 }
 
+/**
+ * If the application's state was not hashed for this status, the version of the hash that was
+ * skipped. Otherwise null.
+ */
 function skippedHashVersion(
   { store }: Dependencies,
   { applicationHash }: Measurements,
@@ -198,8 +203,8 @@ const UNKNOWN_REPLICATION = {
 } as const;
 
 /**
- * Reported only in slow mode: it changes with every heartbeat, which would send every subscriber an
- * update.
+ * The current randomized election timeout. It changes with every heartbeat, and each change is sent
+ * to every subscriber, so it is reported only in slow mode.
  */
 function electionTimerMs({ config }: Dependencies, view: RaftView): number | null {
   if (config.slow !== true || view.role === "leader") return null;

@@ -335,7 +335,7 @@ export class NodeAssembly implements ServiceDependencies {
         admits: (from, message) => this.disk.loss === null && this.handshakes.admits(from, message),
         outbound: (message, to) => this.disk.outbound(to, this.participation.outbound(message)),
       },
-      onElsewhere: (...found) => this.telemetry.emit(addressMismatchEvent(...found)),
+      onElsewhere: (...mismatch) => this.telemetry.emit(addressMismatchEvent(...mismatch)),
       stack,
     });
   }
@@ -358,8 +358,8 @@ export class NodeAssembly implements ServiceDependencies {
   #createDriver(): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
-      storage: this.guard.around(this.faults?.disk ?? directory),
-      transport: this.faults?.gates.around(this.transport) ?? this.transport,
+      storage: this.guard.wrap(this.faults?.disk ?? directory),
+      transport: this.faults?.gates.wrap(this.transport) ?? this.transport,
     };
     return new RaftDriver<KvResult>({
       ...(this.#options.boundary?.wrap(ports) ?? ports),
@@ -454,8 +454,8 @@ export class NodeAssembly implements ServiceDependencies {
         if (result?.kind === "upgraded") this.#enforceLevel();
         else if (result?.kind === "epochBegun") this.#updateClients();
       },
-      // The compacted entries are in V8's old generation, so only a full garbage collection frees
-      // them.
+      // Report the compacted entries as garbage, which may trigger a full collection. Nothing less
+      // frees them, because they are in V8's old generation.
       onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
       onSnapshotInstalled: () => {
         this.storeMonitor.replaced();
@@ -470,9 +470,9 @@ export class NodeAssembly implements ServiceDependencies {
     this.#replay.applied(this.driver.lastApplied);
     this.access.applied();
     this.router.applied();
-    // Scheduling replies here makes the watch events go out between the dispatch and the flush of
-    // the write's reply. A connection then gets that reply and its events in one socket write, and
-    // its client can react to both at once.
+    // Schedule a round of replies now, so that it sends the watch events after they are dispatched,
+    // but before the write's own reply is flushed. A connection then gets both in one socket write,
+    // and its client can react to both at once.
     if (this.watches.applied()) this.#replyScheduler.schedule();
     this.backups.applied();
   }

@@ -35,8 +35,10 @@ export async function openDirectory(
     onFailure,
     ...(listener === undefined ? {} : { listener }),
   });
-  const moved = [...addresses].filter(([id, address]) => storage.addresses.get(id) !== address);
-  await Promise.all(moved.map(([id, address]) => storage.persistAddress(id, address)));
+  const changedAddresses = [...addresses].filter(
+    ([id, address]) => storage.addresses.get(id) !== address,
+  );
+  await Promise.all(changedAddresses.map(([id, address]) => storage.persistAddress(id, address)));
   return storage;
 }
 

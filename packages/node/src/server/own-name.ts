@@ -41,7 +41,7 @@ export async function withOwnName(
   const name =
     readsData && isBootstrapped(dataDirectory)
       ? await storedName(config)
-      : (readSeal(dataDirectory)?.log.name ?? (await listedName(config, machine)));
+      : (readSeal(dataDirectory)?.log.name ?? (await findNameInCluster(config, machine)));
   const address = ownAddressIn(initialCluster, name) ?? advertiseAddress;
   if (address === "") {
     const problem = `is missing: the data belongs to ${name}, which initial-cluster does not list`;
@@ -64,35 +64,37 @@ async function storedName({ dataDirectory, initialCluster }: NodeConfig): Promis
  * Finds this machine's name in `initial-cluster`. Tries the full address first, because members on
  * one machine differ only in their ports.
  */
-async function listedName(config: NodeConfig, machine: Machine): Promise<string> {
+async function findNameInCluster(config: NodeConfig, machine: Machine): Promise<string> {
   const { initialCluster: members, advertiseAddress, listenAddress } = config;
-  const given = members.find(({ address }) => [advertiseAddress, listenAddress].includes(address));
-  if (given !== undefined) return given.id;
-  const own = machine.hostname().toLowerCase();
-  const label = firstLabel(own);
-  const named = [
-    members.filter((member) => hostOf(member) === own),
-    members.filter((member) => isShortFormOf(hostOf(member), own)),
-    members.filter(({ id }) => [own, label].includes(id.toLowerCase())),
+  const matchByAddress = members.find(({ address }) =>
+    [advertiseAddress, listenAddress].includes(address),
+  );
+  if (matchByAddress !== undefined) return matchByAddress.id;
+  const ownHostname = machine.hostname().toLowerCase();
+  const label = firstLabel(ownHostname);
+  const matchByName = [
+    members.filter((member) => hostOf(member) === ownHostname),
+    members.filter((member) => isShortFormOf(hostOf(member), ownHostname)),
+    members.filter(({ id }) => [ownHostname, label].includes(id.toLowerCase())),
   ].find((found) => found.length === 1)?.[0];
-  if (named !== undefined) return named.id;
+  if (matchByName !== undefined) return matchByName.id;
   if (ownAddressIn(members, label) !== null) return label;
-  return await localName(members, machine);
+  return await findNameByIp(members, machine);
 }
 
-async function localName(members: readonly Member[], machine: Machine): Promise<string> {
-  const local = machine.addresses();
+async function findNameByIp(members: readonly Member[], machine: Machine): Promise<string> {
+  const localIps = machine.addresses();
   const resolved = await Promise.all(members.map((member) => machine.resolve(hostOf(member))));
-  const here = members.filter((_member, at) => {
+  const localMembers = members.filter((_member, at) => {
     const ips = resolved[at] ?? [];
-    return !(ips instanceof Error) && ips.some((ip) => local.includes(ip));
+    return !(ips instanceof Error) && ips.some((ip) => localIps.includes(ip));
   });
-  const [only] = here;
-  if (only !== undefined && here.length === 1) return only.id;
-  if (only !== undefined) {
-    const problem = `is missing, and ${namesOf(here)} are all on this machine`;
+  const [firstLocal] = localMembers;
+  if (firstLocal !== undefined && localMembers.length === 1) return firstLocal.id;
+  if (firstLocal !== undefined) {
+    const problem = `is missing, and ${namesOf(localMembers)} are all on this machine`;
     throw new ConfigError([
-      { key: "name", problem, remedy: `--name ${only.id}, or another of them` },
+      { key: "name", problem, remedy: `--name ${firstLocal.id}, or another of them` },
     ]);
   }
   const unresolved = members.filter((_member, at) => resolved[at] instanceof Error);

@@ -51,7 +51,11 @@ export function abortOnDiskFailure(log: Logger, error: Error): void {
   process.abort();
 }
 
-/** Exits once the server has released its directory, with a code after which systemd does not restart it. */
+/**
+ * Exits because this node's data can no longer join the cluster, as after a restore or recovery.
+ * Waits until the server has released its directory, and uses an exit code that systemd does not
+ * restart.
+ */
 export async function exitAsReplaced(
   log: Logger,
   error: Error,
@@ -150,15 +154,16 @@ export class SignalHandler {
   }
 
   #reload(signal: (typeof RELOAD_SIGNALS)[number]): void {
-    // A closed terminal is no longer a TTY.
+    // SIGHUP means "stop" if the terminal was closed, which shows as a stream that is no longer a
+    // TTY.
     if (signal === "SIGHUP" && this.#terminals.some((stream) => !isatty(stream))) {
       this.#stop(signal);
       return;
     }
-    const isNew = this.#reopenLog();
+    const isReopened = this.#reopenLog();
     this.#log.info(
       { signal },
-      `received ${signal}: ${isNew ? "reopened the log file" : "still running"}`,
+      `received ${signal}: ${isReopened ? "reopened the log file" : "still running"}`,
     );
   }
 }

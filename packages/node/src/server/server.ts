@@ -147,12 +147,15 @@ async function openAndServe(
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock } = dependencies;
   const log = limitedLog(dependencies.log ?? silentLogger(), clock);
-  const waiting = { random: systemRandom, ...dependencies, clock, log };
-  const config = await awaitRecovery(given, waiting);
+  const waitingDependencies = { random: systemRandom, ...dependencies, clock, log };
+  const config = await awaitRecovery(given, waitingDependencies);
   if (isReplaced(config.dataDirectory)) {
     throw replacedError(config.dataDirectory, config.autoJoin === true);
   }
-  if (config.autoJoin === true && (await awaitMembership(config, waiting)) === "covered") {
+  if (
+    config.autoJoin === true &&
+    (await awaitMembership(config, waitingDependencies)) === "covered"
+  ) {
     return openAndServe(given, dependencies);
   }
   dependencies.monitor?.enter({ kind: "loading" });
@@ -440,8 +443,8 @@ export class QuorateServer {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
     for (;;) {
       const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
-      // Checked even after `ready`: a later entry in the same event loop iteration may have failed
-      // while half applied.
+      // Check for a failure even if the read is ready: a later entry in the same event loop
+      // iteration may have failed and left the state half changed.
       if (this.#failure !== null) throw this.#failure;
       if (outcome.kind === "ready") return;
       const code = outcome.code === "stopping" ? "stopping" : "noLeader";

@@ -1,16 +1,19 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
 /**
- * After this long without a reading, the clock checks whether the machine was suspended. The kernel
- * freezes processes before it stops the monotonic clock, and thaws them only after its devices,
- * which takes far longer than this. So the first reading after a suspension always checks.
+ * If the clock has not been read for this long, the next reading checks whether the machine was
+ * suspended. Every suspension causes such a gap: processes are frozen before the monotonic clock
+ * stops, and resume only after the devices have woken up, which takes far longer than this.
  */
-const PAUSE_MS = 1;
+const READ_GAP_MS = 1;
 /** Interval between checks when the clock is read continuously. */
 const CHECK_INTERVAL_MS = 10;
 /** Resolution of /proc/uptime. A measurement may be off by this much in either direction. */
 const UPTIME_STEP_MS = 10;
-/** Samples taken at startup. The fastest one is used. */
+/**
+ * How many times the offset between uptime and the monotonic clock is measured at startup. The
+ * measurement that took the least time is used.
+ */
 const INITIAL_SAMPLES = 5;
 
 /** Milliseconds since boot, including time suspended, or null if it cannot be read. */
@@ -22,34 +25,34 @@ export type ReadUptime = () => number | null;
  * clock is not used.
  */
 export class SuspendAwareClock implements Clock {
-  readonly #awake: Clock;
+  readonly #awakeClock: Clock;
   readonly #readUptime: ReadUptime;
   /** Uptime minus time awake, at construction. */
-  readonly #aheadMs: number;
+  readonly #initialOffsetMs: number;
   #suspendedMs = 0;
   #checkedMs: number;
   #readMs: number;
 
   /** `awake` stops while the machine is suspended. Its timers and `soon` are used unchanged. */
   constructor(awake: Clock, readUptime: ReadUptime) {
-    this.#awake = awake;
+    this.#awakeClock = awake;
     this.#readUptime = readUptime;
-    this.#aheadMs = this.#measure();
+    this.#initialOffsetMs = this.#measure();
     this.#checkedMs = awake.nowMs();
     this.#readMs = this.#checkedMs;
   }
 
   nowMs(): number {
-    const awakeMs = this.#awake.nowMs();
+    const awakeMs = this.#awakeClock.nowMs();
     const isDue =
-      awakeMs - this.#readMs >= PAUSE_MS || awakeMs - this.#checkedMs >= CHECK_INTERVAL_MS;
+      awakeMs - this.#readMs >= READ_GAP_MS || awakeMs - this.#checkedMs >= CHECK_INTERVAL_MS;
     this.#readMs = awakeMs;
     if (!isDue) return awakeMs + this.#suspendedMs;
     this.#checkedMs = awakeMs;
     const uptimeMs = this.#readUptime();
     // Read after the uptime, so that a process paused between the two does not count as suspended.
-    const nowMs = this.#awake.nowMs();
-    const suspendedMs = uptimeMs === null ? 0 : uptimeMs - nowMs - this.#aheadMs;
+    const nowMs = this.#awakeClock.nowMs();
+    const suspendedMs = uptimeMs === null ? 0 : uptimeMs - nowMs - this.#initialOffsetMs;
     if (suspendedMs > this.#suspendedMs + 2 * UPTIME_STEP_MS) {
       // Round up: nothing may appear fresher than it is.
       this.#suspendedMs = suspendedMs + UPTIME_STEP_MS;
@@ -58,19 +61,19 @@ export class SuspendAwareClock implements Clock {
   }
 
   after(delayMs: number, fn: () => void): Timer {
-    return this.#awake.after(delayMs, fn);
+    return this.#awakeClock.after(delayMs, fn);
   }
 
   soon(fn: () => void): void {
-    this.#awake.soon(fn);
+    this.#awakeClock.soon(fn);
   }
 
   #measure(): number {
     let best = { tookMs: Number.POSITIVE_INFINITY, aheadMs: 0 };
     for (let sample = 0; sample < INITIAL_SAMPLES; sample += 1) {
-      const beforeMs = this.#awake.nowMs();
+      const beforeMs = this.#awakeClock.nowMs();
       const uptimeMs = this.#readUptime();
-      const afterMs = this.#awake.nowMs();
+      const afterMs = this.#awakeClock.nowMs();
       const tookMs = afterMs - beforeMs;
       if (uptimeMs !== null && tookMs < best.tookMs) best = { tookMs, aheadMs: uptimeMs - afterMs };
     }

@@ -8,8 +8,8 @@ const awakeClock: Clock = {
   nowMs: () => performance.now(),
 
   after(delayMs: number, fn: () => void): Timer {
-    // Node.js truncates the delay, so a caller waiting for a deadline would wake early and wait
-    // again.
+    // Round up, because Node.js truncates the delay. A caller waiting for a deadline would
+    // otherwise wake early and wait again.
     const timeout = setTimeout(fn, Math.max(0, Math.ceil(delayMs)));
     return { cancel: () => clearTimeout(timeout) };
   },
@@ -25,8 +25,9 @@ const awakeClock: Clock = {
 const UPTIME_FILE = "/proc/uptime";
 
 /**
- * Reads CLOCK_BOOTTIME in 2 to 3 µs. The descriptor stays open, so this works even when none are
- * free. If the file is unreadable, the reader returns null and suspensions go unnoticed.
+ * Returns a function that reads the uptime (CLOCK_BOOTTIME) in 2 to 3 µs. The file stays open, so
+ * reading works even when the process has no free descriptors. If the file is unreadable, the
+ * function returns null and suspensions go unnoticed.
  */
 function openUptime(): ReadUptime {
   let descriptor: number;

@@ -92,8 +92,8 @@ export function finishUpgrade(
   if (store.level === level) return done(reply);
   const refusal = checkMemberLevels(levels, level) ?? node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
-  // The cluster's origin (its unique id) must be committed before an upgrade, as in `Housekeeper`.
-  // That is about to happen, so the client should retry.
+  // The cluster's origin (its unique id) must be committed before an upgrade. The leader is about
+  // to commit it, so the client should retry.
   if (origin === null) return done({ code: "notReady" });
   if (dryRun) return done(reply);
   proposer.propose({ kind: "upgrade", level }, null, (outcome) => {

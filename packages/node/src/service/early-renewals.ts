@@ -3,7 +3,7 @@ import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand } from "../kv/commands/kv-command.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
 
-/** Gets the TTLs of the leases that an entry is certain to renew. */
+/** A callback that receives the TTLs of the leases that a keep-alive entry is certain to renew. */
 type OnCertain = (ttls: ReadonlyMap<LeaseId, number>) => void;
 
 interface Renewal {
@@ -28,7 +28,7 @@ const STEP_BYTES = 64 * 1024;
  */
 export class EarlyRenewals {
   readonly #node: ServiceDependencies;
-  /** By the index of their entry, oldest first. */
+  /** The keep-alives that await a result, by log index, oldest first. */
   readonly #waiting = new Map<LogIndex, Renewal>();
   #bytesLeft = 0;
   /* The look-ahead state: the last scanned index, and the effects of the entries up to it. */

@@ -24,7 +24,7 @@ const MEASURE_MAX_MS = 10_000;
 const MEASUREMENTS_MAX = 8;
 const PROBE_MS = 10;
 
-const NOT_EXPIRED = {
+const EXPIRE_TIMER_ERRORS = {
   isLeader: "a leader has no election timer; choose a follower",
   mayNotCampaign:
     "only a voter with a working disk and an intact log can campaign; choose another node",
@@ -38,7 +38,7 @@ export class LabRequests implements DriverObserver<KvResult> {
   readonly #node: ServiceDependencies;
   readonly #trace: NodeTrace | null;
   /** Sync latencies: one window for each measurement in progress. */
-  readonly #syncs = new Set<LatencyWindow>();
+  readonly #syncLatencyWindows = new Set<LatencyWindow>();
 
   constructor(node: ServiceDependencies, trace: NodeTrace | null) {
     this.#trace = trace;
@@ -50,7 +50,7 @@ export class LabRequests implements DriverObserver<KvResult> {
   }
 
   onPersisted(_batch: unknown, durationMs: number): void {
-    for (const syncs of this.#syncs) syncs.add(durationMs);
+    for (const syncs of this.#syncLatencyWindows) syncs.add(durationMs);
   }
 
   aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
@@ -64,7 +64,7 @@ export class LabRequests implements DriverObserver<KvResult> {
     if (this.#node.faults === null) return { code: "faultsNotAllowed" };
     const result = this.#node.driver.expireTimer();
     if (result === "expired") return { type: "ExpireTimerReply", requestId };
-    return { code: "invalid", message: NOT_EXPIRED[result] };
+    return { code: "invalid", message: EXPIRE_TIMER_ERRORS[result] };
   }
 
   readLog({ requestId, lastIndex, count }: ReadLogRequest): Result {
@@ -91,7 +91,7 @@ export class LabRequests implements DriverObserver<KvResult> {
   }
 
   measure({ requestId, durationMs }: MeasureRequest, done: (result: Result) => void): void {
-    if (durationMs > MEASURE_MAX_MS || this.#syncs.size >= MEASUREMENTS_MAX) {
+    if (durationMs > MEASURE_MAX_MS || this.#syncLatencyWindows.size >= MEASUREMENTS_MAX) {
       const message = `a node runs at most ${MEASUREMENTS_MAX} measurements at a time, each for at most ${MEASURE_MAX_MS} ms`;
       done({ code: "invalid", message });
       return;
@@ -99,7 +99,7 @@ export class LabRequests implements DriverObserver<KvResult> {
     const { clock, wallMs } = this.#node;
     const syncs = new LatencyWindow();
     const endMs = clock.nowMs() + durationMs;
-    this.#syncs.add(syncs);
+    this.#syncLatencyWindows.add(syncs);
     const probe = (loopDelayMaxMs: number | null): void => {
       const nowMs = clock.nowMs();
       if (nowMs < endMs) {
@@ -108,7 +108,7 @@ export class LabRequests implements DriverObserver<KvResult> {
         );
         return;
       }
-      this.#syncs.delete(syncs);
+      this.#syncLatencyWindows.delete(syncs);
       const [syncP50Ms = null, syncMaxMs = null] = syncs.percentiles([50, 100], nowMs);
       done({
         type: "MeasureReply",

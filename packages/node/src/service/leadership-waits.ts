@@ -1,6 +1,9 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
-/** Waits are short because each counts against its connection's limit on pending requests. */
+/**
+ * The longest wait. It is short because each wait counts against its connection's limit on pending
+ * requests.
+ */
 export const LEADERSHIP_WAIT_MAX_MS = 1000;
 
 interface Wait {
@@ -14,7 +17,7 @@ interface Wait {
 export class LeadershipWaits {
   readonly #clock: Clock;
   readonly #waits = new Set<Wait>();
-  #leads = false;
+  #isLeader = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -22,7 +25,7 @@ export class LeadershipWaits {
 
   /** Calls `done` once: as soon as this node is the leader, which may be now, or after `waitMs`. */
   add(waitMs: number, done: () => void): void {
-    if (this.#leads) {
+    if (this.#isLeader) {
       done();
       return;
     }
@@ -35,9 +38,9 @@ export class LeadershipWaits {
   }
 
   /** Call after each step of the core. */
-  observe(leads: boolean): void {
-    this.#leads = leads;
-    if (!leads || this.#waits.size === 0) return;
+  observe(isLeader: boolean): void {
+    this.#isLeader = isLeader;
+    if (!isLeader || this.#waits.size === 0) return;
     for (const wait of this.#waits) {
       this.#remove(wait);
       wait.done();

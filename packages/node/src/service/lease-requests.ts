@@ -87,8 +87,8 @@ export class LeaseRequests {
     this.#whenFresh(done, whenWritable, () => {
       const { store } = this.#node;
       const leases = store.leases().map(({ id }) => id);
-      const form = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
-      done({ type: "LeasesReply", requestId, revision: store.revision, leases, ...form });
+      const encodingFlags = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
+      done({ type: "LeasesReply", requestId, revision: store.revision, leases, ...encodingFlags });
     });
   }
 
@@ -133,16 +133,17 @@ export class LeaseRequests {
     const { proposer, store } = this.#node;
     const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
     const unanswered = new Set(group);
-    let forget = (): void => undefined;
+    let cancelEarlyRenewal = (): void => undefined;
     const settle = (outcome: ProposalOutcome<KvResult>): void => {
-      forget();
+      cancelEarlyRenewal();
       for (const { request, done } of unanswered) done(replyFor(request, outcome));
       unanswered.clear();
     };
     proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, settle, group[0]?.principal);
-    // A proposal that was refused has no entry.
+    // If the proposal was refused at once, every keep-alive has its reply, and there is no log
+    // entry to wait for.
     if (unanswered.size === 0) return;
-    forget = this.earlyRenewals.add((ttls) => {
+    cancelEarlyRenewal = this.earlyRenewals.add((ttls) => {
       for (const keepAlive of unanswered) {
         const { requestId, leaseId } = keepAlive.request;
         const ttlMs = ttls.get(leaseId);
@@ -157,18 +158,21 @@ export class LeaseRequests {
 /** The number of leading keys that fit into `maxBytes`. */
 function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
   let bytes = 0;
-  const over = keys.findIndex((key) => (bytes += key.length) > maxBytes);
-  return over < 0 ? keys.length : over;
+  const firstOverLimit = keys.findIndex((key) => (bytes += key.length) > maxBytes);
+  return firstOverLimit < 0 ? keys.length : firstOverLimit;
 }
 
-/** The copies share one buffer, because allocating one for each key takes several times longer. */
+/**
+ * Copies the keys into one shared buffer, because allocating a buffer for each key takes several
+ * times longer.
+ */
 function copyKeys(keys: readonly Uint8Array[]): Uint8Array[] {
-  const all = new Uint8Array(keys.reduce((sum, { length }) => sum + length, 0));
+  const buffer = new Uint8Array(keys.reduce((sum, { length }) => sum + length, 0));
   let end = 0;
   return keys.map((key) => {
-    all.set(key, end);
+    buffer.set(key, end);
     end += key.length;
-    return all.subarray(end - key.length, end);
+    return buffer.subarray(end - key.length, end);
   });
 }
 
@@ -182,9 +186,9 @@ function replyFor(
   }
   const { result } = outcome;
   if (result.kind === "refusal") return result.refusal;
-  const kept = result.kind === "leasesKept" ? result : null;
-  const refusal = kept?.refusals?.get(leaseId);
+  const renewalResult = result.kind === "leasesKept" ? result : null;
+  const refusal = renewalResult?.refusals?.get(leaseId);
   if (refusal !== undefined) return refusal;
-  const ttlMs = kept?.ttls.get(leaseId) ?? 0;
+  const ttlMs = renewalResult?.ttls.get(leaseId) ?? 0;
   return { type: "LeaseReply", requestId, revision: result.revision, leaseId, ttlMs };
 }

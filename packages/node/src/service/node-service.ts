@@ -36,7 +36,10 @@ interface Dependencies extends ServiceDependencies {
 
 /** A stream that lasts only as long as the rights of whoever opened it. */
 interface Revocable {
-  /** Call from a listener of {@link AccessControl}. After a refusal, the stream must be ended at once. */
+  /**
+   * Authorizes the stream again. Call it from a listener of {@link AccessControl}. If it returns a
+   * refusal, the stream must be ended at once.
+   */
   recheck(): Refusal | null;
 }
 
@@ -57,7 +60,7 @@ export class NodeService {
   readonly progress: ProgressMonitor;
   /**
    * This node's limit on operations per transaction. The leader's limit applies to every write, but
-   * etcd's API checks this node's first.
+   * the etcd front end checks this node's limit first.
    */
   readonly maxTxnOps: number;
   readonly #node: Dependencies;
@@ -76,8 +79,8 @@ export class NodeService {
   }
 
   /**
-   * Distinguishes this node's `stopping` errors from those forwarded from a leader, which are worth
-   * retrying.
+   * Whether this node is stopping. Front ends use it to tell this node's own `stopping` errors from
+   * those forwarded from a leader, which are worth retrying.
    */
   get isStopping(): boolean {
     return this.#node.router.isStopping;
@@ -98,7 +101,10 @@ export class NodeService {
     return this.#replyMemory.estimate(request);
   }
 
-  /** Whether the reply may be large, and cannot wait for `whenWritable`. */
+  /**
+   * Whether memory must be reserved for the reply in advance: the reply may be large, and cannot be
+   * postponed until the client is ready to read it.
+   */
   #needsReservation({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#node;
     const { reservesReply } = traitsOf(type);
@@ -107,7 +113,7 @@ export class NodeService {
   }
 
   #handleWithReservation(request: UnaryRequest, context: RequestContext, reply: Reply): void {
-    const serve = (checked: Reply): void => this.#route(request, context, checked);
+    const serve = (accountedReply: Reply): void => this.#route(request, context, accountedReply);
     this.#replyMemory.admit(request, context, serve, this.#createDone(request.requestId, reply));
   }
 
@@ -121,7 +127,7 @@ export class NodeService {
     const { caller } = context;
     if (caller.isEncrypted || access.policy.isAuthEnabled || request.type === "ChangeAccess") {
       if (router.servesHere(request.type)) access.audit.accepted(request, caller);
-      router.handle(request, this.#guarded(request.type, caller, reply), context);
+      router.handle(request, this.#withAuditAndRedaction(request.type, caller, reply), context);
     } else {
       router.handle(request, reply, context);
     }
@@ -187,7 +193,7 @@ export class NodeService {
    * Wraps `reply` to audit refusals, and to reduce a status that the caller may not see in full.
    * Separate from `handle`, so that the closure does not retain the request.
    */
-  #guarded(type: UnaryRequest["type"], caller: Caller, reply: Reply): Reply {
+  #withAuditAndRedaction(type: UnaryRequest["type"], caller: Caller, reply: Reply): Reply {
     return (outgoing) => {
       const { policy, audit } = this.access;
       if (outgoing.type === "ErrorReply") audit.refused(type, caller, outgoing);

@@ -8,9 +8,12 @@ import type { RaftView } from "../raft/index.ts";
 import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { Disk } from "./disk/disk.ts";
 
-/** A member may take this long to apply a committed entry, or five election timeouts if longer. */
+/**
+ * A member counts as stuck if it takes longer than this to apply a committed entry. The limit is
+ * raised to five election timeouts if that is longer.
+ */
 const LIMIT_MIN_MS = 3000;
-const LIMIT_ELECTIONS = 5;
+const LIMIT_ELECTION_TIMEOUTS = 5;
 
 interface Dependencies extends Replica {
   readonly disk: Disk;
@@ -22,10 +25,11 @@ type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
 
 /**
  * Decides whether this member is stuck: it has not applied an entry that was committed some seconds
- * ago, whatever the cause. Its reads would hang and its watches would be silent, so the
- * front ends send their clients elsewhere until it has caught up.
+ * ago, whatever the cause. Its reads would hang and its watches would be silent, so the front ends
+ * send their clients elsewhere until it has caught up.
  *
- * A member that only lacks a leader is not stuck, because there may be no better one.
+ * A member that only lacks a leader is not stuck, because the other members may have no leader
+ * either.
  */
 export class ProgressMonitor implements DriverObserver {
   readonly #node: Dependencies;
@@ -46,7 +50,7 @@ export class ProgressMonitor implements DriverObserver {
     this.#node = node;
     this.#limitMs = Math.max(
       pacedMs(LIMIT_MIN_MS, node.config.slow),
-      LIMIT_ELECTIONS * node.identity.electionTimeoutMs,
+      LIMIT_ELECTION_TIMEOUTS * node.identity.electionTimeoutMs,
     );
   }
 

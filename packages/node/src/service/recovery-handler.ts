@@ -15,7 +15,10 @@ import { StorageError } from "../storage/index.ts";
 import type { Seal, SealStore } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 
-/** Only the terms above the commit index matter, and a node rarely has more than two of those. */
+/**
+ * How many runs of same-term entries at the end of the log are reported. Only the terms of
+ * uncommitted entries matter, and a node rarely has more than two such terms.
+ */
 const TERM_RUNS_MAX = 64;
 
 /** What a member needs in order to be sealed: durably stopped, with its log frozen for a recovery. */
@@ -36,17 +39,17 @@ export interface SealOptions {
  */
 export class RecoveryHandler {
   readonly #node: ServiceDependencies;
-  readonly #sealing: SealOptions | undefined;
+  readonly #sealOptions: SealOptions | undefined;
   #seal: Seal | null = null;
 
-  constructor(node: ServiceDependencies, sealing: SealOptions | undefined) {
-    this.#sealing = sealing;
+  constructor(node: ServiceDependencies, sealOptions: SealOptions | undefined) {
+    this.#sealOptions = sealOptions;
     this.#node = node;
   }
 
   handle({ requestId, step, plan }: RecoverRequest, caller: Caller): RecoverReply | Refusal {
     const { nodeId, storageLoss = null } = this.#node.status();
-    // Sealing would restart the node from its disk, where files are missing.
+    // Refuse if files are missing, because sealing would restart the node from its disk.
     if (storageLoss !== null) return conflict(`${nodeId} has lost its files; ${LOST_FILES_REMEDY}`);
     const refusal = step === "seal" && this.#seal === null ? this.#trySeal(plan, caller) : null;
     return refusal ?? { type: "RecoverReply", requestId, state: this.#state() };
@@ -60,7 +63,7 @@ export class RecoveryHandler {
       phase: status.retired ? "retired" : status.leaderId === status.nodeId ? "leader" : "member",
       log: this.#describeLog(status),
       connected: status.peers.filter(({ connected }) => connected).map(({ id }) => id),
-      plan: this.#sealing?.store.recoveredBy() ?? null,
+      plan: this.#sealOptions?.store.recoveredBy() ?? null,
       ...(typeof status.exclusion === "string" ? { isExcluded: true } : {}),
     };
   }
@@ -73,7 +76,7 @@ export class RecoveryHandler {
       incarnation,
       lastLogIndex,
       lastLogTerm,
-      name: this.#sealing?.name ?? nodeId,
+      name: this.#sealOptions?.name ?? nodeId,
       address,
       // Report the origin (the cluster's unique id) even if it is uncommitted here: the lost
       // members may have reported it to their clients.
@@ -92,7 +95,7 @@ export class RecoveryHandler {
 
   /** One synchronous step, so that the log cannot change between the check and the seal. */
   #trySeal(plan: RecoveryPlan | null, caller: Caller): Refusal | null {
-    const sealing = this.#sealing;
+    const sealOptions = this.#sealOptions;
     const { driver, security } = this.#node;
     const { isTlsRequired, isAuthEnabled } = security;
     if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
@@ -101,14 +104,16 @@ export class RecoveryHandler {
     const { log } = state;
     // A racing call has already finished this plan.
     if (state.plan?.id === plan.id) return null;
-    if (sealing === undefined) return conflict(`${log.id} was started without a way to restart`);
+    if (sealOptions === undefined) {
+      return conflict(`${log.id} was started without a way to restart`);
+    }
     const problem = checkSurvivor(log, plan) ?? this.#checkCanSeal(state, plan);
     if (problem !== null) return conflict(problem);
     const flags = { isTlsRequired, isAuthEnabled };
     const { clusterId } = this.#node.status();
     const seal = { clusterId, plan, log, folder: plan.id, flags, hold: this.#node.hold.rows };
     try {
-      sealing.store.seal(seal);
+      sealOptions.store.seal(seal);
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       return conflict(`${log.id} cannot be sealed: ${error.subject} ${error.verb}`);
@@ -119,7 +124,7 @@ export class RecoveryHandler {
       { plan: plan.id, lost: plan.lost, by: caller.address },
       `left its lineage at index ${log.lastLogIndex}: sealed by ${formatApplyCommand(plan)}`,
     );
-    sealing.onSealed();
+    sealOptions.onSealed();
     return null;
   }
 
@@ -133,8 +138,8 @@ export class RecoveryHandler {
 }
 
 /**
- * A sealed node knows no users, so any caller but the admin would lose access halfway through the
- * recovery.
+ * Only the admin may apply a recovery: a sealed node has no user database, so any other caller
+ * would lose access halfway through.
  */
 const NOT_ADMIN: Refusal = {
   code: "permissionDenied",

@@ -9,13 +9,13 @@ import type { Caller, CallerMemory, RequestContext } from "./request-context.ts"
 import { isEssential, traitsOf } from "./request-traits.ts";
 
 /**
- * A smaller reply needs no reservation: the memory already charged for its pending request roughly
- * covers it.
+ * A reply up to this size needs no reservation: the memory already charged for its pending request
+ * roughly covers it.
  */
 const SMALL_BYTES = 2048;
 /**
- * Rate limit on command replies that exceed their reservation, while unread replies fill a quarter
- * of the budget.
+ * The rate at which replies to application commands may use memory beyond their reservations. It
+ * applies only while unread replies fill at least a quarter of the memory budget.
  */
 const PACED_BYTES_PER_MS = 32 * 1024;
 
@@ -76,7 +76,8 @@ export class ReplyMemory {
     const reply = this.#createDone(allocation, done);
     if (bytes <= SMALL_BYTES) return serve(reply);
     const memory = this.#memoryOf(allocation);
-    // An estimate may be too high, so it alone never makes a request too large.
+    // Cap the reservation: the estimate may be too high, and must not by itself get the request
+    // refused as too large.
     allocation.reservedBytes = Math.min(bytes, memory.largestBytes / 2);
     let resume: (() => void) | null = null;
     const onReserved = (shortfall: Refusal | null): void => {
@@ -117,7 +118,7 @@ export class ReplyMemory {
     if (bytes <= SMALL_BYTES) return null;
     const memory = this.#memoryOf(allocation);
     // Unlike a transaction's reply, the reply to an application command cannot be rebuilt for a
-    // retry, so it is charged as essential.
+    // retry, so it is charged with the priority of an essential request.
     const isCommand = reply.type === "ApplyReply";
     const shortfall = memory.tryCharge("pending", bytes, allocation.isEssential || isCommand);
     if (shortfall === null) {
@@ -158,19 +159,22 @@ function close(account: Account): void {
 }
 
 function bytesOf(reply: ClientReply): number {
-  if (reply.type === "TxnReply") return bytesOfSteps(reply.answer?.responses ?? []);
+  if (reply.type === "TxnReply") return bytesOfResponses(reply.answer?.responses ?? []);
   if (reply.type === "ApplyReply") return reply.answer?.length ?? 0;
   if (reply.type !== "LeaseTimeToLiveReply") return 0;
   return reply.keys.reduce((sum, key) => sum + RECORD_BYTES / 2 + key.length, 0);
 }
 
-function bytesOfSteps(steps: readonly OperationAnswer[]): number {
+function bytesOfResponses(responses: readonly OperationAnswer[]): number {
   let bytes = 0;
-  for (const step of steps) {
-    if (step.kind === "txn") bytes += bytesOfSteps(step.responses);
-    else if (step.kind === "put") bytes += step.prevKv === null ? 0 : bytesOfRecord(step.prevKv);
-    else {
-      for (const kv of step.kind === "range" ? step.kvs : step.prevKvs) bytes += bytesOfRecord(kv);
+  for (const response of responses) {
+    if (response.kind === "txn") bytes += bytesOfResponses(response.responses);
+    else if (response.kind === "put") {
+      bytes += response.prevKv === null ? 0 : bytesOfRecord(response.prevKv);
+    } else {
+      for (const kv of response.kind === "range" ? response.kvs : response.prevKvs) {
+        bytes += bytesOfRecord(kv);
+      }
     }
   }
   return bytes;

@@ -13,7 +13,7 @@ export interface Caller {
   readonly isEncrypted: boolean;
   /** The authenticated identity. Whether that is still valid is checked for every request. */
   readonly principal: Principal | null;
-  /** The name in its certificate, if the caller is a node acting on its own behalf. */
+  /** The node name in the caller's certificate, if the caller is a node acting on its own behalf. */
   readonly node: string | null;
   /** The name of the member that vouches for `principal` and `address`, if the request is forwarded. */
   readonly via: string | null;
@@ -25,7 +25,7 @@ export type CallerMemory = Pick<Account, "reserve" | "tryCharge" | "release" | "
 export interface RequestContext {
   /** The sender of the request that is being handled. */
   readonly caller: Caller;
-  /** Whether its writes may share a log entry, and so an index, with other writes. */
+  /** Whether the caller's writes may share a log entry, and so a log index, with other writes. */
   readonly sharesEntries: boolean;
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
@@ -42,7 +42,10 @@ export interface RequestContext {
   onLineage(update: HistoryUpdate): void;
   /** Backpressure: calls `build` once the caller can accept the reply, or refuses `request` itself. */
   whenWritable(request: ClientRequest, build: () => void): void;
-  /** Calls `listener` once the caller has given up this waiting query, which may be at once. */
+  /**
+   * Calls `listener` when the caller cancels the waiting query `requestId`, or at once if it
+   * already has.
+   */
   onCancel?(requestId: RequestId, listener: () => void): void;
   /** Holds back the caller's later requests until the returned function is called, to keep their order. */
   hold(): () => void;

@@ -58,7 +58,7 @@ export class RequestRouter {
   readonly #leases: LeaseRequests;
   readonly #quota: StoreQuota;
   readonly #access: AccessRequests;
-  readonly #window: WriteWindow;
+  readonly #writeWindow: WriteWindow;
   readonly #workWindow: WorkWindow;
   /** The type makes a missing handler a compile error. */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
@@ -145,7 +145,7 @@ export class RequestRouter {
     const { config, clock, store } = node;
     this.#node = node;
     this.#quota = new StoreQuota(store, config.storeLimits, node.backups);
-    this.#window = new WriteWindow(node);
+    this.#writeWindow = new WriteWindow(node);
     this.#workWindow = new WorkWindow(node);
     this.#reads = new ReadRequests(node);
     this.#queries = new QueryRequests(node, this.#reads);
@@ -188,7 +188,7 @@ export class RequestRouter {
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
     this.#workWindow.release(context);
-    this.#window.release(context);
+    this.#writeWindow.release(context);
   }
 
   /** Calls `reply` once, now or later. */
@@ -198,9 +198,13 @@ export class RequestRouter {
     else this.#routeThrough(gates, request, reply, context);
   }
 
+  /**
+   * Routes a request while faults are injected: both the request and its reply pass through the
+   * fault filters in `gates`.
+   */
   #routeThrough(gates: Gates, request: UnaryRequest, reply: Reply, context: RequestContext): void {
-    const gated: Reply = (outgoing) => gates.meet("to", null, outgoing, reply);
-    gates.meet("from", null, request, (passed) => this.#route(passed, gated, context));
+    const gatedReply: Reply = (outgoing) => gates.intercept("to", null, outgoing, reply);
+    gates.intercept("from", null, request, (passed) => this.#route(passed, gatedReply, context));
   }
 
   #route(request: UnaryRequest, reply: Reply, context: RequestContext): void {
@@ -254,11 +258,11 @@ export class RequestRouter {
   }
 
   #read(request: GetRequest | RangeRequest, done: Done, context: RequestContext): void {
-    const counted: Done = (result) => {
+    const countAndReply: Done = (result) => {
       if ("type" in result) this.#node.telemetry.noteRead();
       done(result);
     };
-    this.#reads.read(request, counted, this.#whenReadable(request, done, context));
+    this.#reads.read(request, countAndReply, this.#whenReadable(request, done, context));
   }
 
   /**
@@ -282,8 +286,9 @@ export class RequestRouter {
     const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
-    else if (this.#window.tryPass(request, caller)) this.#propose(request, reply, context, caller);
-    else this.#writeThroughWindow(request, reply, context, caller);
+    else if (this.#writeWindow.tryPass(request, caller)) {
+      this.#propose(request, reply, context, caller);
+    } else this.#writeThroughWindow(request, reply, context, caller);
   }
 
   #writeThroughWorkWindow(
@@ -293,8 +298,8 @@ export class RequestRouter {
     context: RequestContext,
   ): void {
     const { caller } = context;
-    const propose = (admitted: WriteRequest, counted: Reply): void =>
-      this.#writeThroughWindow(admitted, counted, context, caller);
+    const propose = (admitted: WriteRequest, trackedReply: Reply): void =>
+      this.#writeThroughWindow(admitted, trackedReply, context, caller);
     this.#workWindow.add({ request, reply, propose }, work, context);
   }
 
@@ -305,12 +310,12 @@ export class RequestRouter {
     context: RequestContext,
     caller: Caller,
   ): void {
-    const propose = (admitted: WriteRequest, counted: Reply): void => {
+    const propose = (admitted: WriteRequest, trackedReply: Reply): void => {
       const refusal = this.#checkState(admitted.type);
-      if (refusal === null) this.#propose(admitted, counted, context, caller);
-      else counted(errorReply(this.#node, admitted.requestId, refusal));
+      if (refusal === null) this.#propose(admitted, trackedReply, context, caller);
+      else trackedReply(errorReply(this.#node, admitted.requestId, refusal));
     };
-    this.#window.add({ request, reply, propose, context }, caller);
+    this.#writeWindow.add({ request, reply, propose, context }, caller);
   }
 
   #checkQuota(request: WriteRequest): Refusal | null {

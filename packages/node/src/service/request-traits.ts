@@ -13,7 +13,7 @@ import { changesText, membersChangeText } from "./access/audit-text.ts";
  * file were measured.
  */
 const REQUEST_BYTES = 1024;
-/** The same for a read, with the timer of its wait for a revision. */
+/** The memory of a pending read, including the timer that it needs while it waits for a revision. */
 const READ_BYTES = 1792;
 /** A decoded compare or operation of a transaction. */
 const STEP_BYTES = 512;
@@ -21,15 +21,18 @@ const STEP_BYTES = 512;
 const LEASE_BYTES = 32;
 /** A lease's id in a reply, as a string in an array. */
 const LEASE_ID_BYTES = 64;
-/** For replies whose size would take as long to find as to build. The real size is charged later. */
+/**
+ * The assumed size of a reply that would take as long to estimate as to build. The real size is
+ * charged later.
+ */
 const UNKNOWN_BYTES = 256 * 1024;
 
 type Condition<Request> = boolean | ((request: Request) => boolean);
 type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
 
 /**
- * The properties of one request type. `Copy` is a separate type parameter, so that the shared
- * defaults below fit every request.
+ * The properties of one request type. `Copy`, the result type of `withOwnKeys`, is a separate type
+ * parameter so that the shared defaults below are assignable to every request type.
  */
 interface Traits<Request, Copy = Request> {
   /**
@@ -69,8 +72,8 @@ interface Traits<Request, Copy = Request> {
   /** It may visit many keys, however small its reply is. */
   readonly isScan: Condition<Request>;
   /**
-   * The reply takes so long to build that it uses up the reply budget of a whole event loop
-   * iteration.
+   * Whether the reply is slow to build. One such reply uses up an event loop iteration's budget for
+   * building replies.
    */
   readonly isSlow: boolean;
   /**
@@ -113,7 +116,8 @@ const LARGE_READ: SharedTraits = { ...READ, replyBytes: () => UNKNOWN_BYTES };
 const LEASE_READ: SharedTraits = { ...READ, usesLeadersStore: true, reservesReply: "ifForwarded" };
 const WRITE: SharedTraits = { ...CONTROL, usesLeadersStore: true };
 
-const withFrame = (_request: unknown, bodyBytes: number): number => REQUEST_BYTES + bodyBytes;
+const pendingBytesWithFrame = (_request: unknown, bodyBytes: number): number =>
+  REQUEST_BYTES + bodyBytes;
 
 const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<Request> } = {
   Get: {
@@ -150,7 +154,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   Put: {
     ...WRITE,
     action: ({ key, value, ifRevision }) => ({ kind: "put", key, value, ifRevision }),
-    pendingBytes: withFrame,
+    pendingBytes: pendingBytesWithFrame,
     addedBytes: ({ key, value }) => key.length + value.length,
     growsStore: true,
   },
@@ -158,7 +162,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...WRITE,
     action: ({ key, ifRevision }) => ({ kind: "delete", key, ifRevision }),
     isEssential: true,
-    pendingBytes: withFrame,
+    pendingBytes: pendingBytesWithFrame,
   },
   Txn: {
     ...WRITE,
@@ -182,7 +186,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   },
   Apply: {
     ...CONTROL,
-    pendingBytes: withFrame,
+    pendingBytes: pendingBytesWithFrame,
     replyBytes: (_request, store) => store.applicationCost.replyBytes,
     work: (_request, _estimate, store) => store.applicationCost.commandWork,
     reservesReply: "always",
@@ -243,10 +247,14 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     carriesPassword: ({ changes }) =>
       changes.some((change) => "password" in change && change.password !== null),
     auditDetail: ({ changes }) => changesText(changes),
-    pendingBytes: withFrame,
+    pendingBytes: pendingBytesWithFrame,
   },
 
-  ChangeMembers: { ...CONTROL, auditDetail: membersChangeText, pendingBytes: withFrame },
+  ChangeMembers: {
+    ...CONTROL,
+    auditDetail: membersChangeText,
+    pendingBytes: pendingBytesWithFrame,
+  },
   MoveLeader: { ...CONTROL, auditDetail: ({ target }) => `to ${target ?? "any voter"}` },
   FinishUpgrade: { ...CONTROL, auditDetail: ({ dryRun }) => (dryRun ? "dry run" : null) },
   Found: { ...CONTROL, audit: "folded" },
@@ -273,7 +281,10 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
  * directly, so that V8 can inline what would otherwise be a lookup and an indirect call.
  */
 
-/** The row's functions take only requests of this type, which TypeScript cannot check. */
+/**
+ * The traits of a request type. Call their functions only with requests of that type: TypeScript
+ * cannot check this.
+ */
 export function traitsOf(type: ClientRequest["type"]): Traits<ClientRequest> {
   const row = type === "Put" ? TRAITS.Put : type === "Get" ? TRAITS.Get : TRAITS[type];
   return row as Traits<ClientRequest>;
@@ -302,21 +313,21 @@ export function addedBytes(request: ClientRequest): number {
 }
 
 export function carriesPassword(request: ClientRequest): boolean {
-  return holds(traitsOf(request.type).carriesPassword, request);
+  return evaluateCondition(traitsOf(request.type).carriesPassword, request);
 }
 
 export function isEssential(request: ClientRequest): boolean {
-  return holds(traitsOf(request.type).isEssential, request);
+  return evaluateCondition(traitsOf(request.type).isEssential, request);
 }
 
 export function isScan(request: ClientRequest): boolean {
-  return holds(traitsOf(request.type).isScan, request);
+  return evaluateCondition(traitsOf(request.type).isScan, request);
 }
 
 export function growsStore(request: ClientRequest): boolean {
-  return holds(traitsOf(request.type).growsStore, request);
+  return evaluateCondition(traitsOf(request.type).growsStore, request);
 }
 
-function holds(condition: Condition<ClientRequest>, request: ClientRequest): boolean {
+function evaluateCondition(condition: Condition<ClientRequest>, request: ClientRequest): boolean {
   return typeof condition === "boolean" ? condition : condition(request);
 }

@@ -10,8 +10,8 @@ const JOBS_PER_TURN_MAX = 512;
 
 /**
  * Spreads work over event loop iterations (turns). Callers report their work with `charge`. Once a
- * turn's budget is spent, they queue their jobs, which run round-robin by owner. Nothing is
- * scheduled before then, so light work costs only an addition.
+ * turn's budget is spent, they queue their jobs, which run round-robin by owner. Until then nothing
+ * is scheduled, so under light load the only overhead is updating a counter.
  */
 export class TurnQueue {
   readonly #jobs: FairQueue<() => void>;
@@ -22,8 +22,9 @@ export class TurnQueue {
   }
 
   /**
-   * Whether more work may be done now. A job that has waited gets twice the budget, because it may
-   * pass through a connection's queue, and would otherwise always find the budget spent.
+   * Whether more work may be done in this turn. A job that has already waited gets twice the
+   * budget: after leaving this queue it may wait in its connection's queue too, and would otherwise
+   * always find that other jobs have spent the budget.
    */
   hasBudget(hasWaited = false): boolean {
     return this.#work < (hasWaited ? 2 * TURN_WORK : TURN_WORK);

@@ -62,8 +62,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       return await openOnce(directory, options);
     } catch (error) {
       if (!(error instanceof StorageError && error.code === "locked")) throw error;
-      // Two concurrent opens can each hold the read lock that blocks the other. Both fail, and then
-      // neither creates the lock socket.
+      // Retry if no process is listening on the lock socket. Two concurrent opens can each hold a
+      // read lock that blocks the other, and then both fail.
       const isLast = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
       if (isLast) throw await lockedError(directory);
       await sleep(randomInt(LOCK_RETRY_MAX_MS));
@@ -72,7 +72,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
 }
 
 /**
- * The id of the node whose data is in `directory`, without reading its log or counting a start.
+ * The id of the node whose data is in `directory`. This neither reads the log nor increments the
+ * boot number.
  *
  * @throws StorageError as {@link openStorage}.
  */
@@ -135,31 +136,32 @@ async function readDirectory(
     (point) => void snapshot.open(point),
     (bytes) => listener.onLogRead(bytes),
   );
-  const read = await reading.catch(async (error: unknown) => {
+  const databaseContents = await reading.catch(async (error: unknown) => {
     await snapshot.close();
     throw error;
   });
-  const point = read.recovered.snapshot;
+  const point = databaseContents.recovered.snapshot;
   const current = await snapshot.open(point);
   try {
-    // Reading can take minutes, and the next step deletes the snapshots that the log does not name.
+    // Verify that the path still leads to the same directory: reading can take minutes, and the
+    // next step deletes the snapshots that the log does not refer to.
     guard.check();
   } catch (error) {
     await snapshot.close();
     throw error;
   }
   const snapshots = await findSnapshots(folder, point, current);
-  return { ...read, guard, snapshotsFolder: folder, snapshots };
+  return { ...databaseContents, guard, snapshotsFolder: folder, snapshots };
 }
 
-type ReadDatabase = Omit<OpenedDirectory, "guard" | "snapshots" | "snapshotsFolder">;
+type DatabaseContents = Omit<OpenedDirectory, "guard" | "snapshots" | "snapshotsFolder">;
 
 function readDatabase(
   worker: Worker,
   onSnapshot: (point: SnapshotPoint) => void,
   onBytes: (bytes: number) => void,
-): Promise<ReadDatabase> {
-  const { promise, resolve: fulfil, reject } = Promise.withResolvers<ReadDatabase>();
+): Promise<DatabaseContents> {
+  const { promise, resolve: fulfil, reject } = Promise.withResolvers<DatabaseContents>();
   const entries: LogEntry[] = [];
   let bytes = 0;
   const onExit = (): void =>
@@ -176,7 +178,8 @@ function readDatabase(
       onBytes(Infinity);
       const { identity, addresses, peers, warning, ...contents } = report.contents;
       const { hardState, snapshot, beforeFirst, voteFloor } = contents;
-      // If an entry covered by the snapshot was damaged, the entries before it were sent too.
+      // Drop entries before the start of the log. The thread sends some if it then finds a damaged
+      // entry that the snapshot covers.
       const log = entries.filter(({ index }) => index > beforeFirst.index);
       const recovered = { hardState, entries: log, snapshot, beforeFirst, voteFloor };
       fulfil({ identity, addresses, peers, warning, recovered, sizeBytes: report.sizeBytes });

@@ -1,11 +1,12 @@
 /*
- * The folder `recovery` of a data directory. One file in it says how far a recovery has come, and each
- * step ends by renaming that file, so a start can finish whatever a crash interrupted:
+ * The folder `recovery` of a data directory. One file in it says how far `quorate recover` has
+ * come. Each step ends by renaming that file, so the next start can finish whatever a crash
+ * interrupted:
  *
- *   sealing.json    the member has stopped, and its files are being moved into `recovery/PLAN`
- *   sealed.json     they have been moved, and the rest of the directory is a waiting node's
- *   unsealing.json  the recovery was cancelled, and they are being moved back
- *   recovered.json  the directory is a member's again, of the new lineage
+ * - sealing.json: the member has stopped, and its files are being moved into `recovery/PLAN`.
+ * - sealed.json: the files have been moved, and the node waits without data.
+ * - unsealing.json: the recovery was cancelled, and the files are being moved back.
+ * - recovered.json: the node is a member of the recovered cluster.
  */
 import * as fs from "node:fs";
 import { open } from "node:fs/promises";
@@ -92,7 +93,7 @@ export class SealedDirectory implements SealedData {
   private constructor(directory: string, seal: Seal) {
     this.#directory = directory;
     this.#guard = new DirectoryGuard(directory);
-    this.#folder = keptFolder(directory, seal);
+    this.#folder = oldDataFolder(directory, seal);
     this.#seal = seal;
   }
 
@@ -154,10 +155,12 @@ export class SealedDirectory implements SealedData {
 
   snapshotTimeMs(): number {
     const folder = join(this.#folder, SNAPSHOTS_FOLDER);
-    const all = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
+    const fileNames = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
     // Ignore partly received snapshots, which are newer than anything that this node has applied.
-    const names = all.filter((name) => name.endsWith(".snap"));
-    return Math.ceil(Math.max(0, ...names.map((name) => fs.statSync(join(folder, name)).mtimeMs)));
+    const snapshotNames = fileNames.filter((name) => name.endsWith(".snap"));
+    return Math.ceil(
+      Math.max(0, ...snapshotNames.map((name) => fs.statSync(join(folder, name)).mtimeMs)),
+    );
   }
 
   copyBytes(): number | null {
@@ -186,20 +189,20 @@ export class SealedDirectory implements SealedData {
 function finishSealing(directory: string): void {
   const seal = read(directory, "sealing");
   if (seal === null) return;
-  const kept = keptFolder(directory, seal);
-  makeDurableFolder(kept);
-  moveMemberFiles(directory, kept);
+  const oldDataPath = oldDataFolder(directory, seal);
+  makeDurableFolder(oldDataPath);
+  moveMemberFiles(directory, oldDataPath);
   advance(directory, "sealing", "sealed");
 }
 
 function finishUnsealing(directory: string): void {
   const seal = read(directory, "unsealing");
   if (seal === null) return;
-  const kept = keptFolder(directory, seal);
+  const oldDataPath = oldDataFolder(directory, seal);
   removeWaitingRecord(directory);
-  if (fs.existsSync(kept)) moveMemberFiles(kept, directory);
+  if (fs.existsSync(oldDataPath)) moveMemberFiles(oldDataPath, directory);
   // This also deletes the backup copy, which will be outdated once the log grows again.
-  fs.rmSync(kept, { recursive: true, force: true });
+  fs.rmSync(oldDataPath, { recursive: true, force: true });
   syncFolder(join(directory, RECOVERY_FOLDER));
   fs.rmSync(pathOf(directory, "unsealing"));
   syncFolder(join(directory, RECOVERY_FOLDER));
@@ -223,7 +226,7 @@ function removeCopies(folder: string): void {
 }
 
 /** Where a sealed node keeps the files that it had as a member. */
-export function keptFolder(directory: string, { folder }: Seal): string {
+export function oldDataFolder(directory: string, { folder }: Seal): string {
   return join(directory, RECOVERY_FOLDER, folder);
 }
 

@@ -24,6 +24,7 @@ import type {
 import { DataVolume, type Volume } from "./volume.ts";
 
 interface PendingWrite {
+  /** The write's sequence number, by which the storage thread reports it as durable. */
   readonly ticket: number;
   readonly done: () => void;
 }
@@ -66,13 +67,14 @@ export class SqliteStorage implements Storage {
   readonly #requests: RequestSender;
   readonly #lock: DirectoryLock;
   readonly #onFailure: (error: Error) => void;
-  readonly #order: BatchOrder;
+  readonly #batchValidator: BatchOrder;
   readonly #pending: PendingWrite[] = [];
   #ticket = 0;
   #requiredLevel: number;
   #sizeBytes: number;
   #isFull = false;
   #shortage: Shortage | null = null;
+  /** Describes a file that was deleted, replaced or hidden and cannot be repaired, or null. */
   #loss: string | null = null;
   #onLost: ((loss: string) => void) | null = null;
   #snapshotLoss: string | null = null;
@@ -95,7 +97,7 @@ export class SqliteStorage implements Storage {
     this.#addresses = new Map(opened.addresses);
     this.#peers = new Map(opened.peers);
     this.#sizeBytes = opened.sizeBytes;
-    this.#order = new BatchOrder(opened.recovered);
+    this.#batchValidator = new BatchOrder(opened.recovered);
     this.#worker = worker;
     this.#requests = new RequestSender(worker, memory);
     this.#lock = lock;
@@ -145,7 +147,7 @@ export class SqliteStorage implements Storage {
   persist(batch: PersistBatch, done: () => void): void {
     const point = batch.snapshot?.point;
     assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
-    this.#order.check(batch);
+    this.#batchValidator.check(batch);
     if (this.#loss !== null) return;
     const isIdle = this.#state === "open" && this.#pending.length === 0;
     const ticket = this.#nextTicket(() => {

@@ -39,7 +39,10 @@ export interface VolumeSpace {
 export interface Volume {
   /** Yields null if no file system reports its size. */
   measure(done: (space: VolumeSpace | null) => void): void;
-  /** Begins to free the log's unused pages, old and lost snapshots, and a partial one that nobody is sending. */
+  /**
+   * Begins to free disk space: the log's unused pages, replaced or lost snapshot files, and a
+   * partly received snapshot whose transfer has stopped.
+   */
   reclaim(): void;
   /**
    * Begins to create (`isHeld`) or delete a reserve file of {@link RESERVE_BYTES} on each file
@@ -57,7 +60,7 @@ export class DataVolume implements Volume {
    * Whether the reserve file exists. Null (unknown) at first, because an earlier process may have
    * left it.
    */
-  #isHeld: boolean | null = null;
+  #hasReserve: boolean | null = null;
   #isChanging = false;
 
   constructor(
@@ -74,9 +77,9 @@ export class DataVolume implements Volume {
 
   measure(done: (space: VolumeSpace | null) => void): void {
     const measure = async (): Promise<VolumeSpace | null> => {
-      const before = this.#snapshots.transientBytes;
+      const transientBytesBefore = this.#snapshots.transientBytes;
       const space = await this.#measureSpace();
-      const transientBytes = Math.max(before, this.#snapshots.transientBytes);
+      const transientBytes = Math.max(transientBytesBefore, this.#snapshots.transientBytes);
       return space === null ? null : { ...space, transientBytes };
     };
     this.#disk.run("measuring the free space", measure, done);
@@ -90,8 +93,8 @@ export class DataVolume implements Volume {
   }
 
   setReserve(isHeld: boolean): void {
-    if (this.#isChanging || isHeld === this.#isHeld) return;
-    this.#isHeld = isHeld;
+    if (this.#isChanging || isHeld === this.#hasReserve) return;
+    this.#hasReserve = isHeld;
     this.#isChanging = true;
     const path = this.#disk.path(RESERVE_FILE);
     const logPath = join(this.#directory, LOG_RESERVE_FILE);
@@ -110,7 +113,7 @@ export class DataVolume implements Volume {
 
   /** The reserve may have been deleted, so the next {@link setReserve} must not rely on it. */
   forgetReserve(): void {
-    this.#isHeld = null;
+    this.#hasReserve = null;
   }
 
   async #measureSpace(): Promise<Omit<VolumeSpace, "transientBytes"> | null> {
@@ -126,7 +129,7 @@ export class DataVolume implements Volume {
   }
 
   async #fill(path: string): Promise<void> {
-    // Zeros would take no space on a file system that compresses.
+    // Write random bytes, because zeros would take no space on a file system that compresses.
     const block = randomBytes(RESERVE_STEP_BYTES);
     const handle = await this.#disk.create(path);
     try {

@@ -8,7 +8,10 @@ import { assert } from "../raft/index.ts";
 export interface SavedCheckpoint {
   readonly image: CoreImage;
   readonly terms: readonly TermRun[];
-  /** The content of each entry as a 32-bit integer, little-endian; deflated, in base64. */
+  /**
+   * One little-endian 32-bit integer per entry, which encodes its kind and length (see
+   * `contentOf`). The array is deflated and base64-encoded.
+   */
   readonly contents: string;
   readonly configurations: readonly (readonly [LogIndex, string])[];
 }
@@ -23,29 +26,34 @@ export class Checkpoint {
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
   /**
-   * Reuses the data of the previous checkpoint, `before`, for the entries that were committed then,
-   * because a log may have millions.
+   * Copies the data of already committed entries from the `previous` checkpoint instead of reading
+   * them again, because a log may have millions of entries.
    */
-  constructor(core: RaftCore, before: Checkpoint | null) {
-    const { firstLogIndex: first, lastLogIndex, commitIndex } = core.view();
+  constructor(core: RaftCore, previous: Checkpoint | null) {
+    const { firstLogIndex: firstIndex, lastLogIndex, commitIndex } = core.view();
     this.#image = JSON.stringify(core.image());
     this.#terms = core.termRuns(Number.MAX_SAFE_INTEGER);
-    this.#firstIndex = first;
+    this.#firstIndex = firstIndex;
     this.#commitIndex = commitIndex;
-    this.#contents = new Int32Array(lastLogIndex + 1 - first);
-    let index = first;
-    if (before !== null && before.#commitIndex >= first) {
-      index = before.#commitIndex + 1;
+    this.#contents = new Int32Array(lastLogIndex + 1 - firstIndex);
+    let index = firstIndex;
+    if (previous !== null && previous.#commitIndex >= firstIndex) {
+      index = previous.#commitIndex + 1;
       this.#contents.set(
-        before.#contents.subarray(first - before.#firstIndex, index - before.#firstIndex),
+        previous.#contents.subarray(
+          firstIndex - previous.#firstIndex,
+          index - previous.#firstIndex,
+        ),
       );
-      this.#configurations = before.#configurations.filter(([at]) => at >= first && at < index);
+      this.#configurations = previous.#configurations.filter(
+        ([at]) => at >= firstIndex && at < index,
+      );
     }
     for (; index <= lastLogIndex; index += 1) {
       const entry = core.entryAt(index);
       assert(entry !== null, `entry ${index} is missing`);
       const content = contentOf(entry);
-      if (typeof content === "number") this.#contents[index - first] = content;
+      if (typeof content === "number") this.#contents[index - firstIndex] = content;
       else this.#configurations.push([index, content]);
     }
   }
@@ -64,7 +72,7 @@ export class Checkpoint {
   }
 }
 
-/** The log of a checkpoint, with zero bytes in place of its commands. */
+/** Rebuilds the log of a checkpoint. Commands were not recorded, so their data is filled with zeros. */
 export function decodeCheckpointLog(saved: SavedCheckpoint): LogEntry[] {
   const maxOutputLength = saved.terms.reduce((bytes, { count }) => bytes + 4 * count, 1);
   const contents = inflateSync(Buffer.from(saved.contents, "base64"), { maxOutputLength });

@@ -51,11 +51,8 @@ const PAGE_CELLS = 16 * 1024;
  * and compressing it would delay heartbeats.
  */
 const SENT_ENTRIES_MAX = 1_000_000;
-const TICKS_BETWEEN_TIMES = 10;
-/**
- * An election is assumed to extend this fraction of a segment before and after the start of its
- * term.
- */
+const TICKS_BETWEEN_TIMESTAMPS = 10;
+/** How much of the trace is kept before and after the last election, as a fraction of a segment. */
 const ELECTION_SHARE = 1 / 8;
 
 /**
@@ -92,7 +89,7 @@ export class NodeTrace implements TraceSink {
   }
 
   beforeTick(): void {
-    if (this.#ticks % TICKS_BETWEEN_TIMES === 0) this.#writeTime(this.#options.wallMs());
+    if (this.#ticks % TICKS_BETWEEN_TIMESTAMPS === 0) this.#writeTime(this.#options.wallMs());
     this.#ticks += 1;
   }
 
@@ -107,9 +104,9 @@ export class NodeTrace implements TraceSink {
   }
 
   /**
-   * Records a snapshot chunk, which the driver sends and is therefore no output of the core. It is
-   * appended to a `time` row, because the trace readers of released versions ignore extra cells but
-   * reject a new kind of row.
+   * Records that a snapshot chunk was sent. The driver sends chunks, so they do not appear among
+   * the core's outputs. The chunk is appended to a `time` row, because the trace readers of
+   * released versions ignore extra cells but reject a new kind of row.
    */
   chunkSent(to: NodeId, message: InstallSnapshot): void {
     this.cells.push("time", this.#options.wallMs(), to);
@@ -136,24 +133,24 @@ export class NodeTrace implements TraceSink {
    * unknown. `bootId` may also be that of {@link FROM_ELECTION} or {@link FROM_LATEST}.
    */
   page(bootId: string | null, position: number): TracePage {
-    const known = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;
-    const segment = known ?? this.#firstSegment(bootId);
+    const resumedSegment = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;
+    const segment = resumedSegment ?? this.#firstSegment(bootId);
     assert(segment !== undefined, "the trace was read before its core was created");
     const { start, checkpoint, cells } = segment;
-    const from = known === undefined ? 0 : position - start;
+    const from = resumedSegment === undefined ? 0 : position - start;
     let to = Math.min(from + PAGE_CELLS, cells.length);
     while (!beginsInput(cells, to)) to += 1;
     const line: TraceLine = {
       kind: "trace",
       version: TRACE_VERSION,
       nodeId: this.#options.nodeId,
-      ...(known === undefined ? { checkpoint: checkpoint.toJSON() } : {}),
+      ...(resumedSegment === undefined ? { checkpoint: checkpoint.toJSON() } : {}),
       rows: rowsOf(cells.slice(from, to)),
     };
     return {
       bootId: this.#options.bootId,
       position: start + to,
-      isFresh: known === undefined,
+      isFresh: resumedSegment === undefined,
       hasMore: cells !== this.cells || to < cells.length,
       line: Buffer.from(`${JSON.stringify(line)}\n`),
     };
@@ -181,7 +178,7 @@ export class NodeTrace implements TraceSink {
 
   #firstSegment(bootId: string | null): Segment | undefined {
     if (bootId === FROM_ELECTION.bootId) {
-      return this.#pinned[0] ?? this.#segments.find((one) => this.#holdsElection(one));
+      return this.#pinned[0] ?? this.#segments.find((segment) => this.#holdsElection(segment));
     }
     const from = bootId === FROM_LATEST.bootId ? this.#end - PAGE_CELLS : 0;
     return this.#segments.findLast(({ start }) => start <= from) ?? this.#segments[0];
@@ -193,7 +190,10 @@ export class NodeTrace implements TraceSink {
     return start <= position + margin && position - margin <= start + cells.length;
   }
 
-  /** The end of a closed segment counts as the start of the next, which may have been evicted. */
+  /**
+   * The segment that contains `position`, if it is still in memory. The end of a closed segment
+   * counts as the start of the next, which may have been evicted.
+   */
   #segmentAt(position: number): Segment | undefined {
     return [...this.#pinned, ...this.#segments].findLast(
       ({ start, cells }) =>

@@ -44,9 +44,9 @@ export class TracedCore extends RaftCore {
     ...[config, recovered, random, codec]: ConstructorParameters<typeof RaftCore>
   ) {
     const below = (exclusiveMax: number): number => {
-      const drawn = random.below(exclusiveMax);
-      sink.cells.push("dice", drawn, END);
-      return drawn;
+      const randomValue = random.below(exclusiveMax);
+      sink.cells.push("dice", randomValue, END);
+      return randomValue;
     };
     super(config, recovered, { below }, codec);
     this.#sink = sink;
@@ -59,8 +59,9 @@ export class TracedCore extends RaftCore {
   }
 
   /**
-   * Records ticks that an idle node slept through. They get no timestamps, because a trace reader
-   * would take those for the times at which the ticks were due.
+   * Records, after the fact, the ticks that an idle node slept through. They get no timestamps,
+   * because a trace reader would mistake the time of recording for the time at which each tick was
+   * due.
    */
   override passQuietTicks(count: number): void {
     this.#isCatchingUp = true;
@@ -165,9 +166,9 @@ export class TracedCore extends RaftCore {
   /** This counts as an input, because a leader builds its messages when it is polled. */
   override hasOutput(): boolean {
     this.#sink.cells.push("hasOutput", END);
-    const has = super.hasOutput();
-    if (!has) this.#onOutputDrained();
-    return has;
+    const hasOutput = super.hasOutput();
+    if (!hasOutput) this.#onOutputDrained();
+    return hasOutput;
   }
 
   override takeOutput(): Output {
@@ -244,11 +245,12 @@ function writeOutput(cells: Cells, output: Output): void {
 
 function writeBatch(cells: Cells, batch: PersistBatch): void {
   const { sequence, hardState, snapshot, clearsVoteFloor } = batch;
-  const isPlain = hardState === null && snapshot === undefined && clearsVoteFloor === undefined;
+  const hasOnlyEntries =
+    hardState === null && snapshot === undefined && clearsVoteFloor === undefined;
   cells.push(
     "store",
     sequence,
-    isPlain ? null : JSON.stringify({ hardState, snapshot, clearsVoteFloor }),
+    hasOnlyEntries ? null : JSON.stringify({ hardState, snapshot, clearsVoteFloor }),
   );
   writeEntries(cells, batch.entries);
 }

@@ -17,7 +17,7 @@ export class AddressCandidates {
   #known: PeerAddresses;
   #advertised: string | null = null;
   /** Where the peer last completed a handshake. */
-  #reached: string | null = null;
+  #lastReachedAddress: string | null = null;
   /** The most recently learned or verified address. */
   #newest: string | null;
   /**
@@ -37,13 +37,13 @@ export class AddressCandidates {
 
   /** The address to dial next; null if none is known. */
   get next(): string | null {
-    const all = this.#all();
-    return all.find((address) => !this.#failed.has(address)) ?? all[0] ?? null;
+    const addresses = this.#addressesByPriority();
+    return addresses.find((address) => !this.#failed.has(address)) ?? addresses[0] ?? null;
   }
 
   /** Whether a closed port at `address` means that the peer's process has exited. */
   isPrimary(address: string): boolean {
-    return address === (this.#reached ?? this.preferred);
+    return address === (this.#lastReachedAddress ?? this.preferred);
   }
 
   /** Returns whether the address in the configuration has changed. */
@@ -57,7 +57,7 @@ export class AddressCandidates {
   /** Records the address that the peer advertises. Returns whether it is a new candidate. */
   markAdvertised(address: string): boolean {
     if (address === this.#advertised) return false;
-    const isNew = !this.#all().includes(address);
+    const isNew = !this.#addressesByPriority().includes(address);
     this.#advertised = address;
     this.#tryFirst(address);
     return isNew;
@@ -65,7 +65,7 @@ export class AddressCandidates {
 
   /** Records a successful handshake at `address`. */
   markReached(address: string): void {
-    this.#reached = address;
+    this.#lastReachedAddress = address;
     this.#tryFirst(address);
   }
 
@@ -74,7 +74,7 @@ export class AddressCandidates {
    */
   markFailed(address: string): boolean {
     this.#failed.add(address);
-    if (this.#all().some((one) => !this.#failed.has(one))) return false;
+    if (this.#addressesByPriority().some((candidate) => !this.#failed.has(candidate))) return false;
     this.#failed.clear();
     return true;
   }
@@ -84,9 +84,15 @@ export class AddressCandidates {
     this.#failed.clear();
   }
 
-  #all(): string[] {
+  #addressesByPriority(): string[] {
     const { configured, startup } = this.#known;
-    const all = [this.#newest, this.#reached, configured, this.#advertised, startup];
-    return [...new Set(all.filter((address) => address !== null))];
+    const addresses = [
+      this.#newest,
+      this.#lastReachedAddress,
+      configured,
+      this.#advertised,
+      startup,
+    ];
+    return [...new Set(addresses.filter((address) => address !== null))];
   }
 }

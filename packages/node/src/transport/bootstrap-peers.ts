@@ -1,6 +1,9 @@
 import type { Founder, Hello, HelloRefused, Incarnation, NodeId } from "@quorate/wire";
 
-/** This many fit in a Hello, even with ids of the maximum length. */
+/**
+ * The maximum number of nodes tracked. This many fit in a Hello, even with ids of the maximum
+ * length.
+ */
 const KNOWN_PEERS_MAX = 24;
 
 /**
@@ -39,30 +42,35 @@ export class BootstrapPeers {
    */
   check(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { from, acquaintances = [] } = hello;
-    const other = acquaintances.find(({ id, incarnation }) => this.#conflicts(id, incarnation));
-    if (other === undefined) return null;
+    const conflictingNode = acquaintances.find(({ id, incarnation }) =>
+      this.#conflicts(id, incarnation),
+    );
+    if (conflictingNode === undefined) return null;
     const correction = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
-    // If the conflict is about one of these two nodes, that node may instead have been wiped.
-    const next = isAtMemberAddress
-      ? `quorate member replace ${other.id}`
+    // If the conflicting id is this node's or the sender's, the cause may be a wiped data directory
+    // instead of a wrong address.
+    const nextStep = isAtMemberAddress
+      ? `quorate member replace ${conflictingNode.id}`
       : "see docs/guides/troubleshooting.md";
-    const wipedHint = `if they are correct, ${other.id} has lost its data: ${next}`;
+    const wipedHint = `if they are correct, ${conflictingNode.id} has lost its data: ${nextStep}`;
     return {
       type: "HelloRefused",
       code: "otherHistory",
-      message: `${from} belongs to another cluster: it knows a different node named ${other.id}`,
-      remedy: [from, this.#self].includes(other.id) ? `${correction}; ${wipedHint}` : correction,
+      message: `${from} belongs to another cluster: it knows a different node named ${conflictingNode.id}`,
+      remedy: [from, this.#self].includes(conflictingNode.id)
+        ? `${correction}; ${wipedHint}`
+        : correction,
     };
   }
 
   /** Adds the nodes known to the sender of `hello`, which belongs to this cluster. */
   learn({ acquaintances = [] }: Hello): void {
-    const before = this.#known.size;
+    const sizeBefore = this.#known.size;
     for (const { id, incarnation } of acquaintances) {
       if (this.#known.size === KNOWN_PEERS_MAX) break;
       if (!this.#known.has(id)) this.#known.set(id, incarnation);
     }
-    if (this.#known.size > before) this.#onNew();
+    if (this.#known.size > sizeBefore) this.#onNew();
   }
 
   #conflicts(id: NodeId, incarnation: Incarnation): boolean {

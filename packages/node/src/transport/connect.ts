@@ -2,7 +2,7 @@
 import { QuorateClient, type QuorateClientOptions } from "@quorate/client/lib";
 import { type ConnectionSetup, Dialer } from "@quorate/wire/net";
 
-/** For `PortSecurity`, whose dialer serves peer links, probes and forwarded requests. */
+/** Creates the dialer that `PortSecurity` uses for peer links, probes and forwarded requests. */
 export function createDialer(setup: ConnectionSetup): Dialer {
   return new Dialer(setup);
 }

@@ -28,8 +28,8 @@ export function excludesDialer({ code, isCopy }: HelloRefused): boolean {
 }
 
 /**
- * Whether the refusing node has itself withdrawn from Raft as a copy. Such a refusal says nothing
- * about the dialing node.
+ * Whether the refusing node has withdrawn from Raft because it runs on a copied data directory
+ * itself. Such a refusal says nothing about the dialing node.
  */
 export function isFromCopy({ code, isCopy }: HelloRefused): boolean {
   return isCopy === true && code === "wrongNode";

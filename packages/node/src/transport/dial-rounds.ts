@@ -15,7 +15,7 @@ export class DialRounds {
   readonly #limits: PeerLinkLimits;
   readonly #random: Random;
   /** Failed rounds since the peer was last seen alive. */
-  #count = 0;
+  #failedRounds = 0;
   /** Whether a failure in this round may be transient. */
   #isTransient = false;
   #refusal: HelloRefused | null = null;
@@ -29,13 +29,14 @@ export class DialRounds {
   failed(refusal: HelloRefused | null): void {
     this.#isTransient ||= refusal === null || refusal.code === "tooManyConnections";
     // A rejection by the peer itself is more informative than one by another node at its address.
-    const isBetter = refusal !== null && (this.#refusal === null || refusal.code !== "wrongNode");
-    if (isBetter) this.#refusal = refusal;
+    const isMoreInformative =
+      refusal !== null && (this.#refusal === null || refusal.code !== "wrongNode");
+    if (isMoreInformative) this.#refusal = refusal;
   }
 
   /** Ends the round, after every address has failed. */
   end(): RoundEnd {
-    this.#count += 1;
+    this.#failedRounds += 1;
     const pauseMs = this.#isTransient ? this.#backoffMs() : this.#limits.refusedPauseMs;
     const refusal = this.#refusal;
     this.#clearRound();
@@ -44,7 +45,7 @@ export class DialRounds {
 
   /** Resets the backoff, because the peer was seen alive. */
   restart(): void {
-    this.#count = 0;
+    this.#failedRounds = 0;
     this.#clearRound();
   }
 
@@ -56,7 +57,7 @@ export class DialRounds {
   /** Exponential backoff, reduced by a random jitter of up to half. */
   #backoffMs(): number {
     const { backoffMinMs, backoffMaxMs } = this.#limits;
-    const doublings = Math.min(this.#count - 1, 20);
+    const doublings = Math.min(this.#failedRounds - 1, 20);
     const fullMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** doublings);
     return fullMs - this.#random.below(Math.floor(fullMs / 2) + 1);
   }

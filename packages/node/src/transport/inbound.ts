@@ -50,9 +50,9 @@ export class Inbound {
   }
 
   /**
-   * Counts a round of dials in which `id` was not reached. Returns true, once per connection, if a
-   * connection from `id` was open during the whole round, which points to a wrong address. The
-   * first failure proves nothing: its dial may have begun before a partition healed.
+   * Counts a round of dials in which `id` was not reached. Returns true at the second such round
+   * during one inbound connection from `id`: the peer is up, so our address for it is probably
+   * wrong. The first round proves nothing, because it may have begun before a partition healed.
    */
   noteMissed(id: NodeId): boolean {
     const counts = this.of(id).map((connection) => {

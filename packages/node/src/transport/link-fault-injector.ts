@@ -54,7 +54,7 @@ export class LinkFaultInjector {
   /** Delivers the messages delayed by the old rules, or drops them if their link is now cut. */
   release(): void {
     const nowMs = this.#clock.nowMs();
-    for (const [link, queue] of this.#queues) this.#passUntil(link, queue, nowMs);
+    for (const [link, queue] of this.#queues) this.#deliverUntil(link, queue, nowMs);
   }
 
   /** Discards all delayed messages. */
@@ -74,14 +74,20 @@ export class LinkFaultInjector {
     const { dropRate = 0, delayMs = this.#delayMs, jitterMs = 0 } = this.#byLink.get(link) ?? {};
     if (dropRate > 0 && this.#random.below(RESOLUTION) < dropRate * RESOLUTION) return;
     const queue = this.#queues.get(link);
-    const offMs =
+    const jitterOffsetMs =
       jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(RESOLUTION)) / RESOLUTION - 1);
     if (queue === undefined && delayMs === 0) pass();
-    else this.#enqueue(link, queue, { dueMs: this.#clock.nowMs() + delayMs + offMs, pass });
+    else {
+      this.#enqueue(link, queue, { dueMs: this.#clock.nowMs() + delayMs + jitterOffsetMs, pass });
+    }
   }
 
-  #enqueue(link: string, known: Queue | undefined, message: Queue["waiting"][number]): void {
-    const queue = known ?? { waiting: [], timer: null, isPassing: false };
+  #enqueue(
+    link: string,
+    existingQueue: Queue | undefined,
+    message: Queue["waiting"][number],
+  ): void {
+    const queue = existingQueue ?? { waiting: [], timer: null, isPassing: false };
     this.#queues.set(link, queue);
     queue.waiting.push(message);
     if (queue.timer === null && !queue.isPassing) this.#schedule(link, queue);
@@ -98,12 +104,12 @@ export class LinkFaultInjector {
       queue.timer = null;
       // Deliver all that are due. With one timer per message, a busy link would fall further and
       // further behind.
-      this.#passUntil(link, queue, Math.max(dueMs, this.#clock.nowMs()));
+      this.#deliverUntil(link, queue, Math.max(dueMs, this.#clock.nowMs()));
     });
   }
 
   /** The rule is checked for each message, because delivering one may change the rules. */
-  #passUntil(link: string, queue: Queue, untilMs: number): void {
+  #deliverUntil(link: string, queue: Queue, untilMs: number): void {
     if (queue.isPassing) return;
     queue.timer?.cancel();
     queue.timer = null;

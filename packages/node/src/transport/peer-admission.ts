@@ -26,9 +26,9 @@ export interface AdmissionRules {
   members(): KnownMembers;
   addressOf(id: NodeId): string | null;
   /**
-   * The identity of the process of `id` that was last admitted; null if there is none. The record
-   * under this node's own id instead holds the origin (unique id) of the cluster that it joined, in
-   * the `incarnation` field.
+   * The identity with which peer `id` was last admitted, or null if it never was. The record under
+   * this node's own id is special: its `incarnation` field holds the origin (unique id) of the
+   * cluster that this node joined.
    */
   peerStart(id: NodeId): PeerStart | null;
   /** The nodes known during bootstrap; null afterwards. */
@@ -64,21 +64,21 @@ export class Admission {
 
   /**
    * The origin of the cluster that this node joined; null for an initial member. It is stored
-   * separately, because the node's first entries may predate the origin's entry, and would not
-   * distinguish the node from a separately bootstrapped server.
+   * outside the log, because the first entries that the node receives may precede the entry that
+   * records the origin. From those entries alone, the node would look separately bootstrapped.
    */
-  get joined(): OriginId | null {
+  get joinedOriginId(): OriginId | null {
     return this.lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
   /**
    * This node's lineage: its cluster's origin, and the origins that a restore or recovery has
-   * superseded. An origin that is not known to be committed counts too: if a successor cluster
-   * claims to replace it, that proves that it was committed.
+   * superseded. The origin is reported even if this node does not know it to be committed, because
+   * a successor cluster can claim to replace only a committed origin.
    */
   get lineage(): OwnLineage {
     const { origin, configuration } = this.#rules.members();
-    const id = origin?.id ?? this.joined ?? configuration.origin?.id ?? null;
+    const id = origin?.id ?? this.joinedOriginId ?? configuration.origin?.id ?? null;
     return { nodeId: this.#rules.nodeId, origin: id, replaces: origin?.replaces ?? [] };
   }
 
@@ -89,8 +89,8 @@ export class Admission {
   }
 
   /**
-   * Validates the Hello that a dialed node replied with. That node checks this one in the same way,
-   * but an older version would accept it without the check.
+   * Validates the Hello that a dialed node replied with. Both sides check, because older versions
+   * skip this check.
    */
   checkOutbound(hello: Hello): HelloRefused | null {
     const refusal = checkSuccession(this.lineage, hello) ?? this.#checkLineage(hello);
@@ -116,8 +116,8 @@ export class Admission {
     }
     // Check this before the node id: a restored or recovered cluster may have a node with another
     // id at a former member's address.
-    const succession = hello.role === "peer" ? checkSuccession(this.lineage, hello) : null;
-    if (succession !== null) return succession;
+    const supersededRefusal = hello.role === "peer" ? checkSuccession(this.lineage, hello) : null;
+    if (supersededRefusal !== null) return supersededRefusal;
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
       if (hello.to !== null && nameOfMember(hello.to) === nameOfMember(nodeId)) {
         const message = `${nodeId} has taken the address of ${hello.to}`;
@@ -146,12 +146,12 @@ export class Admission {
 
   #checkLineage(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { clusterId, nodeId } = this.#rules;
-    const before = this.#rules.peerStart(hello.from);
-    const wasAdmitted = before !== null && before.incarnation === hello.incarnation;
-    const own = { clusterId, nodeId, joined: this.joined, ...this.#rules.members() };
+    const lastAdmitted = this.#rules.peerStart(hello.from);
+    const wasAdmitted = lastAdmitted !== null && lastAdmitted.incarnation === hello.incarnation;
+    const localState = { clusterId, nodeId, joined: this.joinedOriginId, ...this.#rules.members() };
     return (
       this.#rules.bootstrapPeers()?.check(hello, isAtMemberAddress) ??
-      checkLineage(own, hello, wasAdmitted)
+      checkLineage(localState, hello, wasAdmitted)
     );
   }
 
@@ -186,14 +186,15 @@ export class Admission {
         `stop it; to bring it back, add it with a new id and an empty data directory`,
       );
     }
-    const otherHistory = this.#checkLineage(
+    const lineageRefusal = this.#checkLineage(
       hello,
       hello.advertiseAddress === this.#rules.addressOf(from),
     );
-    // Prefer this rejection for a peer that shows another lineage: adding it would not help.
+    // If the peer's Hello identifies another cluster, report that instead of `notMember`, whose
+    // advice to add the peer would not help.
     const showsLineage = hello.origin !== undefined || hello.acquaintances !== undefined;
-    if (otherHistory !== null && showsLineage) return otherHistory;
-    return this.#checkKnown(hello) ?? otherHistory;
+    if (lineageRefusal !== null && showsLineage) return lineageRefusal;
+    return this.#checkKnown(hello) ?? lineageRefusal;
   }
 
   #checkKnown({ from, configurationIndex }: Hello): HelloRefused | null {
@@ -214,20 +215,25 @@ export class Admission {
 
   #checkStart(hello: Hello): HelloRefused | Promise<HelloRefused | null> | null {
     const { from, incarnation, bootNumber, bootId } = hello;
-    if (incarnation === null) return lostData(from, "its handshake identifies no data directory");
+    if (incarnation === null) {
+      return lostDataRefusal(from, "its handshake identifies no data directory");
+    }
     const start: PeerStart = { incarnation, bootNumber: bootNumber ?? 0, bootId };
-    const before = this.lastStartOf(from);
+    const lastAdmitted = this.lastStartOf(from);
     // Also check the initial members that the origin lists: a node that joined while one of them
     // was down knows its data directory only from the log.
-    const founder = this.#rules.members().origin?.founders.find(({ id }) => id === from);
-    if (founder !== undefined && founder.incarnation !== incarnation) {
-      return this.#otherDirectory(hello);
+    const initialMember = this.#rules.members().origin?.founders.find(({ id }) => id === from);
+    if (initialMember !== undefined && initialMember.incarnation !== incarnation) {
+      return this.#wrongDirectoryRefusal(hello);
     }
-    if (before !== null) {
-      if (before.incarnation !== incarnation) return this.#otherDirectory(hello);
+    if (lastAdmitted !== null) {
+      if (lastAdmitted.incarnation !== incarnation) return this.#wrongDirectoryRefusal(hello);
       // A version without boot numbers sends none, and a new boot id after each start.
-      const isUnnumbered = bootNumber === null && before.bootNumber === 0;
-      if (start.bootNumber === before.bootNumber && (isUnnumbered || bootId === before.bootId)) {
+      const isUnnumbered = bootNumber === null && lastAdmitted.bootNumber === 0;
+      if (
+        start.bootNumber === lastAdmitted.bootNumber &&
+        (isUnnumbered || bootId === lastAdmitted.bootId)
+      ) {
         // While the disk is full, the peer keeps reconnecting. All attempts share one write.
         return this.#pending.get(from)?.durable ?? null;
       }
@@ -241,10 +247,10 @@ export class Admission {
    * it may belong to another cluster, so the refusal does not claim that the member has lost its
    * data.
    */
-  #otherDirectory({ from, advertiseAddress }: Hello): HelloRefused {
+  #wrongDirectoryRefusal({ from, advertiseAddress }: Hello): HelloRefused {
     const address = this.#rules.addressOf(from);
     if (address === null || (advertiseAddress ?? address) === address) {
-      return lostData(from, "it has a different data directory than before");
+      return lostDataRefusal(from, "it has a different data directory than before");
     }
     return refuse(
       "wrongIncarnation",
@@ -277,7 +283,7 @@ interface PendingStart {
   readonly durable: Promise<null>;
 }
 
-function lostData(id: NodeId, what: string): HelloRefused {
+function lostDataRefusal(id: NodeId, what: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
     describeCopy(id, what),

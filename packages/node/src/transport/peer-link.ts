@@ -78,7 +78,7 @@ export class PeerLink {
   #connection: Connection | null = null;
   /** The dial in progress. While connected, this is a probe of the configured address. */
   #attempt: Dialing | null = null;
-  #pause: Timer | null = null;
+  #redialTimer: Timer | null = null;
   readonly #rounds: DialRounds;
   #quickRedials = 0;
   /** The link is reconnecting only to repeat its handshake, so no events are emitted for it. */
@@ -90,9 +90,9 @@ export class PeerLink {
   /** The latest rejection that came from this node. */
   #ownRefusal: HelloRefused | null = null;
   /** Messages that wait for the dial in progress. */
-  #held: RaftMessage[] = [];
+  #heldMessages: RaftMessage[] = [];
   readonly #outbox = new PeerOutbox();
-  readonly #reported = new Set<string>();
+  readonly #reportedErrors = new Set<string>();
   #isOpen = false;
   #isTried = false;
 
@@ -126,7 +126,7 @@ export class PeerLink {
 
   /** Whether bulk data is in flight, or is waiting for the dial in progress. */
   get isDelivering(): boolean {
-    return this.#connection?.isDelivering ?? this.#held.length > 0;
+    return this.#connection?.isDelivering ?? this.#heldMessages.length > 0;
   }
 
   get roundTripMs(): number | null {
@@ -140,7 +140,7 @@ export class PeerLink {
 
   /** Ends the backoff and dials now, because the peer was seen alive. */
   wake(): void {
-    if (this.#pause === null) return;
+    if (this.#redialTimer === null) return;
     this.#rounds.restart();
     this.dialNow();
   }
@@ -174,7 +174,7 @@ export class PeerLink {
   onAdmitted(isNewAddress: boolean): void {
     const connection = this.#connection;
     if (connection === null && isNewAddress) this.dialNow();
-    else if (connection === null || this.#isPeer(connection)) this.wake();
+    else if (connection === null || this.#isCurrentPeerProcess(connection)) this.wake();
     else connection.destroy(stalePeerError(connection, "closed"));
   }
 
@@ -185,8 +185,9 @@ export class PeerLink {
 
   /** Like {@link send}, but without a connection the newest messages are held until it is up. */
   sendWhenConnected(message: RaftMessage): void {
-    if (this.#connection === null) this.#held = [...this.#held, message].slice(-HELD_MAX);
-    else this.send(message);
+    if (this.#connection === null) {
+      this.#heldMessages = [...this.#heldMessages, message].slice(-HELD_MAX);
+    } else this.send(message);
   }
 
   /** Drops the message if there is no connection or its queue is full. Raft retransmits. */
@@ -224,8 +225,8 @@ export class PeerLink {
   }
 
   #stopTrying(): void {
-    this.#pause?.cancel();
-    this.#pause = null;
+    this.#redialTimer?.cancel();
+    this.#redialTimer = null;
     const attempt = this.#attempt;
     this.#attempt = null;
     attempt?.cancel();
@@ -241,11 +242,11 @@ export class PeerLink {
       this.#redialAfter(limits.connectTimeoutMs);
       return;
     }
-    let own: Connection | null = null;
-    const sent = hello();
+    let dialedConnection: Connection | null = null;
+    const sentHello = hello();
     const attempt = dialer.dial({
       address,
-      hello: sent,
+      hello: sentHello,
       connectTimeoutMs: limits.connectTimeoutMs,
       keepAlive: { intervalMs: limits.pingIntervalMs, silenceMs: limits.silenceMs },
       // For a slow peer, `send` drops messages instead of closing the connection.
@@ -255,24 +256,26 @@ export class PeerLink {
         onMessage: () => undefined,
         onBatchEnd: () => undefined,
         onClose: () => {
-          if (own !== null && own === this.#connection) this.#onConnectionLost();
+          if (dialedConnection !== null && dialedConnection === this.#connection) {
+            this.#onConnectionLost();
+          }
         },
       },
     });
     this.#attempt = attempt;
     attempt.connected.then(
       (connection) => {
-        own = connection;
+        dialedConnection = connection;
         if (this.#attempt === attempt) this.#connected(connection);
         else connection.close();
       },
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && excludesDialer(error.refusal)) {
-          // The peer has banned this node as a copy, but our epochs (leadership history) changed
-          // during the dial. Redial: if they show that the histories diverged, the ban does not
-          // apply.
-          if (sent.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
+          // The peer has banned this node for running on a copied data directory. Redial if our
+          // epochs (leadership history) changed during the dial: the new ones may show that the
+          // histories diverged, and then the ban does not apply.
+          if (sentHello.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#attempt === attempt) this.dialNow();
             return;
           }
@@ -294,26 +297,26 @@ export class PeerLink {
       this.#failed(rejectionError(connection, refusal), connection.remoteAddress);
       return;
     }
-    if (!this.#isPeer(connection)) {
+    if (!this.#isCurrentPeerProcess(connection)) {
       connection.close();
       this.#failed(stalePeerError(connection, "protocol"), connection.remoteAddress);
       return;
     }
-    const before = this.#connection;
+    const oldConnection = this.#connection;
     this.#attempt = null;
     this.#connection = connection;
     this.#isTried = true;
     // The peer ignores messages still in flight on the old connection. Raft retransmits them.
-    before?.close();
+    oldConnection?.close();
     connection.lose(lost());
     candidates.markReached(connection.remoteAddress);
     this.#rounds.restart();
     this.#isLossUnresolved = false;
     this.#refusal = null;
-    this.#reported.clear();
+    this.#reportedErrors.clear();
     if (!this.#isRepeatingHandshake) events.onConnected(connection);
     this.#isRepeatingHandshake = false;
-    for (const message of this.#held.splice(0)) this.send(message);
+    for (const message of this.#heldMessages.splice(0)) this.send(message);
     if (candidates.preferred !== this.address) this.#redialAfter(limits.refusedPauseMs);
   }
 
@@ -357,7 +360,7 @@ export class PeerLink {
     const { pauseMs, refusal } = this.#rounds.end();
     this.#noteRefusal(refusal);
     this.#isTried = true;
-    this.#held = [];
+    this.#heldMessages = [];
     // A peer that rejects the handshake was reached, so its address is right.
     if (refusal === null || refusal.code === "wrongNode" || refusal.code === "wrongCluster") {
       events.onMissed();
@@ -366,9 +369,9 @@ export class PeerLink {
   }
 
   #report(error: ConnectionError): void {
-    if (error.refusal !== null || this.#reported.has(error.message)) return;
-    if (this.#reported.size >= REPORTED_MAX) this.#reported.clear();
-    this.#reported.add(error.message);
+    if (error.refusal !== null || this.#reportedErrors.has(error.message)) return;
+    if (this.#reportedErrors.size >= REPORTED_MAX) this.#reportedErrors.clear();
+    this.#reportedErrors.add(error.message);
     this.#options.events.onUnreachable(error);
   }
 
@@ -376,7 +379,7 @@ export class PeerLink {
    * Whether the connection leads to the peer's current process, and not to an earlier one or one
    * started from a copy of its data directory.
    */
-  #isPeer({ remoteHello }: Connection): boolean {
+  #isCurrentPeerProcess({ remoteHello }: Connection): boolean {
     return isSameServer(remoteHello, this.#options.start());
   }
 
@@ -387,17 +390,17 @@ export class PeerLink {
   }
 
   #redialAfter(delayMs: number): void {
-    this.#pause = this.#options.clock.after(delayMs, () => {
-      this.#pause = null;
+    this.#redialTimer = this.#options.clock.after(delayMs, () => {
+      this.#redialTimer = null;
       this.#dial();
     });
   }
 
   #noteRefusal(refusal: HelloRefused | null): void {
     if (refusal === null) return;
-    const before = this.#refusal;
+    const previousRefusal = this.#refusal;
     this.#refusal = refusal;
-    if (before?.code !== refusal.code || before.message !== refusal.message) {
+    if (previousRefusal?.code !== refusal.code || previousRefusal.message !== refusal.message) {
       this.#options.events.onRefused(refusal, refusal !== this.#ownRefusal);
     }
   }

@@ -2,7 +2,7 @@ import type { AppendEntries, LogIndex, RaftMessage, Term } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 
 /** An AppendEntries in the connection's backlog. */
-interface Queued {
+interface QueuedAppend {
   readonly term: Term;
   readonly prevLogIndex: LogIndex;
   readonly prevLogTerm: Term;
@@ -15,7 +15,7 @@ interface Queued {
  * Heartbeats, votes and replies overtake them, so bulk data on a slow link causes no election.
  */
 export class PeerOutbox {
-  #queued: Queued[] = [];
+  #queued: QueuedAppend[] = [];
   #queuedBytes = 0;
 
   send(connection: Connection, message: RaftMessage): void {
@@ -65,9 +65,10 @@ export class PeerOutbox {
 }
 
 /**
- * The heartbeat that the leader would send if it had not sent `next` yet. Unchanged, it would refer to
- * entries that it overtakes: the follower would reject it, and the leader would send them again (Raft §5.3).
+ * Rewrites a heartbeat that overtakes the queued message `next`, so that it refers to the entry
+ * before `next`. Otherwise it would refer to entries that the follower has not received yet: the
+ * follower would reject it, and the leader would send them again (Raft §5.3).
  */
-function heartbeatBefore(next: Queued, heartbeat: AppendEntries): AppendEntries {
+function heartbeatBefore(next: QueuedAppend, heartbeat: AppendEntries): AppendEntries {
   return { ...heartbeat, prevLogIndex: next.prevLogIndex, prevLogTerm: next.prevLogTerm };
 }

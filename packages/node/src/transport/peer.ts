@@ -38,8 +38,8 @@ export class Peer {
   readonly #options: PeerOptions;
   readonly #candidates: AddressCandidates;
   /** The identity of the peer process that was last admitted; null if the peer has never connected. */
-  #start: PeerStart | null = null;
-  #bulk: PeerLink | null = null;
+  #lastAdmittedIdentity: PeerStart | null = null;
+  #snapshotLink: PeerLink | null = null;
   #isClosed = false;
 
   constructor(options: PeerOptions) {
@@ -63,7 +63,11 @@ export class Peer {
   /** Called when an inbound connection from the peer was admitted with `hello`. */
   onAdmitted(hello: Hello): void {
     const { advertiseAddress, incarnation, bootNumber, bootId } = hello;
-    this.#start = { incarnation: incarnation ?? "", bootNumber: bootNumber ?? 0, bootId };
+    this.#lastAdmittedIdentity = {
+      incarnation: incarnation ?? "",
+      bootNumber: bootNumber ?? 0,
+      bootId,
+    };
     const isNew = advertiseAddress !== null && this.#candidates.markAdvertised(advertiseAddress);
     for (const link of this.links) link.onAdmitted(isNew);
   }
@@ -71,12 +75,12 @@ export class Peer {
   /** Sends on the snapshot connection, which is opened on first use. */
   sendBulk(message: RaftMessage): void {
     if (this.#isClosed) return;
-    if (this.#bulk === null) {
-      this.#bulk = this.#createLink(true);
-      this.links.push(this.#bulk);
-      this.#bulk.start();
+    if (this.#snapshotLink === null) {
+      this.#snapshotLink = this.#createLink(true);
+      this.links.push(this.#snapshotLink);
+      this.#snapshotLink.start();
     }
-    this.#bulk.sendWhenConnected(message);
+    this.#snapshotLink.sendWhenConnected(message);
   }
 
   close(): void {
@@ -91,7 +95,7 @@ export class Peer {
       ...this.#options,
       candidates: this.#candidates,
       peer: id,
-      start: () => this.#start,
+      start: () => this.#lastAdmittedIdentity,
       hello: () => helloTo(id, bulk),
       limits: bulk ? { ...limits, queueMaxBytes: bulkMaxBytes } : limits,
       events: bulk ? NO_EVENTS : events,

@@ -54,17 +54,26 @@ export interface OwnLog {
  *
  * `wasAdmitted`: this node has admitted the sender's data directory before.
  */
-export function checkLineage(own: OwnLog, hello: Hello, wasAdmitted: boolean): HelloRefused | null {
-  const ownOrigin = own.origin?.id ?? own.joined;
+export function checkLineage(
+  localLog: OwnLog,
+  hello: Hello,
+  wasAdmitted: boolean,
+): HelloRefused | null {
+  const ownOrigin = localLog.origin?.id ?? localLog.joined;
   if (ownOrigin !== null && hello.origin !== undefined) {
-    return hello.origin === ownOrigin ? checkVersion(own, hello) : otherHistory(own, hello);
+    return hello.origin === ownOrigin
+      ? checkVersion(localLog, hello)
+      : lineageRefusal(localLog, hello);
   }
-  return own.isEmpty
+  return localLog.isEmpty
     ? null
-    : (checkWithoutOrigin(own, hello, wasAdmitted) ?? checkVersion(own, hello));
+    : (checkWithoutOrigin(localLog, hello, wasAdmitted) ?? checkVersion(localLog, hello));
 }
 
-/** A version that lacks the store's feature level would skip commands in the log, and diverge. */
+/**
+ * Rejects a peer whose version does not support the store's feature level: it would skip commands
+ * in the log, and diverge.
+ */
 function checkVersion(
   { nodeId, level = 1 }: Pick<OwnLog, "nodeId" | "level">,
   hello: Hello,
@@ -90,18 +99,24 @@ function neededCapability(level: number): string | null {
 }
 
 /** The case of {@link checkLineage} in which one of the two nodes has no origin. */
-function checkWithoutOrigin(own: OwnLog, hello: Hello, wasAdmitted: boolean): HelloRefused | null {
-  const { origin } = own;
-  const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
-  const { retired } = own.configuration;
-  // A removed server is still dialed until it has learned of its removal.
-  const isKnown = [...membersIn(own.configuration), ...retired].includes(hello.from);
-  if (origin !== null && isKnown && !canRead) return tooOld(own, hello);
+function checkWithoutOrigin(
+  localLog: OwnLog,
+  hello: Hello,
+  wasAdmitted: boolean,
+): HelloRefused | null {
+  const { origin } = localLog;
+  const supportsOrigins = hello.capabilities.includes(ORIGIN_CAPABILITY);
+  const { retired } = localLog.configuration;
+  // Removed servers count as known, because they are still dialed until they have learned of their
+  // removal.
+  const isKnown = [...membersIn(localLog.configuration), ...retired].includes(hello.from);
+  if (origin !== null && isKnown && !supportsOrigins) return tooOldRefusal(localLog, hello);
   const isSameLineage =
     origin === null
-      ? hello.isEmpty === true || !isSoleMember(own) || isKnown
-      : canRead && (hello.isEmpty === true || (isKnown && isBehind(origin, hello, wasAdmitted)));
-  return isSameLineage ? null : otherHistory(own, hello);
+      ? hello.isEmpty === true || !isSoleMember(localLog) || isKnown
+      : supportsOrigins &&
+        (hello.isEmpty === true || (isKnown && isBehind(origin, hello, wasAdmitted)));
+  return isSameLineage ? null : lineageRefusal(localLog, hello);
 }
 
 /**
@@ -109,8 +124,8 @@ function checkWithoutOrigin(own: OwnLog, hello: Hello, wasAdmitted: boolean): He
  * reason completes a sentence that starts with the server's address. Stricter than
  * {@link checkLineage}: the server must have this cluster's origin, or no data.
  */
-export function checkNewMember(own: Omit<OwnLog, "joined">, hello: Hello): string | null {
-  const { clusterId, configuration, origin } = own;
+export function checkNewMember(localLog: Omit<OwnLog, "joined">, hello: Hello): string | null {
+  const { clusterId, configuration, origin } = localLog;
   const { from, softwareVersion } = hello;
   // An existing member that only changes its address is validated by its data directory.
   if (membersIn(configuration).includes(from)) return null;
@@ -122,7 +137,7 @@ export function checkNewMember(own: Omit<OwnLog, "joined">, hello: Hello): strin
     );
   }
   const canReadOrigin = origin === null || hello.capabilities.includes(ORIGIN_CAPABILITY);
-  if (canReadOrigin && checkVersion(own, hello) === null) return null;
+  if (canReadOrigin && checkVersion(localLog, hello) === null) return null;
   return (
     `is ${from} running version ${softwareVersion}, which is too old for this cluster; upgrade it ` +
     "to the version of the members, then add it"
@@ -134,26 +149,26 @@ export function checkNewMember(own: Omit<OwnLog, "joined">, hello: Hello): strin
  * cannot change without it.
  */
 function isSoleMember({ nodeId, configuration, isCommitted, isWhole }: OwnLog): boolean {
-  const [only, ...others] = membersIn(configuration);
-  return isWhole && isCommitted && only === nodeId && others.length === 0;
+  const [firstMember, ...otherMembers] = membersIn(configuration);
+  return isWhole && isCommitted && firstMember === nodeId && otherMembers.length === 0;
 }
 
 /** Whether a peer without an origin is a member that has not yet received the origin's entry. */
 function isBehind(origin: Origin, { from, incarnation }: Hello, wasAdmitted: boolean): boolean {
-  const founder = origin.founders.find(({ id }) => id === from);
-  return founder === undefined ? wasAdmitted : founder.incarnation === incarnation;
+  const initialMember = origin.founders.find(({ id }) => id === from);
+  return initialMember === undefined ? wasAdmitted : initialMember.incarnation === incarnation;
 }
 
 function membersIn({ voters, votersOutgoing, learners }: Configuration): NodeId[] {
   return [...new Set([...voters, ...votersOutgoing, ...learners])];
 }
 
-function otherHistory({ clusterId, nodeId }: OwnLog, hello: Hello): HelloRefused {
-  const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
+function lineageRefusal({ clusterId, nodeId }: OwnLog, hello: Hello): HelloRefused {
+  const supportsOrigins = hello.capabilities.includes(ORIGIN_CAPABILITY);
   return {
     type: "HelloRefused",
-    // Version 0.1 does not know `otherHistory`, and closes the connection on an unknown code.
-    code: canRead ? "otherHistory" : "wrongCluster",
+    // Version 0.1 does not know `lineageRefusal`, and closes the connection on an unknown code.
+    code: supportsOrigins ? "otherHistory" : "wrongCluster",
     message:
       `${nodeId} and ${hello.from} have data of two clusters that were bootstrapped separately, ` +
       `both as ${clusterId}`,
@@ -163,7 +178,7 @@ function otherHistory({ clusterId, nodeId }: OwnLog, hello: Hello): HelloRefused
   };
 }
 
-function tooOld({ nodeId }: OwnLog, { from, softwareVersion }: Hello): HelloRefused {
+function tooOldRefusal({ nodeId }: OwnLog, { from, softwareVersion }: Hello): HelloRefused {
   return {
     type: "HelloRefused",
     code: "protocolVersion",

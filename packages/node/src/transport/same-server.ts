@@ -2,8 +2,9 @@ import type { Hello } from "@quorate/wire";
 import type { PeerStart } from "./peer-admission.ts";
 
 /**
- * Whether `hello` comes from the known data directory, and from the known process or a later one.
- * False for an older state or a copy of that directory. True if nothing is known yet.
+ * Whether the sender of `hello` is the peer recorded in `known`: the same data directory, and the
+ * same process or a later one. False if it runs on an older state or a copy of that directory. True
+ * if nothing is recorded yet.
  */
 export function isSameServer(hello: Hello, known: PeerStart | null): boolean {
   if (known === null) return true;

@@ -8,8 +8,8 @@ export interface Replacement {
   /** The origin of the node's own, superseded lineage. */
   readonly origin: OriginId;
   /**
-   * The member of the new lineage that reported the replacement. If this node dialed, it is the old
-   * member whose address was dialed.
+   * The node from which this node learned that its cluster was superseded: a member of the new
+   * cluster. If this node dialed it, this is instead the id of the old member at that address.
    */
   readonly witness: NodeId;
 }
@@ -22,8 +22,9 @@ export interface OwnLineage {
 }
 
 /**
- * Rejects a peer of this node's cluster id if one of their lineages has replaced the other;
- * otherwise returns null (docs/internals/decisions/0033-a-successor-ends-its-predecessor.md).
+ * For a peer with the same cluster id: returns a refusal if either node's lineage has superseded
+ * the other's, and otherwise null
+ * (docs/internals/decisions/0033-a-successor-ends-its-predecessor.md).
  */
 export function checkSuccession(own: OwnLineage, hello: Hello): HelloRefused | null {
   if (hello.origin !== undefined && own.replaces.includes(hello.origin)) {

@@ -154,7 +154,7 @@ export class TcpTransport implements Transport {
    * member that this node does not know yet.
    */
   setPeers(peers: readonly PeerAddress[], retired: readonly NodeId[]): void {
-    const before = this.#members;
+    const previousMembers = this.#members;
     this.#members = new Set(peers.map(({ id }) => id));
     for (const peer of peers) {
       const known = this.#peers.get(peer.id);
@@ -162,7 +162,7 @@ export class TcpTransport implements Transport {
       else known.learn(addressesOf(peer));
     }
     for (const id of retired) {
-      if (before.has(id) || this.#peers.has(id)) this.#dropAfterGrace(id);
+      if (previousMembers.has(id) || this.#peers.has(id)) this.#dropAfterGrace(id);
     }
   }
 
@@ -177,10 +177,10 @@ export class TcpTransport implements Transport {
    * messages are delivered now.
    */
   setFaults(rules: readonly LinkFault[]): void {
-    const cut = new Set([...this.#peers.keys()].filter((id) => this.isCutOff(id)));
+    const previouslyCutOff = new Set([...this.#peers.keys()].filter((id) => this.isCutOff(id)));
     this.#faults.set(rules);
     for (const [id, peer] of this.#peers) {
-      const isHealed = cut.has(id) && !this.isCutOff(id);
+      const isHealed = previouslyCutOff.has(id) && !this.isCutOff(id);
       for (const link of peer.links) {
         link.setCut(this.#cutDirections(id));
         if (isHealed) link.wake();
@@ -215,7 +215,10 @@ export class TcpTransport implements Transport {
     return this.#peers.get(to)?.links.some((link) => link.isDelivering) === true;
   }
 
-  /** Outbound traffic to any peer counts, because it usually shares one uplink. */
+  /**
+   * Whether silence from `peer` may be caused by recent bulk traffic. Outbound traffic to any peer
+   * counts, because it usually shares one uplink.
+   */
   isCongested(peer: NodeId): boolean {
     const nowMs = (this.#options.stack ?? systemStack).nowMs();
     const outbound = this.#links().map(({ connection }) => connection);

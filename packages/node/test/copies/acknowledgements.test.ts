@@ -15,7 +15,7 @@ import {
 } from "../harness/hand-driven/server-under-test.ts";
 import { clientHello } from "../server/raw-client.ts";
 import { TEST_IDENTITY, testNode } from "../server/test-node.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 /** What n2 has lost at `now`, after n1 has received `messages` from it in term 3 at commit index 8. */
 function lossAfter(messages: readonly RaftMessage[], now: Partial<Standing>): string {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaderLease } from "../../src/driver/leader-lease.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 /** (300 - 50 - 10) x 0.9. */
 const LEASE_MS = 216;

@@ -9,7 +9,7 @@ import {
   preVote,
   ServerUnderTest,
 } from "../harness/hand-driven/server-under-test.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { advance } from "./advance.ts";
 
 const TICK_MS = 10;

@@ -8,7 +8,7 @@ import type {
 import { PendingProposals } from "../../src/driver/pending-proposals.ts";
 import { PendingReads } from "../../src/driver/pending-reads.ts";
 import { PendingTransfers } from "../../src/driver/pending-transfers.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 const TIMEOUT_TICKS = 10;
 

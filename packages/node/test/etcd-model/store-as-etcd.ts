@@ -1,5 +1,5 @@
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { isIn } from "../../src/model/store/model-store.ts";
+import { isKeyInRange } from "../../src/model/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/model/store/model-transaction.ts";
 import type { CommandOutcome, StoreAdapter } from "./asked-store.ts";
 import type {
@@ -145,7 +145,7 @@ export class StoreAsEtcd {
     const range = { key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) };
     const found: { revision: number; events: WatchEvent[] }[] = [];
     for (const told of this.#store.eventsFrom(revision - 1)) {
-      if (!isIn(range, told.kv.key)) continue;
+      if (!isKeyInRange(range, told.kv.key)) continue;
       const event = eventOf(prevKv ? told : { ...told, prevKv: null });
       if (filters.includes(event.type === "PUT" ? "NOPUT" : "NODELETE")) continue;
       const { modRevision } = event.kv;

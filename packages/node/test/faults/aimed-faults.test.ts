@@ -68,7 +68,7 @@ function bench() {
     telemetry: node.telemetry,
   });
   const send = (message: RaftMessage, to = "n2") =>
-    faults.gates.meet("to", to, message, (one) => passed.push(one));
+    faults.gates.intercept("to", to, message, (one) => passed.push(one));
   /** As when the machine is suspended: time passes, but timers stand still. */
   const suspend = (ms: number): void => {
     nowMs += ms;
@@ -143,7 +143,7 @@ test("message faults: a filter drops only messages that match all of its conditi
   }
   send(meant, "n3");
   send(appendReply({ term: 3, matchIndex: 7 }));
-  faults.gates.meet("from", "n2", meant, (one) => passed.push(one));
+  faults.gates.intercept("from", "n2", meant, (one) => passed.push(one));
   assert.equal(passed.length, 7);
 });
 

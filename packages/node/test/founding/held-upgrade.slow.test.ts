@@ -173,7 +173,7 @@ test("a format upgrade stays deferred after a recovery from quorum loss, even if
   const { scheduler, streams } = site.testbed;
   for (const host of [n1, n2]) host.swapDisk();
   await site.testbed.runFor(5000);
-  site.forgetLineage();
+  site.forgetOrigin();
   const stack = new SimStack(streams, "operator", new SimProcess(scheduler, 1, () => undefined));
   const caller = {
     stack,

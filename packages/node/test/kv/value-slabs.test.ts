@@ -22,7 +22,7 @@ class SlabsUnderTest {
   hold(slot: number): void {
     const location = this.locations.get(slot);
     if (location === undefined) return;
-    this.#held.push({ value: this.slabs.lastingAt(location), expected: this.valueOf(slot) });
+    this.#held.push({ value: this.slabs.stableValueAt(location), expected: this.valueOf(slot) });
   }
 
   set(slot: number, value: Uint8Array): void {

@@ -5,7 +5,7 @@ import type { RaftView } from "../../src/raft/index.ts";
 import { EventSource } from "../../src/reports/event-source.ts";
 import type { EventDraft } from "../../src/reports/event-text.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 const FOLLOWER: RaftView = viewOf({
   currentTerm: 7,

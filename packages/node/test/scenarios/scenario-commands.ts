@@ -3,7 +3,7 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { RaftConfig } from "../../src/raft/index.ts";
 import type { InFlightMessage } from "../../src/model/stepped/cluster.ts";
-import type { ClusterStart } from "../../src/model/stepped/cluster-start.ts";
+import type { SteppedClusterSetup } from "../../src/model/stepped/cluster-start.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";
 import { CommandLine } from "./command-line.ts";
 import { entryText, messageText } from "./message-text.ts";
@@ -222,7 +222,7 @@ function configOf(line: CommandLine): Partial<RaftConfig> {
 }
 
 /** Servers named on the line are voters with empty logs; below it they have logs and terms. */
-function parseClusterStart(line: CommandLine): ClusterStart {
+function parseClusterStart(line: CommandLine): SteppedClusterSetup {
   const described = line.below.map((text) => new CommandLine([text]));
   const servers = [...line.words.map((id) => new CommandLine([id])), ...described];
   const each = <Value>(valueOf: (one: CommandLine) => Value): Record<string, Value> =>

@@ -121,7 +121,7 @@ test("leases: when access to a lease is checked repeatedly, keys that already pa
   const passes = (slot: number): boolean => ++count > 0 && slot !== 1000;
   for (let slot = 0; slot <= 1000; slot++) {
     keys.add(slot);
-    checks.attached(slot);
+    checks.onKeyAttached(slot);
     assert.equal(checks.every(passes, passes), slot < 1000);
   }
   assert.equal(checks.every(passes, passes), false);

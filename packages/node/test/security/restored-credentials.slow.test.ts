@@ -30,7 +30,7 @@ import { clientHello as rawHello, RawClient } from "../server/raw-client.ts";
 import { script, testNode } from "../server/test-node.ts";
 import { KEY } from "./secure-servers.ts";
 import { putOf, UsersCluster, finalReplyCode } from "./users-cluster.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 const LONG_TIMEOUT = { timeoutMs: GENEROUS_MS };
 type Node = Awaited<ReturnType<typeof startNode>>;

@@ -5,7 +5,7 @@ import type { MembersChange } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
 import { AddressUpdater } from "../../src/membership/address-updater.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { clientHello } from "./raw-client.ts";
 import { SimClock } from "./sim-clock.ts";
 import { testNode } from "./test-node.ts";

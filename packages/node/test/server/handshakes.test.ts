@@ -15,7 +15,7 @@ import type { RaftView } from "../../src/raft/index.ts";
 import { findForkRevision } from "../../src/membership/forked-lineage.ts";
 import type { NodeAssembly } from "../../src/server/node-assembly.ts";
 import type { TcpTransport } from "../../src/transport/tcp-transport.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { clientHello } from "./raw-client.ts";
 import { SimClock } from "./sim-clock.ts";
 import { TEST_IDENTITY, script, testNode } from "./test-node.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Hello, NodeId, Origin } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
 import { OriginKeeper } from "../../src/membership/origin-keeper.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 type Answer = Pick<Hello, "incarnation" | "capabilities" | "origin">;
 

@@ -11,7 +11,7 @@ import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
 import { testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 const KIB = 1024;
 const VALUE = new Uint8Array(32 * KIB);

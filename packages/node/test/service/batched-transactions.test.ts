@@ -10,7 +10,7 @@ import { type WriteRequest, WriteRequests } from "../../src/service/writes/write
 import { bytes, rangeAt } from "../kv/store-under-test.ts";
 import { unconditional, put } from "../limits/operations.ts";
 import { testNode } from "../server/test-node.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 /** A leader that applies each entry as soon as it is proposed. */
 class Leader {

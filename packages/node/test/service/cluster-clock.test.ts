@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { RaftMessage } from "@quorate/wire";
 import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 /** A follower that has just applied a command stamped at 50 s, and has one lease. */

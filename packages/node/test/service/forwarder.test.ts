@@ -9,7 +9,7 @@ import type { Refusal } from "../../src/service/refusal.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { TEST_IDENTITY, testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 /** A forwarder, and a leader that records requests and never replies. */
 async function setUp({

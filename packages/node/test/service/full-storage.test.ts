@@ -9,7 +9,7 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { RequestRouter, UnaryRequest } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { LOG_RESERVE_BYTES } from "../../src/driver/snapshot-taker.ts";
 

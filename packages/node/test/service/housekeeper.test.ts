@@ -16,7 +16,7 @@ import {
   remove,
 } from "../limits/operations.ts";
 import { followEvents, testNode } from "../server/test-node.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
 
 test("Housekeeper: upgrades the store to the newest format that all members support, but only once the cluster has a unique id", () => {

@@ -11,7 +11,7 @@ import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import { Proposer } from "../../src/service/writes/proposer.ts";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 export const LIMITS: StoreLimits = {
   maxBytes: 100_000,

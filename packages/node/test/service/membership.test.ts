@@ -8,7 +8,7 @@ import type { ProbeResult } from "../../src/membership/member-probe.ts";
 import type { MembersOutcome } from "../../src/membership/membership.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { followEvents, script, testNode } from "../server/test-node.ts";
-import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
+import { peerOf, viewOf } from "../model/checkers/view-of.ts";
 
 const MEMBERS: Configuration = {
   voters: ["n1", "n2", "n3"],

@@ -12,7 +12,7 @@ import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 import { testNode } from "../server/test-node.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;

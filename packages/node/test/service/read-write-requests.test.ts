@@ -18,7 +18,7 @@ import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { WriteRequests } from "../../src/service/writes/write-requests.ts";
 import { testNode } from "../server/test-node.ts";
-import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
+import { peerOf, viewOf } from "../model/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 

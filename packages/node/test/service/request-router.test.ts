@@ -6,7 +6,7 @@ import { testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 /** A leader whose proposals all end with `outcome`. */
 function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {

@@ -4,7 +4,7 @@ import type { StorageState } from "@quorate/wire";
 import { UnfitLeaderHandOver } from "../../src/maintenance/unfit-leader-hand-over.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { testNode } from "../server/test-node.ts";
-import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
+import { peerOf, viewOf } from "../model/checkers/view-of.ts";
 
 /** The leader n1 with the voters n2 and n3, and the learner n4. Each transfer fails after `transferMs`. */
 function leaderOf(states: Record<string, StorageState>, transferMs = 300) {

@@ -8,7 +8,7 @@ import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KeyChange } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { viewOf } from "../model/checkers/view-of.ts";
 
 type Outcome = ProposalOutcome<KvResult>;
 

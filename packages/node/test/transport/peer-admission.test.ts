@@ -161,7 +161,7 @@ test("admission: once an empty node has joined a cluster, it refuses peers from 
   const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };
   assert.equal(await memory.codeOf(shows("theirs")), null);
-  assert.equal(memory.admission.joined, null, "a peer that only calls sends no entries");
+  assert.equal(memory.admission.joinedOriginId, null, "a peer that only calls sends no entries");
   memory.waiting = [];
   memory.admission.join(helloOf(shows("ours")));
   assert.equal(await memory.codeOf(shows("theirs")), "otherHistory", "judged by it already");
@@ -170,7 +170,7 @@ test("admission: once an empty node has joined a cluster, it refuses peers from 
 
   const again = new AdmittingNode();
   for (const [id, start] of memory.starts) again.starts.set(id, start);
-  assert.equal(again.admission.joined, "ours");
+  assert.equal(again.admission.joinedOriginId, "ours");
   assert.equal(await again.codeOf(shows("theirs")), "otherHistory");
   assert.equal(await again.codeOf(shows("ours")), null);
 });

@@ -46,7 +46,7 @@ export class ApplicationFaults {
   /** Each function ends an active fault. */
   readonly #repairs = new Set<() => void>();
   /** The host that a foreign cluster has taken over, and the programs that are paused or busy. */
-  readonly #occupied = new Set<string>();
+  readonly #hostsUnderFault = new Set<string>();
   readonly #phase: FaultPhase;
 
   constructor(testbed: Testbed, plan: SimulationPlan, targets: FaultTargets) {
@@ -75,7 +75,8 @@ export class ApplicationFaults {
       if (onReplaced === undefined) return;
       this.#phase.repeat([OPERATOR_GAP_MEAN_MS, () => this.#runOperatorAction(onReplaced)]);
     };
-    // Amid other faults, a rollback seldom undoes anything. So most runs begin with an undisturbed one.
+    // Most runs begin with a disk rollback before any other fault starts, because amid other faults
+    // a rollback seldom has any writes to undo.
     if (onReplaced !== undefined && this.#random.chance(0.7)) {
       this.delayMs = ROLLBACK_MS;
       this.#rollBack(onReplaced);
@@ -111,7 +112,7 @@ export class ApplicationFaults {
 
   /** Starts the host's current node, unless a foreign cluster occupies the host. */
   #startAt(host: string): void {
-    if (this.#occupied.has(host)) return;
+    if (this.#hostsUnderFault.has(host)) return;
     this.#targets.cluster.servers.find((server) => server.host === host)?.start();
   }
 
@@ -134,14 +135,14 @@ export class ApplicationFaults {
   }
 
   #stall(program: SimProgram): void {
-    if (this.#occupied.has(program.name)) return;
-    this.#occupied.add(program.name);
+    if (this.#hostsUnderFault.has(program.name)) return;
+    this.#hostsUnderFault.add(program.name);
     this.#testbed.coverage.add("programsStalled");
     const resume = this.#random.chance(0.5)
       ? program.blockLoop(this.#random.pick([100, 500, 900]))
       : program.pause();
     this.#scheduleRepair(() => {
-      this.#occupied.delete(program.name);
+      this.#hostsUnderFault.delete(program.name);
       resume();
     });
   }
@@ -202,8 +203,12 @@ export class ApplicationFaults {
     const { cluster, programs, watchers = [] } = this.#targets;
     // Before the first epoch, a client cannot always detect a rollback (decision 0017).
     if (cluster.lineage.epochRevision === Infinity) return;
-    const slow = programs.filter((one) => watchers.includes(one) || this.#random.chance(0.3));
-    const held = slow.map(({ name }) => this.#random.shuffle(this.#testbed.streams.hold(name)));
+    const delayedPrograms = programs.filter(
+      (program) => watchers.includes(program) || this.#random.chance(0.3),
+    );
+    const heldStreams = delayedPrograms.map(({ name }) =>
+      this.#random.shuffle(this.#testbed.streams.hold(name)),
+    );
     const disks = cluster.snapshotDisks();
     const rollBack = (): void => {
       if (this.#phase.isActive) {
@@ -211,12 +216,15 @@ export class ApplicationFaults {
         this.#testbed.coverage.add("disksRolledBack");
         onReplaced();
         this.#startAll();
-        this.#testbed.after(this.#random.between(500, 800), () => this.#checkHealth(slow));
+        this.#testbed.after(this.#random.between(500, 800), () =>
+          this.#checkHealth(delayedPrograms),
+        );
       }
-      for (const [first, ...others] of held) {
+      for (const [first, ...otherStreams] of heldStreams) {
         first?.reset();
-        // A client closes a connection that has been silent for 2 s.
-        for (const { release } of others) {
+        // Release the other streams within 2 s, because a client closes a connection that has been
+        // silent for that long.
+        for (const { release } of otherStreams) {
           this.#testbed.after(this.#random.between(700, 1200), release);
         }
       }
@@ -240,10 +248,13 @@ export class ApplicationFaults {
   #takeOver(server: SimNode): void {
     const { cluster, deployments } = this.#targets;
     const { host } = server;
-    // Taking over a majority of the addresses would amount to a rebuild.
-    if (cluster.hosts.length < 3 || cluster.hosts.some((one) => this.#occupied.has(one))) return;
+    // Take over only one address, and only out of three or more: replacing a majority would amount
+    // to a rebuild.
+    if (cluster.hosts.length < 3 || cluster.hosts.some((one) => this.#hostsUnderFault.has(one))) {
+      return;
+    }
     server.crash(true);
-    this.#occupied.add(host);
+    this.#hostsUnderFault.add(host);
     this.#testbed.coverage.add("addressesTakenOver");
     const name = `stranger${deployments.length}`;
     const foreign = new Deployment(this.#testbed, { name, hosts: [host], clusterId: "main" });
@@ -251,7 +262,7 @@ export class ApplicationFaults {
     foreign.start();
     this.#scheduleRepair(() => {
       foreign.stop();
-      this.#occupied.delete(host);
+      this.#hostsUnderFault.delete(host);
       this.#startAt(host);
     });
   }

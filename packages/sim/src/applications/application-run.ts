@@ -28,12 +28,15 @@ import { ValueUsers } from "./value-users.ts";
 type Writer = SimWriter | SimCommander;
 
 const LIVENESS_LIMIT_MS = 30_000;
-/** 2 s leases and the operator's actions need a longer fault phase than a plan provides. */
+/**
+ * Stretches the plan's fault phase, which is otherwise too short for 2 s leases to expire and for
+ * the operator to act.
+ */
 const FAULT_TIME_FACTOR = 3;
 const TIGHT_BUDGET_CHANCE = 0.15;
 const SLOW_MEMBER_CHANCE = 0.1;
-const MISSING_FOUNDER_CHANCE = 0.3;
-const FAULT_FREE_TURNS = 15;
+const MISSING_INITIAL_MEMBER_CHANCE = 0.3;
+const FAULT_FREE_ACQUISITIONS = 15;
 
 /**
  * Programs use a cluster through the client library while it fails, is rebuilt and is restored. A
@@ -45,31 +48,29 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   const commands: CommandLedger = new CommandLedger(() => cluster.lineages.length);
   const { cluster, neighbour } = deploy(testbed, plan, commands);
   const deployments = [cluster, neighbour];
-  let ledger = new LockLedger();
+  let locks = new LockLedger();
   let permits = new PermitLedger();
   cluster.onChange = (event) => {
     const { type, kv } = event;
     permits.changed(event);
-    if (type === "delete") {
-      ledger.leaseEnded(Buffer.from(kv.key).toString().split("/").at(-1) ?? "");
-    }
+    if (type === "delete") locks.leaseEnded(Buffer.from(kv.key).toString().split("/").at(-1) ?? "");
   };
   const program = (name: string, endpoints = cluster.endpoints, sessions = true): SimProgram =>
     new SimProgram(name, testbed, testbed.random.fork(name), { endpoints, sessions });
-  const mixed = testbed.random
+  const mixedEndpoints = testbed.random
     .fork("mixed")
     .shuffle([...cluster.endpoints, ...neighbour.endpoints]);
   const writers: Writer[] = [
     program("w1"),
     program("w2", cluster.endpoints.slice(-1), false),
-    program("w3", mixed),
+    program("w3", mixedEndpoints),
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
   writers.push(new SimCommander(program("a1"), commands));
   const querier = new SimQuerier(program("q1"), commands);
   const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);
-  const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
+  const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => locks));
   const permitUsers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
   const values = new ValueUsers(testbed, cluster, [
     program("v1"),
@@ -86,7 +87,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
       .concat(values.programs, services.programs, querier.program),
     watchers: caches.map((cache) => cache.program),
     onReplaced: () => {
-      ledger = new LockLedger();
+      locks = new LockLedger();
       permits = new PermitLedger();
     },
   });
@@ -97,7 +98,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   await requireProgress(testbed, writers, [...lockers, ...permitUsers, querier], 1);
   for (const user of [...permitUsers, querier]) user.stop();
   for (const locker of lockers) locker.releasesAtOnce = true;
-  await requireProgress(testbed, [], lockers, FAULT_FREE_TURNS);
+  await requireProgress(testbed, [], lockers, FAULT_FREE_ACQUISITIONS);
   for (const user of [...writers, ...lockers]) user.stop();
   await testbed.runFor(100);
   requireInvariant(
@@ -119,26 +120,26 @@ async function checkSpecialCluster(testbed: Testbed): Promise<void> {
     await checkTightBudget(testbed);
   } else if (testbed.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
     await checkSlowMember(testbed);
-  } else if (testbed.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
-    await checkMissingFounder(testbed);
+  } else if (testbed.random.fork("lacks a founder").chance(MISSING_INITIAL_MEMBER_CHANCE)) {
+    await checkMissingInitialMember(testbed);
   } else {
     await checkForeignNode(testbed);
   }
 }
 
 /**
- * Checks that a client does not use a foreign cluster that has the same id, and takes over one of
- * three addresses while the client's cluster is down.
+ * While a client's cluster is down, a foreign cluster with the same cluster id takes over one of
+ * its three addresses. Checks that the client does not use the foreign cluster.
  */
 async function checkForeignNode(testbed: Testbed): Promise<void> {
-  const own = new Deployment(testbed, { name: "own", hosts: ["own1", "own2", "own3"] });
-  own.start();
-  const { endpoints } = own;
+  const ownCluster = new Deployment(testbed, { name: "own", hosts: ["own1", "own2", "own3"] });
+  ownCluster.start();
+  const { endpoints } = ownCluster;
   const user = new SimProgram("loyal", testbed, testbed.random.fork("loyal"), { endpoints });
   let isDone = false;
   user.run(async () => {
     if (!((await resultOrError(user.client.put("k", "v"))) instanceof Error)) {
-      own.stop();
+      ownCluster.stop();
       new Deployment(testbed, { name: "stranger", hosts: ["own1"], clusterId: "own" }).start();
       // Ignore the first read: it would fail even if the client wrongly switched to the foreign
       // cluster.
@@ -152,22 +153,30 @@ async function checkForeignNode(testbed: Testbed): Promise<void> {
 }
 
 /**
- * A cluster has no origin (unique id) until all its initial members have been up, which in other
- * runs takes an instant. Until then, a client can tell it from another cluster with the same
- * cluster id only by its members.
+ * Checks that a client tells two clusters with the same cluster id apart by their members. It has
+ * to while its cluster has no origin (unique id), which is assigned only once all initial members
+ * have been up. Other runs pass through that state too quickly to test it.
  */
-async function checkMissingFounder(testbed: Testbed): Promise<void> {
-  const young = new Deployment(testbed, { name: "young", hosts: ["young1", "young2", "young3"] });
-  const twin = new Deployment(testbed, { name: "twin", hosts: ["twin"], clusterId: "young" });
-  for (const server of young.servers.slice(1)) server.start();
-  const endpoints = [...young.endpoints.slice(-1), ...twin.endpoints];
+async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
+  const incompleteCluster = new Deployment(testbed, {
+    name: "young",
+    hosts: ["young1", "young2", "young3"],
+  });
+  const sameIdCluster = new Deployment(testbed, {
+    name: "twin",
+    hosts: ["twin"],
+    clusterId: "young",
+  });
+  for (const server of incompleteCluster.servers.slice(1)) server.start();
+  const endpoints = [...incompleteCluster.endpoints.slice(-1), ...sameIdCluster.endpoints];
   const user = new SimProgram("early", testbed, testbed.random.fork("early"), { endpoints });
   let isDone = false;
   user.run(async () => {
-    // Without a reply, the client belongs to no cluster yet.
+    // Check only if this first request succeeds: until it gets a reply, the client is not bound to
+    // any cluster.
     if (!((await resultOrError(user.client.delete("k"))) instanceof Error)) {
-      twin.start();
-      young.stop();
+      sameIdCluster.start();
+      incompleteCluster.stop();
       const read = await resultOrError(user.client.get("k"));
       requireInvariant(
         read instanceof Error,
@@ -223,14 +232,14 @@ async function requireProgress(
 ): Promise<void> {
   const writeGoals = writers.map(({ writes }) => writes + 1);
   const turnGoals = lockers.map((locker) => locker.turns + turns);
-  const late = (): string[] =>
+  const laggingPrograms = (): string[] =>
     [
       ...writers.filter(({ writes }, at) => writes < (writeGoals[at] ?? 0)),
       ...lockers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
     ].map(({ program }) => program.name);
   requireInvariant(
-    await testbed.runUntil(() => late().length === 0, LIVENESS_LIMIT_MS),
+    await testbed.runUntil(() => laggingPrograms().length === 0, LIVENESS_LIMIT_MS),
     "Liveness",
-    () => `a healthy cluster does not serve ${late().join(", ")}`,
+    () => `a healthy cluster does not serve ${laggingPrograms().join(", ")}`,
   );
 }

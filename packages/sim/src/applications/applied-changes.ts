@@ -22,7 +22,7 @@ export class AppliedChanges {
   epochRevision: number = Infinity;
   /** When a restore or a rebuild replaced it. */
   endedAtMs: number = Infinity;
-  /** At index R: when the first node went past revision R. */
+  /** Element r is the time at which any node first applied a revision after r. */
   readonly #passedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
   /**
@@ -51,7 +51,7 @@ export class AppliedChanges {
 
   /** A node has advanced from `fromRevision`. Returns the changes that it is the first to apply. */
   record(machine: KvStateMachine, fromRevision: number, nowMs: number): WatchEvent[] {
-    const fresh: WatchEvent[] = [];
+    const newEvents: WatchEvent[] = [];
     const { changes } = machine;
     for (let revision = fromRevision + 1; revision <= machine.revision; revision++) {
       if (this.#changes.has(revision)) continue;
@@ -61,11 +61,11 @@ export class AppliedChanges {
         events.push(machine.eventAt(position, false));
       }
       this.#changes.set(revision, events.map(describeChange));
-      fresh.push(...events);
+      newEvents.push(...events);
     }
     this.revision = Math.max(this.revision, machine.revision);
     while (this.#passedAtMs.length < this.revision) this.#passedAtMs.push(nowMs);
     this.epochRevision = Math.min(this.epochRevision, machine.epochs[0]?.revision ?? Infinity);
-    return fresh;
+    return newEvents;
   }
 }

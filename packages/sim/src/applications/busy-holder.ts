@@ -20,9 +20,9 @@ const CONNECT_LIMIT_MS = 30 * LONG_BLOCK_MS;
 export async function checkBusyHolder(
   testbed: Testbed,
   cluster: Deployment,
-  start: (endpoints: string[]) => SimProgram,
+  startProgram: (endpoints: string[]) => SimProgram,
 ): Promise<void> {
-  const program = start(
+  const program = startProgram(
     cluster.leader === null ? cluster.endpoints : [simAddress(cluster.leader.host)],
   );
   await checkConnects(testbed, program);
@@ -58,8 +58,9 @@ export async function checkBusyHolder(
 }
 
 /**
- * Checks that a program can connect while it blocks its event loop. The later failover may not test
- * that, because it may need no new handshake.
+ * Checks that a program can connect while it blocks its event loop. The failover in
+ * `checkBusyHolder` does not always cover this, because the client may already be connected to the
+ * new leader.
  */
 async function checkConnects(testbed: Testbed, program: SimProgram): Promise<void> {
   let isServed = false;

@@ -41,7 +41,7 @@ export class CommandLedger {
    */
   begin(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
     const lineage = this.#lineage();
-    const floor = isLinearizable ? this.seenCount : 0;
+    const requiredCount = isLinearizable ? this.seenCount : 0;
     return (answer) => {
       const state = answer === null ? null : Buffer.from(answer).toString();
       requireInvariant(
@@ -52,9 +52,9 @@ export class CommandLedger {
       if (lineage !== this.#lineage()) return;
       const count = state === null ? minCount - 1 : Number(state.split(" ")[0]);
       requireInvariant(
-        count >= floor,
+        count >= requiredCount,
         "Fresh Reads",
-        () => `a call saw at most ${count} commands, after another had seen ${floor}`,
+        () => `a call saw at most ${count} commands, after another had seen ${requiredCount}`,
       );
       if (state !== null) this.#seenCounts.set(lineage, Math.max(this.seenCount, count));
     };
@@ -67,11 +67,11 @@ export class CommandLedger {
       () => `command ${id} was applied again at ${index}`,
     );
     const position = `${this.#lineage()}/${index}`;
-    const first = this.#replyAt.get(position) ?? reply;
+    const firstReply = this.#replyAt.get(position) ?? reply;
     requireInvariant(
-      reply === first,
+      reply === firstReply,
       "Determinism",
-      () => `at ${index}, one application has ${first}, and another ${reply}`,
+      () => `at ${index}, one application has ${firstReply}, and another ${reply}`,
     );
     this.#replyAt.set(position, reply);
     this.#states.add(reply);

@@ -81,7 +81,10 @@ export class Deployment {
     for (const server of this.#servers) server.crash(hasPower);
   }
 
-  /** Leaves all nodes down, as do {@link restore} and {@link rebuild}. */
+  /**
+   * Stops all nodes and copies their disks. The nodes stay down, as they do after {@link restore}
+   * and {@link rebuild}.
+   */
   backUp(): Backup {
     this.stop();
     return this.snapshotDisks();
@@ -123,7 +126,7 @@ export class Deployment {
 
   #install(members: readonly MemberData[]): void {
     const { name, hosts, etcd } = this.#options;
-    const number = this.lineages.push(this.#lineage);
+    const lineageNumber = this.lineages.push(this.#lineage);
     const initialCluster = members.map(({ id }, at) => ({
       id,
       address: simAddress(hosts[at] ?? id),
@@ -131,7 +134,7 @@ export class Deployment {
     const shared = { ...NODE_DEFAULTS, clusterId: name, ...this.#options, ...etcd, initialCluster };
     this.#servers = members.map((data, at) => {
       const machine = hosts[at] ?? data.id;
-      const serial = `${name}-${number}-${machine}`;
+      const serial = `${name}-${lineageNumber}-${machine}`;
       const perNode = { name: data.id, machine, serial, servesEtcd: etcd !== undefined };
       return new SimNode(this.#testbed, { ...shared, ...perNode, ...this.#recorder() }, data);
     });

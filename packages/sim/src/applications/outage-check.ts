@@ -9,8 +9,8 @@ import type { Testbed } from "../machine/testbed.ts";
 const PREFIX = "outlast/";
 const TTLS_MS = [2000, 3000, 5000];
 /**
- * The grace period that the manual promises. The node's constant is not used, since a bug might
- * change it.
+ * The extra time that leases get after an outage, as the manual promises. The node's constant is
+ * not used, since a bug might change it.
  */
 const GRACE_MS = 10_000;
 /** Time for an election, a client's reconnection, and the leader's next check for expired leases. */
@@ -27,8 +27,8 @@ export interface OutagePlan {
   readonly hasFailover: boolean;
 }
 
-function drawOutages({ random: all }: Testbed): OutagePlan {
-  const random = all.fork("outages");
+function randomOutagePlan({ random: rootRandom }: Testbed): OutagePlan {
+  const random = rootRandom.fork("outages");
   const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => ({
     kind: random.pick(OUTAGE_KINDS),
     durationMs: random.between(5000, 13_000),
@@ -37,14 +37,14 @@ function drawOutages({ random: all }: Testbed): OutagePlan {
 }
 
 /**
- * Takes a healthy cluster out of service for longer than its leases last. Keys that are being renewed
- * and registered services must never disappear, and the key of a dead client must.
+ * Takes a healthy cluster out of service for longer than its leases last. Registered services and
+ * keys whose leases are being renewed must survive. The key of a dead client must expire.
  */
 export async function checkOutages(
   testbed: Testbed,
   cluster: Deployment,
   start: (name: string) => SimProgram,
-  { outages, gapMs, hasFailover }: OutagePlan = drawOutages(testbed),
+  { outages, gapMs, hasFailover }: OutagePlan = randomOutagePlan(testbed),
 ): Promise<void> {
   const holders = new LeaseHolders(start("holders"));
   requireInvariant(
@@ -75,10 +75,10 @@ export async function checkOutages(
     end();
     await testbed.runFor(gapMs);
   }
-  const failed = hasFailover && cluster.hosts.length > 1 ? cluster.leader : null;
-  failed?.crash(true);
+  const crashedLeader = hasFailover && cluster.hosts.length > 1 ? cluster.leader : null;
+  crashedLeader?.crash(true);
   await testbed.runFor(SLACK_MS);
-  failed?.start();
+  crashedLeader?.start();
   await testbed.runFor(GRACE_MS + Math.max(...TTLS_MS));
   requireInvariant(
     isDeadKeyGone,

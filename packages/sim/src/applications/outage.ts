@@ -23,10 +23,11 @@ export function beginOutage(
 ): () => void {
   const { hosts, leader } = cluster;
   const random = testbed.random.fork(`outage ${testbed.trace.count}`);
-  const all = random.shuffle(cluster.servers);
-  const followers = all.length === 1 ? all : all.filter((server) => server !== leader);
-  const majority = all.slice(0, Math.floor(all.length / 2) + 1);
-  const affected = kind === "quorumDown" ? majority : kind === "followersStalled" ? followers : all;
+  const servers = random.shuffle(cluster.servers);
+  const followers = servers.length === 1 ? servers : servers.filter((server) => server !== leader);
+  const majority = servers.slice(0, Math.floor(servers.length / 2) + 1);
+  const affected =
+    kind === "quorumDown" ? majority : kind === "followersStalled" ? followers : servers;
   testbed.trace.record("outage", kind, 0);
   testbed.coverage.add("outages");
   const repairs = affected.map((server): (() => void) => {

@@ -7,7 +7,10 @@ import type {
 import type { Boot } from "../machine/node-settings.ts";
 
 const CHUNKS = 4;
-/** Long enough for commands and faults to fall between two chunks. */
+/**
+ * The longest pause between two chunks while a snapshot is saved or loaded. It is long enough for
+ * commands and faults to occur in between.
+ */
 const PAUSE_MAX_MS = 20;
 
 /** What one member did with one command. */
@@ -16,11 +19,14 @@ export interface Execution {
   readonly index: number;
   /** It depends on this command and all earlier ones, with their indexes and times. */
   readonly reply: string;
-  /** The state had this command already. */
+  /** Whether this command had been applied before. */
   readonly isRepeat: boolean;
 }
 
-/** A journal of commands, so that no command is idempotent. */
+/**
+ * A test state machine that appends each command to a list, so that applying a command twice is
+ * detectable.
+ */
 export class SimApplication implements StreamingApplication, QueryHandler {
   readonly answersQueries = true;
   #ids: string[] = [];

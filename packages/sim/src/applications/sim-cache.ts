@@ -70,7 +70,9 @@ export class SimCache {
 
   #matches(lineage: AppliedChanges, from: number, to: number): boolean {
     for (let revision = to; revision >= from; revision--) {
-      const changes = lineage.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
+      const changes = lineage
+        .changesAt(revision)
+        .filter((change) => change.includes(` ${DATA_PREFIX}`));
       if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;
     }
     return true;

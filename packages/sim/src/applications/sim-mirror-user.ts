@@ -26,7 +26,7 @@ export class SimMirrorUser {
    * revision.
    */
   readonly #contents = new Map<AppliedChanges, Content[]>();
-  readonly #copy = new Map<string, string>();
+  readonly #copyFromChanges = new Map<string, string>();
   #mirror: Mirror<string> | null = null;
   #isActive = true;
 
@@ -59,7 +59,8 @@ export class SimMirrorUser {
     const mirror = this.#mirror;
     if (mirror?.state !== "current") return false;
     return (
-      formatContent(readContent(mirror)) === expected && formatContent(this.#copy) === expected
+      formatContent(readContent(mirror)) === expected &&
+      formatContent(this.#copyFromChanges) === expected
     );
   }
 
@@ -81,7 +82,8 @@ export class SimMirrorUser {
 
   async #open(): Promise<Mirror<string>> {
     const { client, random, world } = this.program;
-    // A slow validator gives the program time to look at the mirror in the middle of a revision.
+    // The mirror calls this validator for each value. It is sometimes slow, and checks the mirror
+    // while a revision is only partly processed.
     const json = async (value: unknown): Promise<string> => {
       if (random.chance(0.2)) await this.program.sleep(random.exponential(10));
       if (this.#mirror !== null) {
@@ -104,22 +106,23 @@ export class SimMirrorUser {
 
   async #readChanges(mirror: Mirror<string>): Promise<void> {
     const { name, random, world } = this.program;
-    let last = mirror.revision;
-    for (const { key, value } of mirror.entries()) this.#copy.set(key, value);
+    let lastRevision = mirror.revision;
+    for (const { key, value } of mirror.entries()) this.#copyFromChanges.set(key, value);
     for await (const { revision, events, historyChanged } of mirror.changes()) {
       world.trace.record("mirrored", name, revision);
       requireInvariant(
-        (historyChanged || revision > last) &&
-          events.every(({ key, previous }) => this.#copy.get(key) === previous),
+        (historyChanged || revision > lastRevision) &&
+          events.every(({ key, previous }) => this.#copyFromChanges.get(key) === previous),
         "Mirrors Match",
-        () => `${name}: the change to revision ${revision} does not follow from revision ${last}`,
+        () =>
+          `${name}: the change to revision ${revision} does not follow from revision ${lastRevision}`,
       );
       for (const event of events) {
-        if (event.type === "put") this.#copy.set(event.key, event.value);
-        else this.#copy.delete(event.key);
+        if (event.type === "put") this.#copyFromChanges.set(event.key, event.value);
+        else this.#copyFromChanges.delete(event.key);
       }
-      this.#compare("copy", revision, this.#copy);
-      last = revision;
+      this.#compare("copy", revision, this.#copyFromChanges);
+      lastRevision = revision;
       if (random.chance(0.1)) await this.program.sleep(random.exponential(500));
     }
   }

@@ -88,13 +88,14 @@ export class SimServices {
       );
     };
     await requireListed();
-    // A lease that was renewed late during the faults may still be given up within one TTL.
+    // Wait one TTL and check again: a client may still give up a lease that was renewed late during
+    // the faults.
     await testbed.runFor(TTL_MS);
     await requireListed();
-    const before = this.#discovery?.instances;
+    const instancesBefore = this.#discovery?.instances;
     await testbed.runFor(TTL_MS / 2);
     requireInvariant(
-      this.#discovery?.instances === before,
+      this.#discovery?.instances === instancesBefore,
       "Services Stay Listed",
       () => `the keys of a calm service keep changing: ${this.#states()}`,
     );

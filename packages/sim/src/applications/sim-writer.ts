@@ -19,7 +19,7 @@ export class SimWriter {
   readonly program: SimProgram;
   writes = 0;
   readonly #lineages: () => readonly AppliedChanges[];
-  #last: AcknowledgedWrite | null = null;
+  #lastAcknowledged: AcknowledgedWrite | null = null;
   #mayChangeLineage = false;
   #isActive = true;
 
@@ -58,13 +58,15 @@ export class SimWriter {
 
   #checkAcknowledgement(revision: number, change: string): void {
     const { name } = this.program;
-    const lineage = this.#lineages().find((one) => one.changesAt(revision).includes(change));
+    const lineage = this.#lineages().find((candidate) =>
+      candidate.changesAt(revision).includes(change),
+    );
     requireInvariant(
       lineage !== undefined,
       "Acknowledged Writes Survive",
       () => `${name}: ${change} was acknowledged at revision ${revision}, but never applied`,
     );
-    const last = this.#last;
+    const last = this.#lastAcknowledged;
     if (last !== null) {
       requireInvariant(
         last.cluster === lineage.cluster,
@@ -77,7 +79,7 @@ export class SimWriter {
         () => `${name} writes to a lineage without its ${last.change}, and was not notified`,
       );
     }
-    this.#last = { revision, change, cluster: lineage.cluster };
+    this.#lastAcknowledged = { revision, change, cluster: lineage.cluster };
     // Until a leader has logged the lineage's first epoch (a random id for its leadership), a
     // client may fail to notice a restore or rebuild (decision 0017).
     this.#mayChangeLineage = revision <= lineage.epochRevision;

@@ -29,18 +29,18 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
   await testbed.runFor(500);
 
   const { host } = random.pick(cluster.servers.filter(({ isLeader }) => !isLeader));
-  const others = cluster.hosts.filter((other) => other !== host);
+  const otherHosts = cluster.hosts.filter((other) => other !== host);
   const program = (name: string, hosts: readonly string[]): SimProgram =>
     new SimProgram(name, testbed, random.fork(name), { endpoints: hosts.map(simAddress) });
-  testbed.cut("confined", others);
-  const [confined, roaming] = [program("confined", [host]), program("roaming", [host])];
+  testbed.cut("confined", otherHosts);
+  const [mirrorProgram, watchProgram] = [program("confined", [host]), program("roaming", [host])];
   const mirrors: Mirror[] = [];
-  confined.run(async () => mirrors.push(await confined.client.mirror("time")));
-  const progress = startWatch(roaming);
+  mirrorProgram.run(async () => mirrors.push(await mirrorProgram.client.mirror("time")));
+  const progress = startWatch(watchProgram);
   await eventually(() => mirrors.length > 0 && progress.connects > 0, "a follower serves no watch");
 
   testbed.streams.links.limit(host, { down: { bytesPerMs: LINK_BYTES_PER_MS, delayUs: 0 } });
-  const writer = program("bulk", others);
+  const writer = program("bulk", otherHosts);
   const success = [op.put("time", "now"), op.put("bulk", new Uint8Array(WRITE_BYTES))];
   const { lineage } = cluster;
   for (let atMs = 0; atMs < LAG_TIME_MS; atMs += CHECK_INTERVAL_MS) {
@@ -48,7 +48,7 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
       writer.run(() => resultOrError(writer.client.txn({ success })));
     }
     await testbed.runFor(CHECK_INTERVAL_MS);
-    for (const mirror of mirrors) checkMirrorAge(confined, mirror, [lineage]);
+    for (const mirror of mirrors) checkMirrorAge(mirrorProgram, mirror, [lineage]);
   }
   requireInvariant(
     progress.revision === lineage.revision && progress.connects === 2,
@@ -62,7 +62,7 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
     () => mirrors.every(({ state }) => state === "current"),
     "a mirror is not current although its node has caught up",
   );
-  for (const one of [confined, roaming, writer]) one.run(() => one.client.close());
+  for (const user of [mirrorProgram, watchProgram, writer]) user.run(() => user.client.close());
   cluster.stop();
 }
 

@@ -13,9 +13,9 @@ const LIVENESS_LIMIT_MS = 60_000;
 type Outcomes = Map<string, boolean>;
 
 /**
- * Greedy clients overrun a tiny memory budget, one of them through a follower, while they stop
- * reading and a node restarts. Every reported outcome must be correct, and all memory must be
- * released.
+ * Several clients send more than a tiny memory budget allows, one of them through a single node
+ * that may have to forward its requests. Meanwhile one client is paused and a node restarts. Every
+ * reported outcome must be correct, and all memory must be released.
  */
 export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("tight budget");
@@ -29,21 +29,25 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   await eventually(() => cluster.leader !== null, "a new cluster elects no leader");
   await testbed.runFor(500);
 
-  const entry = random.below(hosts.length);
-  testbed.cut("far", hosts.toSpliced(entry, 1));
-  const greedy = [program("g1"), program("g2"), program("far", [cluster.endpoints[entry] ?? ""])];
+  const reachableNodeIndex = random.below(hosts.length);
+  testbed.cut("far", hosts.toSpliced(reachableNodeIndex, 1));
+  const heavyClients = [
+    program("g1"),
+    program("g2"),
+    program("far", [cluster.endpoints[reachableNodeIndex] ?? ""]),
+  ];
   const outcomes: Outcomes = new Map();
   let running = 0;
-  for (const one of greedy) {
+  for (const user of heavyClients) {
     for (let at = 0; at < WRITES_AT_ONCE; at++) {
       running += 1;
-      one.run(() =>
-        sendLargeRequests(one, `${one.name}-${at}`, outcomes).then(() => (running -= 1)),
+      user.run(() =>
+        sendLargeRequests(user, `${user.name}-${at}`, outcomes).then(() => (running -= 1)),
       );
     }
   }
   testbed.after(random.below(300), () => {
-    testbed.after(random.below(4000), random.pick(greedy).pause());
+    testbed.after(random.below(4000), random.pick(heavyClients).pause());
   });
   const restarted = random.pick(cluster.servers);
   testbed.after(random.below(1000), () => {
@@ -71,7 +75,7 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const isServed = [...outcomes.values()].includes(true);
   requireInvariant(isServed, "Liveness", () => "a cluster with a tiny budget accepts no write");
 
-  for (const one of [...greedy, reader]) one.run(() => one.client.close());
+  for (const user of [...heavyClients, reader]) user.run(() => user.client.close());
   const isFree = (): boolean =>
     cluster.servers.every(({ serving }) => serving?.budget.usedBytes === 0);
   await eventually(isFree, "a node holds memory for clients that have left");

@@ -8,7 +8,10 @@ export const EXPIRING = "expiring/";
 export const COUNTER = "counter";
 export const RECEIPT = "receipt";
 
-/** What a transaction writes beside its changes: its id, and the accounts as it saw them. */
+/**
+ * The record that a transaction writes along with its changes: its `id`, and in `saw` the account
+ * values that it read.
+ */
 export interface Receipt {
   readonly id: string;
   readonly saw: string;

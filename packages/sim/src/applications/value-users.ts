@@ -25,7 +25,10 @@ const PAUSE_MEAN_MS = 120;
 const READER_PAUSE_MS = 300;
 const WRITER_PAUSE_MS = 15;
 const LIMIT_MS = 30_000;
-/** Sorts before the programs' other keys, so a range that escapes this namespace would include them. */
+/**
+ * The namespace for testing open-ended ranges. It sorts before the programs' other keys, so a range
+ * that escapes it would include them.
+ */
 const SCRATCH = "a/";
 
 /** Programs that use transactions, TTLs and JSON values, all inside a namespace. */
@@ -34,8 +37,8 @@ export class ValueUsers {
   readonly #testbed: Testbed;
   readonly #cluster: Deployment;
   readonly #ledger = new ValueLedger();
-  #ids = 0;
-  #loops = 0;
+  #lastTransactionId = 0;
+  #runningLoops = 0;
   #isActive = true;
 
   constructor(testbed: Testbed, cluster: Deployment, programs: readonly SimProgram[]) {
@@ -62,7 +65,7 @@ export class ValueUsers {
   async finish(): Promise<void> {
     this.#isActive = false;
     const testbed = this.#testbed;
-    const hasStopped = await testbed.runUntil(() => this.#loops === 0, LIMIT_MS);
+    const hasStopped = await testbed.runUntil(() => this.#runningLoops === 0, LIMIT_MS);
     requireInvariant(hasStopped, "Liveness", () => "a call of a recipe has not ended");
     const hasExpired = await testbed.runUntil(() => this.#expiringKeys().length === 0, LIMIT_MS);
     requireInvariant(
@@ -74,7 +77,7 @@ export class ValueUsers {
   }
 
   #repeat(program: SimProgram, actions: readonly (() => Promise<unknown>)[]): void {
-    this.#loops += 1;
+    this.#runningLoops += 1;
     program.run(async () => {
       while (this.#isActive) {
         const result = await resultOrError(program.random.pick(actions)());
@@ -85,14 +88,14 @@ export class ValueUsers {
         );
         await program.sleep(program.random.exponential(PAUSE_MEAN_MS));
       }
-      this.#loops -= 1;
+      this.#runningLoops -= 1;
     });
   }
 
   /** Reads all accounts and changes one. Without the reads, two transactions would not conflict. */
   async #transact(program: SimProgram, space: KeySpace): Promise<void> {
     const { random } = program;
-    const id = `${program.name}-${(this.#ids += 1)}`;
+    const id = `${program.name}-${(this.#lastTransactionId += 1)}`;
     const isReadOnly = random.chance(0.2);
     const run = async (tx: Tx): Promise<string> => {
       if (tx.attempt > 1) this.#testbed.coverage.add("transactionsRetried");
@@ -140,17 +143,17 @@ export class ValueUsers {
       requireInvariant(isValid, "Values Are Valid", () => `an update was given ${count}`);
       return count + 1;
     };
-    // Simultaneous updates start from values that are not committed yet.
+    // Run several updates at once, so that some start from values that are not committed yet.
     const results = await Promise.all(
       Array.from({ length: 1 + random.below(4) }, () =>
         resultOrError(counters.update(COUNTER, increment)),
       ),
     );
-    const result = results.find((one) => one instanceof InvalidValueError);
-    if (result === undefined) return;
-    const key = Buffer.from(result.key).toString();
+    const invalidValueError = results.find((one) => one instanceof InvalidValueError);
+    if (invalidValueError === undefined) return;
+    const key = Buffer.from(invalidValueError.key).toString();
     requireInvariant(key === COUNTER, "Values Are Valid", () => `the error names ${key}`);
-    await counters.put(COUNTER, 0, { ifRevision: result.modRevision });
+    await counters.put(COUNTER, 0, { ifRevision: invalidValueError.modRevision });
   }
 
   /** Uses open-ended ranges, which must not reach the keys of the other programs. */

@@ -88,8 +88,8 @@ function replaceLastCommitted(recovered: RecoveredState, committed: number): Rec
 }
 
 /**
- * Leaders that claim a later term and send a first entry that conflicts with the committed one.
- * They target only followers that know it is committed, because the others would just truncate.
+ * Leaders that claim a later term and send a conflicting entry at index 1. They target only
+ * followers that know entry 1 to be committed, because the others would just truncate their logs.
  */
 export function createConflictingLeader(): NodeParts {
   const committed = new Map<NodeId, number>();
@@ -120,8 +120,8 @@ function withConflictingEntry<Sent extends Envelope>(envelope: Sent): Sent {
   if (message.type !== "AppendEntries") return envelope;
   const term = message.term + FUTURE_TERM_OFFSET;
   const entries: LogEntry[] = [{ index: 1, term, kind: "noop", data: new Uint8Array() }];
-  const from = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0 };
-  return { ...envelope, message: { ...message, ...from, term, entries } };
+  const logStartFields = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0 };
+  return { ...envelope, message: { ...message, ...logStartFields, term, entries } };
 }
 
 /** A core that persists a commit index beyond its last entry. */

@@ -54,8 +54,9 @@ const FAULT_FREE_RUN = {
 } satisfies PlanOverrides;
 
 /**
- * One canary for each path by which events reach a checker, and for the checks that most others
- * rely on. The tests of `ClusterChecker` and `StepMonitor` verify that they call all of their checks.
+ * The planted bugs. There is one for each way in which events reach a checker, and one for each
+ * check that many other checks depend on. The unit tests of `ClusterChecker` and `StepMonitor`
+ * verify that those classes call all of their checks.
  */
 export const CANARIES: readonly Canary[] = [
   {
@@ -170,9 +171,9 @@ export const CANARIES: readonly Canary[] = [
 const TRIES = 8;
 
 /**
- * Runs the canaries. Returns a message for each planted bug that the checkers missed or
- * misreported, and for coverage marks (situations that runs must reach) whose absence would never
- * be reported. Empty if there are none.
+ * Tests the simulator itself. Returns a message for each planted bug that the checkers missed or
+ * misreported. Also verifies that each coverage mark (a situation that runs must reach) is reported
+ * when no run reaches it. Empty if there are no problems.
  */
 export async function blindSpots(firstSeed = 1): Promise<string[]> {
   const problems: string[] = [];
@@ -208,8 +209,9 @@ async function findFirstFailure(
 }
 
 /**
- * The coverage marks that are reported as missing when a campaign of seeds reaches none, or reaches
- * only the prerequisite of a rare mark.
+ * The coverage marks that a campaign (a series of seeded runs) reports when they are missing. A
+ * rare mark is required only once its prerequisite mark is frequent, so this tries a campaign with
+ * no marks, and one for each prerequisite.
  */
 function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   const thresholds = Object.values(RARE_MARKS);

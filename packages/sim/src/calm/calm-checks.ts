@@ -29,7 +29,10 @@ const CUT_OFF_US = 1_000_000;
 const REJOIN_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
 const STEP_DOWN_LIMIT_US = 30_000_000;
-/** A voter whose clock is slower by this factor still times out first in about one round of five. */
+/**
+ * In `checkOneWayPartition`, some voter must be able to time out before the old leader does. One
+ * whose clock is slower by this factor still does in about one election round out of five.
+ */
 const CLOCK_RATIO_MAX = 1.25;
 
 /**
@@ -104,17 +107,17 @@ export async function checkNoDisruption(
     await cluster.runUntil(() => false, plan.network.longDelayMaxUs);
   }
   const leader = cluster.leader();
-  const before = leader?.view() ?? null;
-  if (leader === null || before === null) return;
+  const viewBefore = leader?.view() ?? null;
+  if (leader === null || viewBefore === null) return;
   const mayDisrupt = ({ id }: SimNode): boolean =>
-    plan.raft.plainElections === true && isVoter(before.configuration, id);
-  const spare = cluster.nodes.filter(
+    plan.raft.plainElections === true && isVoter(viewBefore.configuration, id);
+  const nodesSafeToCut = cluster.nodes.filter(
     (node) =>
       node !== leader &&
       !mayDisrupt(node) &&
-      hasQuorum(before.configuration, (id) => id !== node.id),
+      hasQuorum(viewBefore.configuration, (id) => id !== node.id),
   );
-  for (const node of random.shuffle(spare).slice(0, REJOINS_MAX)) {
+  for (const node of random.shuffle(nodesSafeToCut).slice(0, REJOINS_MAX)) {
     const isPaused = random.chance(0.3);
     cluster.trace.record("cut off", node.id, isPaused ? 1 : 0);
     if (isPaused) node.pause();
@@ -126,13 +129,13 @@ export async function checkNoDisruption(
     if (isPaused) node.resume();
     cluster.trace.record("back", node.id, 0);
     await cluster.runUntil(() => false, REJOIN_US);
-    const after = leader.view();
+    const viewAfter = leader.view();
     requireInvariant(
-      after?.role === "leader" && after.currentTerm === before.currentTerm,
+      viewAfter?.role === "leader" && viewAfter.currentTerm === viewBefore.currentTerm,
       "No Disruption",
       () =>
-        `${node.id} came back, and ${leader.id} is ${after?.role ?? "down"} of term ` +
-        `${after?.currentTerm ?? 0} although it led in term ${before.currentTerm}`,
+        `${node.id} came back, and ${leader.id} is ${viewAfter?.role ?? "down"} of term ` +
+        `${viewAfter?.currentTerm ?? 0} although it led in term ${viewBefore.currentTerm}`,
     );
     cluster.coverage.add("healsUndisturbed");
   }
@@ -166,8 +169,8 @@ export async function checkReadsAfterPause(
 }
 
 /**
- * Liveness: within a few election timeouts, a leader notifies a removed server or gives up on it
- * (rule 34).
+ * Liveness: within a few election timeouts, a leader must either notify a removed server of its
+ * removal or stop trying (rule 34).
  */
 export function checkRemovedPeersDropped(cluster: SimCluster): void {
   const leader = cluster.leader();
@@ -190,20 +193,22 @@ export async function checkLeadershipTransfer(
 ): Promise<void> {
   if (plan.faults.has("clockDrift")) return;
   const leader = cluster.leader();
-  const before = leader?.view() ?? null;
-  if (leader === null || before === null) return;
-  const { voters } = before.configuration;
+  const viewBefore = leader?.view() ?? null;
+  if (leader === null || viewBefore === null) return;
+  const { voters } = viewBefore.configuration;
   // A server that was just cut off may need a snapshot first.
-  const caughtUp = before.peers.filter(({ state }) => state === "replicate").map(({ id }) => id);
+  const caughtUp = viewBefore.peers
+    .filter(({ state }) => state === "replicate")
+    .map(({ id }) => id);
   const targets = cluster.nodes.filter(
     ({ id, disk }) => voters.includes(id) && caughtUp.includes(id) && disk.voteFloor === null,
   );
   if (targets.length === 0) return;
   const target = random.pick(targets);
-  // Block removed servers. Without pre-votes, their terms grow, and only a server that has a
-  // current leader ignores their vote requests (Diss. §4.2.3). No server has a leader during the
-  // target's election.
-  const members = allMembers(before.configuration);
+  // Block removed servers, which could disrupt the target's election. Without pre-votes their terms
+  // keep growing. Servers ignore their vote requests only while they have a leader (Diss. §4.2.3),
+  // and during the election none has.
+  const members = allMembers(viewBefore.configuration);
   const disruptive = cluster.nodes.filter(
     ({ id }) => plan.raft.plainElections === true && !members.includes(id),
   );
@@ -214,7 +219,7 @@ export async function checkLeadershipTransfer(
   const leads = (): boolean => target.view()?.role === "leader";
   requireInvariant(
     (await cluster.runUntil(leads, electionUs)) &&
-      target.view()?.currentTerm === before.currentTerm + 1,
+      target.view()?.currentTerm === viewBefore.currentTerm + 1,
     "Liveness",
     () =>
       `${leader.id} was asked to transfer leadership, but ${target.id} does not lead the next ` +
@@ -233,20 +238,20 @@ export async function checkOneWayPartition(
   plan: SimulationPlan,
 ): Promise<void> {
   const oldLeader = cluster.leader();
-  const before = oldLeader?.view() ?? null;
-  if (oldLeader === null || before === null) return;
-  if (!hasQuorum(before.configuration, (id) => id !== oldLeader.id)) return;
-  const others = cluster.nodes.filter((node) => node !== oldLeader);
+  const viewBefore = oldLeader?.view() ?? null;
+  if (oldLeader === null || viewBefore === null) return;
+  if (!hasQuorum(viewBefore.configuration, (id) => id !== oldLeader.id)) return;
+  const otherNodes = cluster.nodes.filter((node) => node !== oldLeader);
   // Without pre-votes, the old leader campaigns forever, and each vote for it resets the voter's
   // timer (Raft Fig. 2). So some other voter must be able to time out first.
-  const hasOtherCandidate = others.some(
+  const hasOtherCandidate = otherNodes.some(
     ({ id, settings }) =>
-      isVoter(before.configuration, id) &&
+      isVoter(viewBefore.configuration, id) &&
       settings.clockRate * CLOCK_RATIO_MAX >= oldLeader.settings.clockRate,
   );
   if (plan.raft.plainElections === true && !hasOtherCandidate) return;
   cluster.trace.record("deafen", oldLeader.id, 0);
-  cluster.block(others, [oldLeader]);
+  cluster.block(otherNodes, [oldLeader]);
   const isReplaced = await cluster.runUntil(() => {
     const leader = cluster.leader();
     return leader !== null && leader !== oldLeader;
@@ -256,6 +261,6 @@ export async function checkOneWayPartition(
     "Liveness",
     () => `leader ${oldLeader.id} receives no messages, but is not replaced`,
   );
-  cluster.unblock(others, [oldLeader]);
+  cluster.unblock(otherNodes, [oldLeader]);
   cluster.coverage.add("deafLeadersReplaced");
 }

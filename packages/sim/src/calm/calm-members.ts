@@ -18,7 +18,7 @@ const GIVE_UP_LIMIT_US = 15_000_000;
 const NOTIFY_LIMIT_US = 3_000_000;
 
 /** Probability that a run ends with a new server that never starts, which is slow to simulate. */
-const SILENT_CHANCE = 0.4;
+const UNRESPONSIVE_LEARNER_CHANCE = 0.4;
 
 /**
  * Checks membership changes once faults have ended (Diss. ch. 4). A new server is promoted
@@ -44,7 +44,7 @@ export async function checkMembershipChanges(
     await checkOperatorMistakes(cluster, newNode);
     await checkRemoval(cluster, newNode);
   }
-  if (random.chance(SILENT_CHANCE)) await checkUnresponsiveLearner(cluster);
+  if (random.chance(UNRESPONSIVE_LEARNER_CHANCE)) await checkUnresponsiveLearner(cluster);
 }
 
 /** Adds a server that never starts, as with a wrong address. */
@@ -105,7 +105,7 @@ export async function changeMembership(
     configuration: Configuration,
   ) => ConfigurationTarget | null,
 ): Promise<void> {
-  let nextUs = 0;
+  let nextAttemptUs = 0;
   const isDone = (): boolean => {
     const leader = cluster.leader();
     const configuration = leader?.view()?.configuration;
@@ -114,8 +114,8 @@ export async function changeMembership(
     const addresses = memberAddresses(configuration);
     const target = nextTarget({ voters, learners, staging, addresses }, configuration);
     if (target === null) return true;
-    if (cluster.scheduler.nowUs < nextUs) return false;
-    nextUs = cluster.scheduler.nowUs + RETRY_US;
+    if (cluster.scheduler.nowUs < nextAttemptUs) return false;
+    nextAttemptUs = cluster.scheduler.nowUs + RETRY_US;
     leader.changeMembers(target, { expectedIndex: null, force: false }, () => undefined);
     return false;
   };

@@ -12,7 +12,10 @@ import { memberAddresses, withoutMember } from "../clients/sim-operator.ts";
 /** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 30_000_000;
 
-/** An address with no listener and no owner. One that is in use would be refused as a duplicate. */
+/**
+ * An address at which nothing listens. It belongs to no member, because a member's address would be
+ * refused as a duplicate.
+ */
 const UNREACHABLE_ADDRESS = "nowhere.calm:7001";
 
 /**
@@ -31,7 +34,8 @@ export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNod
   const administrator = streams === null ? null : new SimAdministrator(cluster, streams);
   if (administrator !== null) await tryAddresses(administrator, newNode, leader);
   const paused = await pauseMinority(cluster, leader, newNode);
-  // With an even number of voters the removal is safe, because the majority shrinks.
+  // Expect a refusal only with an odd number of voters. With an even number the removal is safe,
+  // because the majority shrinks.
   if (voters.length % 2 === 1) await tryRemoval(cluster, administrator, leader, newNode.id);
   if (administrator !== null) {
     await tryWrongAddress(administrator, newNode, leader);
@@ -56,10 +60,10 @@ async function pauseMinority(
   newNode: SimNode,
 ): Promise<readonly SimNode[]> {
   const voters = leader.view()?.configuration.voters ?? [];
-  const spare = cluster.nodes.filter(
+  const pausableVoters = cluster.nodes.filter(
     (node) => voters.includes(node.id) && node !== leader && node !== newNode,
   );
-  const paused = spare.slice(0, voters.length - majorityOf(voters.length));
+  const paused = pausableVoters.slice(0, voters.length - majorityOf(voters.length));
   for (const node of paused) node.pause();
   const isInactive = (id: NodeId): boolean =>
     leader.view()?.peers.find((peer) => peer.id === id)?.recentlyActive === false;

@@ -7,7 +7,10 @@ import type { SimNode } from "../machine/sim-node.ts";
 import { memberAddresses, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** Entries that the isolated leader appends, in addition to the number of trailing entries. */
+/**
+ * The isolated leader appends this many entries more than `trailingEntries`, the number that a log
+ * keeps after a snapshot.
+ */
 const TAIL_ENTRIES = 12;
 /** No entry of a simulation is larger. */
 const VALUE_MAX_BYTES = 3900;
@@ -17,11 +20,11 @@ const LIVENESS_LIMIT_US = 30_000_000;
 const ROUNDS_MAX = 40;
 
 /**
- * Forces a coincidence that otherwise occurs once in a thousand runs (Raft §7). A leader is cut off
- * with unreplicated entries, followed by a membership change. Its successor writes until it has
- * compacted past the point where their logs diverge, and changes the membership while it writes a
- * snapshot. The old leader then rejoins. It receives a snapshot that conflicts with its log,
- * followed by the other change.
+ * Forces a coincidence that otherwise occurs once in a thousand runs (Raft §7). A leader is cut
+ * off, and appends entries and a membership change that it cannot replicate. Its successor writes
+ * until it has compacted past the point where their logs diverge, and makes a different membership
+ * change while it writes a snapshot. The old leader then rejoins. It receives a snapshot that
+ * conflicts with its log, followed by the successor's membership change.
  */
 export async function forceSnapshotConflict(
   cluster: SimCluster,
@@ -32,10 +35,10 @@ export async function forceSnapshotConflict(
   const before = oldLeader?.view() ?? null;
   if (oldLeader === null || before === null) return;
   if (!hasQuorum(before.configuration, (id) => id !== oldLeader.id)) return;
-  const others = cluster.nodes.filter((node) => node !== oldLeader);
+  const otherNodes = cluster.nodes.filter((node) => node !== oldLeader);
   cluster.trace.record("cut off", oldLeader.id, 0);
-  cluster.block([oldLeader], others);
-  cluster.block(others, [oldLeader]);
+  cluster.block([oldLeader], otherNodes);
+  cluster.block(otherNodes, [oldLeader]);
   const writer = new Writer(cluster, plan);
   writer.write(oldLeader, plan.raft.trailingEntries + TAIL_ENTRIES, 0);
   if (plan.changeGapMeanUs !== null) addLearner(oldLeader, cluster.addNode());
@@ -46,8 +49,8 @@ export async function forceSnapshotConflict(
   await cluster.runUntil(() => successor() !== null, STEP_LIMIT_US);
   const leader = successor();
   if (leader !== null) await writer.writeUntilCompacted(leader, before.lastLogIndex);
-  cluster.unblock([oldLeader], others);
-  cluster.unblock(others, [oldLeader]);
+  cluster.unblock([oldLeader], otherNodes);
+  cluster.unblock(otherNodes, [oldLeader]);
   cluster.trace.record("back", oldLeader.id, 0);
   requireInvariant(
     await cluster.runUntilCaughtUp(
@@ -75,12 +78,12 @@ class Writer {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   #written = 0;
-  #isChanged: boolean;
+  #isMembershipChangeDone: boolean;
 
   constructor(cluster: SimCluster, plan: SimulationPlan) {
     this.#cluster = cluster;
     this.#plan = plan;
-    this.#isChanged = plan.changeGapMeanUs === null;
+    this.#isMembershipChangeDone = plan.changeGapMeanUs === null;
   }
 
   /** Proposes `count` values of this size. Calls `onApplied` for each one that is applied. */
@@ -117,8 +120,8 @@ class Writer {
   /** Changes the membership just after an entry has triggered a snapshot, before it is on disk. */
   #scheduleMembershipChange(leader: SimNode): void {
     this.#cluster.scheduler.schedule(0, () => {
-      if (this.#isChanged || !leader.isTakingSnapshot) return;
-      this.#isChanged = true;
+      if (this.#isMembershipChangeDone || !leader.isTakingSnapshot) return;
+      this.#isMembershipChangeDone = true;
       const newNode = this.#cluster.addNode();
       newNode.start();
       addLearner(leader, newNode);

@@ -24,7 +24,10 @@ import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack, ROGUE_HOST } from "../network/sim-stack.ts";
 
 const DIAL_LIMIT_US = 30_000_000;
-/** Time for the peers that dialled the foreign server to send it something. */
+/**
+ * How long to watch whether the members wrongly send a message to the impostor, a server with
+ * another cluster's data.
+ */
 const OBSERVATION_US = 300_000;
 
 /**
@@ -79,7 +82,7 @@ export async function addImpostor(cluster: SimCluster): Promise<void> {
   cluster.coverage.add("historiesKeptApart");
 }
 
-/** Whether a leader is still trying to notify the foreign server of its removal. */
+/** Whether a leader is still trying to notify the impostor of its removal. */
 function isBeingNotified(cluster: SimCluster): boolean {
   return cluster.nodes.some(
     (node) => node.view()?.peers.some(({ id }) => id === ROGUE_HOST) === true,

@@ -67,22 +67,23 @@ export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
   if (streams === null || leader === null || view === null) return;
   const process = new SimProcess(scheduler, 1, () => undefined);
   const prober = new AdmissionProber(cluster, streams, process);
-  const waiting = new Set(allMembers(view.configuration));
-  for (const id of waiting) {
+  const pendingMembers = new Set(allMembers(view.configuration));
+  for (const id of pendingMembers) {
     const node = cluster.node(id);
     const probes = node === null ? Promise.resolve() : prober.probe(node, node === leader);
     probes.then(
-      () => waiting.delete(id),
+      () => pendingMembers.delete(id),
       (error: unknown) => cluster.promises.failed(error),
     );
   }
   requireInvariant(
-    await cluster.runUntil(() => waiting.size === 0, PROBES_LIMIT_US),
+    await cluster.runUntil(() => pendingMembers.size === 0, PROBES_LIMIT_US),
     "Admission",
-    () => `strangers got no reply from ${[...waiting].join(", ")}`,
+    () => `strangers got no reply from ${[...pendingMembers].join(", ")}`,
   );
-  // Even an idle leader writes its commit index. If that write met the full disk, the node is
-  // stalled until the retry, and later checks assume that every node is healthy.
+  // Let the leader recover from the full disk that a probe has simulated, because later checks
+  // assume that every node is healthy. Even an idle leader writes its commit index, and if that
+  // write failed, it is stalled until the retry.
   await cluster.runUntil(() => false, DISK_CATCH_UP_US);
 }
 

@@ -70,9 +70,9 @@ export async function checkSessionExpiry(
   if (streams === null || !hasShortSessions(plan)) return;
   const leader = cluster.leader();
   const term = leader?.view()?.currentTerm ?? 0;
-  const served = await findServedClients(cluster, clients);
-  const silent = new Set(served);
-  for (const client of served) {
+  const servedClients = await findServedClients(cluster, clients);
+  const silent = new Set(servedClients);
+  for (const client of servedClients) {
     silenceClient(client, {
       cluster,
       plan,
@@ -86,7 +86,7 @@ export async function checkSessionExpiry(
   await cluster.runUntil(() => silent.size === 0, SILENT_WITHIN_US);
   const resumedUs = cluster.scheduler.nowUs;
   const waiting = (): SimLibraryClient[] =>
-    served.filter((client) => client.lastAcknowledgedSentUs <= resumedUs);
+    servedClients.filter((client) => client.lastAcknowledgedSentUs <= resumedUs);
   const areServed = await cluster.runUntil(() => waiting().length === 0, LIVENESS_LIMIT_US);
   const after = leader?.view() ?? null;
   requireInvariant(

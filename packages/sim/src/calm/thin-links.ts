@@ -15,20 +15,24 @@ const VALUE_SIZES = [[1_000_000], [300_000, 300_000, 300_000], [1_000_000, 100_0
 const COMPACTION_ROUNDS_MAX = 12;
 const STEP_LIMIT_US = 120_000_000;
 const LEADER_TRANSFER_LIMIT_US = 10_000_000;
-/** With a longer delay, TCP needs more than an election timeout to recover from a lost packet. */
+/**
+ * The longest link delay that counts as a local network. With a longer delay, TCP needs more than
+ * an election timeout to recover from a lost packet.
+ */
 const LOCAL_DELAY_US = 1_000;
 /**
- * Time limit for a linearizable read: two heartbeat rounds behind short queues, regardless of how
- * much bulk data is waiting.
+ * Time limit for a linearizable read. It allows for two heartbeat round trips with little queueing:
+ * a read must not wait for bulk data.
  */
 const READ_LIMIT_US = 800_000;
 const STALL_US = 400_000;
 const STALL_AFTER_BYTES = 200_000;
-/** Requests from the fault phase have timed out by then. */
+/** How long to wait before the checks, so that requests from the fault phase have timed out. */
 const SETTLE_US = 6_000_000;
 
-/** Allowances beyond the payload: for frame headers and pings, and for heartbeats and status. */
+/** A sender may exceed its payload by this factor, for frame headers and pings. */
 const OVERHEAD_FACTOR = 1.05;
+/** Additional traffic allowed for heartbeats and status messages. */
 const BACKGROUND_BYTES_PER_SECOND = 25_000;
 
 /** Applies the plan's bandwidth limits, for the whole run. */
@@ -61,7 +65,7 @@ export async function checkThinLinks(
   const leader = cluster.leader();
   requireInvariant(streams !== null && leader !== null, "Liveness", () => "there is no leader");
   const followers = followersOf(cluster, leader);
-  const transfers = new Transfers(cluster, streams, leader);
+  const transfers = new BulkTransferChecker(cluster, streams, leader);
   const client = createClient(cluster, streams, leader, random);
   const values = random.pick(VALUE_SIZES).map((size, at) => Buffer.alloc(size, `${at}`));
   const bytes = values.reduce((sum, { length }) => sum + length, 0);
@@ -69,24 +73,24 @@ export async function checkThinLinks(
     Promise.all(values.map((value, at) => client.put(`large/${at}`, value)));
   const putPayload = { client: bytes, leader: bytes * followers.length };
 
-  const absent = followers.length < 2 ? null : random.pick(followers);
-  const absentIndex = absent?.view()?.lastLogIndex ?? 0;
-  if (absent !== null) cluster.crash(absent);
+  const downFollower = followers.length < 2 ? null : random.pick(followers);
+  const lastIndexAtCrash = downFollower?.view()?.lastLogIndex ?? 0;
+  if (downFollower !== null) cluster.crash(downFollower);
   if (shape === "all" && delayUs > LOCAL_DELAY_US) transfers.stallOnce();
   await transfers.check("puts", putPayload, putAll);
   await transfers.check("gets", { client: 0, leader: bytes }, () =>
     Promise.all(values.map((_, at) => client.get(`large/${at}`))),
   );
-  if (absent !== null) {
-    const isCompacted = (): boolean => (leader.view()?.firstLogIndex ?? 0) > absentIndex + 1;
+  if (downFollower !== null) {
+    const isCompacted = (): boolean => (leader.view()?.firstLogIndex ?? 0) > lastIndexAtCrash + 1;
     for (let round = 0; round < COMPACTION_ROUNDS_MAX && !isCompacted(); round++) {
       await transfers.check("more puts", putPayload, putAll);
     }
     if (isCompacted()) cluster.coverage.add("snapshotsOverThinLinks");
-    // The size of a new snapshot is reported a little later than its log is compacted.
+    // Wait, because the leader reports a new snapshot's size a little after it compacts its log.
     await cluster.runUntil(() => false, READ_LIMIT_US);
     const missedBytes = leader.snapshotBytes() + leader.appliedBytesAboveSnapshot();
-    cluster.start(absent);
+    cluster.start(downFollower);
     await transfers.check("catching up", { client: 0, leader: missedBytes }, () =>
       Promise.resolve(),
     );
@@ -101,7 +105,10 @@ export async function checkThinLinks(
   await transferLeadershipAfterLargeEntry(cluster, leader, random);
 }
 
-/** Sequential linearizable reads at the leader. Their heartbeats must overtake the entries. */
+/**
+ * Issues linearizable reads at the leader, one at a time, until the returned function is called.
+ * The heartbeats that confirm a read must not queue behind large log entries.
+ */
 function keepReading(cluster: SimCluster, leader: SimNode): () => void {
   const { scheduler } = cluster;
   let isActive = true;
@@ -150,8 +157,8 @@ async function transferLeadershipAfterLargeEntry(
   );
 }
 
-/** Checks a series of transfers under one leader. */
-class Transfers {
+/** Checks a series of bulk data transfers, during which the leader must not change. */
+class BulkTransferChecker {
   readonly #cluster: SimCluster;
   readonly #streams: SimStreams;
   readonly #leader: SimNode;
@@ -232,10 +239,11 @@ class Transfers {
   }
 
   #haveCaughtUp(): boolean {
-    const goal = this.#leader.view()?.lastLogIndex;
+    const leaderLastIndex = this.#leader.view()?.lastLogIndex;
     const running = followersOf(this.#cluster, this.#leader).filter((node) => node.isRunning);
     return (
-      !this.#leader.isTakingSnapshot && running.every((node) => node.view()?.lastApplied === goal)
+      !this.#leader.isTakingSnapshot &&
+      running.every((node) => node.view()?.lastApplied === leaderLastIndex)
     );
   }
 }

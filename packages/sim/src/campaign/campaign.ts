@@ -77,7 +77,10 @@ export class Campaign {
     return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
   }
 
-  /** Marks that were never reached although enough seeds ran. Such a campaign proves little. */
+  /**
+   * Marks that were never reached although enough seeds ran. If there are any, the campaign did not
+   * test what it should.
+   */
   vacuousMarks(): CoverageMark[] {
     if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
     return this.coverage.missing(this.marks).filter((mark) => this.#isExpected(mark));
@@ -102,8 +105,8 @@ export interface FailureOrigin {
 }
 
 /** The command that replays a seed. */
-export function replayCommand(seed: number, origin: FailureOrigin = {}): string {
-  const { overrides = {}, more = [] } = origin;
+export function replayCommand(seed: number, context: FailureOrigin = {}): string {
+  const { overrides = {}, more = [] } = context;
   const args = ["--seed", String(seed), ...overrideArguments(overrides), ...more];
   return `npm run simulate -- ${args.join(" ")}`;
 }
@@ -112,16 +115,16 @@ export function replayCommand(seed: number, origin: FailureOrigin = {}): string 
 export function describeFailure(
   seed: number,
   failure: SimulationFailure,
-  origin: FailureOrigin = {},
+  context: FailureOrigin = {},
 ): string {
   const { invariant, message, lastEvents, stack } = failure;
-  const { commit } = origin;
+  const { commit } = context;
   return [
     `seed ${seed} broke "${invariant}": ${message}`,
     ...(commit === undefined ? [] : [`commit ${commit}`]),
     ...(stack === null ? [] : [stack]),
     `the last ${lastEvents.length} events:`,
     ...lastEvents.map((line) => `  ${line}`),
-    `replay it: ${replayCommand(seed, origin)}`,
+    `replay it: ${replayCommand(seed, context)}`,
   ].join("\n");
 }

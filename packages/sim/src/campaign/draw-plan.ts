@@ -24,6 +24,7 @@ const CLUSTER_SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
 class FaultPicker {
   /** The faults that are enabled. */
   readonly faults: ReadonlySet<Fault>;
+  /** The randomly chosen faults, including those that the caller omits. */
   readonly #drawn: ReadonlySet<Fault>;
   readonly #random: SeededRandom;
 
@@ -46,10 +47,13 @@ const SHORT_SESSIONS_SHARE = 2 / 3;
 /** Share of plans that end with a snapshot that conflicts with the receiver's log. */
 const SNAPSHOT_CONFLICT_SHARE = 1 / 4;
 
-/** Share of plans that use store features added after 0.1. */
+/** Share of plans that use the store features added after Quorate 0.1. */
 const STORE_SHARE = 2 / 3;
 
-/** Share of plans over byte streams, which take several times as long to run. */
+/**
+ * Share of plans that simulate the network as byte streams instead of whole messages. They take
+ * several times as long to run.
+ */
 const STREAMS_SHARE = 1 / 12;
 
 /** Share of the remaining plans that use thin (low-bandwidth) links, and transfer megabytes. */
@@ -140,10 +144,13 @@ export function drawPlan(
   };
 }
 
-/** Runs over streams always have a store, because the daemon's own components enable it. */
+/**
+ * Picks the settings of the etcd-style store; null if the run does not use it. Byte-stream runs
+ * always use it, because the real daemon components in them enable it.
+ */
 function drawStore(random: SeededRandom, usesStreams: boolean): StoreSettings | null {
   if (!random.chance(STORE_SHARE) && !usesStreams) return null;
-  // Usually so few old revisions that leaders compact the store automatically.
+  // Most plans retain so little history that leaders compact the store automatically.
   const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
   const retention = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
   const store = { limits: { ...STORE_LIMITS, ...retention }, userCount: random.between(1, 2) };

@@ -50,10 +50,10 @@ export class FaultInjector {
       ["clockStall", () => this.#stallClock(this.#leaderOrAny())],
       ["longPause", () => this.#pauseLong(this.#anyNode())],
     ];
-    const allowed = (all: typeof actions): readonly (() => void)[] =>
-      all.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
-    this.#actions = allowed(actions);
-    this.#machineActions = allowed(machineActions);
+    const enabledActions = (candidates: typeof actions): readonly (() => void)[] =>
+      candidates.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
+    this.#actions = enabledActions(actions);
+    this.#machineActions = enabledActions(machineActions);
   }
 
   start(): void {
@@ -105,14 +105,20 @@ export class FaultInjector {
     this.#cut(side, rest, kind);
   }
 
-  /** Two halves that cannot reach each other, and one node that both can reach. */
+  /**
+   * Splits the cluster into two halves that cannot reach each other, plus one node that both can
+   * reach.
+   */
   #bridge(): void {
-    const [, ...others] = this.#random.shuffle(this.#cluster.nodes);
-    const half = Math.floor(others.length / 2);
-    this.#cut(others.slice(0, half), others.slice(half), "bridges");
+    const [, ...partitionedNodes] = this.#random.shuffle(this.#cluster.nodes);
+    const half = Math.floor(partitionedNodes.length / 2);
+    this.#cut(partitionedNodes.slice(0, half), partitionedNodes.slice(half), "bridges");
   }
 
-  /** If the leader is also paused, it resumes unaware that the cluster has moved on. */
+  /**
+   * Cuts the leader off, and sometimes also pauses it, so that it resumes unaware of any newer
+   * leader.
+   */
   #isolateLeader(): void {
     const leader = this.#cluster.leader();
     if (leader === null) return;
@@ -139,7 +145,7 @@ export class FaultInjector {
     });
   }
 
-  /** Usually one disk; sometimes all of them, as if they shared a volume. */
+  /** Fills one disk for a while, or sometimes all disks, as if they shared a volume. */
   #fillDisks(): void {
     const { nodes } = this.#cluster;
     const filled = this.#random.chance(0.1) ? nodes : [this.#leaderOrAny()];

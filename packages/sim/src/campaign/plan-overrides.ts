@@ -11,9 +11,13 @@ import type {
 import { FAULTS, nodeNames } from "./simulation-plan.ts";
 
 /**
- * Activities other than faults that a run can omit. `changes` are membership changes, `leases` are
- * lease reads, `expiry` is session expiry, `promptReads` read a write back at once, and `meetings`
- * force a snapshot that conflicts with the receiver's log.
+ * Activities other than faults that a run can omit. The less obvious ones:
+ * - `changes`: membership changes.
+ * - `leases`: lease reads.
+ * - `expiry`: session expiry.
+ * - `busyLoops`: event loop iterations that take simulated time.
+ * - `promptReads`: reading a write back as soon as it is acknowledged.
+ * - `meetings`: sending a snapshot that conflicts with the receiver's log.
  */
 const ACTIVITIES = [
   "changes",
@@ -39,7 +43,10 @@ export const SIZE_MINIMA = {
   nodes: 1,
   clients: 1,
   sessions: 0,
-  /** Clients that use the store as etcd's clients do. Above 0, it enables the store in any run. */
+  /**
+   * Number of clients of the etcd-style store. A value above 0 enables the store even if the seed's
+   * plan does not use it.
+   */
   "store-users": 0,
   keys: 1,
   "value-bytes": 0,
@@ -51,11 +58,14 @@ export type SizeName = keyof typeof SIZE_MINIMA;
  * give the same run. The names match the command line.
  */
 export interface PlanOverrides {
-  /** Runs programs against clusters that are rebuilt and restored, instead of a single cluster. */
+  /**
+   * Selects the scenario in which client applications keep running while their cluster is rebuilt
+   * or restored.
+   */
   readonly applications?: true;
-  /** Runs users whose permissions change, instead of anonymous clients. */
+  /** Selects the scenario with authenticated users whose permissions change. */
   readonly permissions?: true;
-  /** Runs clients of the etcd front end beside native ones. */
+  /** Selects the scenario in which etcd API clients run alongside native clients. */
   readonly etcd?: true;
   /** Overrides the seed's choice of network model. */
   readonly fabric?: Fabric;
@@ -90,7 +100,7 @@ export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): Si
   const configuration =
     nodes === undefined ? plan.configuration : configurationOf({ voters: nodeNames(nodes) });
   return {
-    ...planWithout({ ...plan, store: storeWith(plan, sizes["store-users"]) }, without),
+    ...planWithout({ ...plan, store: overrideStoreUsers(plan, sizes["store-users"]) }, without),
     configuration,
     clientCount: sizes.clients ?? plan.clientCount,
     sessionCount: sizes.sessions ?? plan.sessionCount,
@@ -101,7 +111,10 @@ export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): Si
   };
 }
 
-function storeWith({ store }: SimulationPlan, userCount: number | undefined): StoreSettings | null {
+function overrideStoreUsers(
+  { store }: SimulationPlan,
+  userCount: number | undefined,
+): StoreSettings | null {
   if (userCount === undefined) return store;
   if (store !== null) return { ...store, userCount };
   return userCount === 0 ? null : { limits: STORE_LIMITS, userCount };

@@ -3,7 +3,7 @@ import { enabledFeatures, SIZE_MINIMA, planSizes } from "./plan-overrides.ts";
 import type { SimulationFailure } from "./simulation.ts";
 import { planForSeed } from "./simulation.ts";
 
-/** Further rounds rarely shrink a failure much. */
+/** Maximum number of shrinking rounds. More rounds rarely help. */
 const ROUNDS_MAX = 4;
 /** Durations are bisected to this precision. */
 const DURATION_PRECISION_MS = 10;
@@ -48,14 +48,14 @@ export async function shrinkFailure(options: ShrinkOptions): Promise<Shrunk> {
 
 class Shrinker {
   readonly #options: ShrinkOptions;
-  readonly #kind: string;
+  readonly #failureKind: string;
   #best: FailingRun;
   #runs = 0;
 
   constructor(options: ShrinkOptions) {
     this.#options = options;
     this.#best = options.failing;
-    this.#kind = failureKind(options.failing.failure);
+    this.#failureKind = failureKind(options.failing.failure);
   }
 
   smallest(): Shrunk {
@@ -84,7 +84,8 @@ class Shrinker {
   /** Tries to omit everything, then each half, then one item at a time. */
   async #omitFeatures(): Promise<void> {
     const plan = planForSeed(this.#options.seed, this.#best.overrides);
-    // Whole messages are easier to follow than byte streams.
+    // Prefer the message-level network model, whose traces are easier to read than those of byte
+    // streams.
     if (plan.streams !== null) await this.#try({ ...this.#best.overrides, fabric: "messages" });
     // Likewise, prefer the storage model to a real database.
     if (plan.usesSqlite) await this.#try({ ...this.#best.overrides, storage: "model" });
@@ -101,9 +102,9 @@ class Shrinker {
   }
 
   #tryWithout(features: readonly Dispensable[]): Promise<boolean> {
-    const { without = [], ...others } = this.#best.overrides;
-    const missing = features.filter((feature) => !without.includes(feature));
-    return this.#try({ ...others, without: [...without, ...missing] });
+    const { without = [], ...otherOverrides } = this.#best.overrides;
+    const newlyOmitted = features.filter((feature) => !without.includes(feature));
+    return this.#try({ ...otherOverrides, without: [...without, ...newlyOmitted] });
   }
 
   /** Tries the minimum first, which often still fails, and then bisects. */
@@ -121,15 +122,15 @@ class Shrinker {
   }
 
   #trySize(name: SizeName, size: number): Promise<boolean> {
-    const { sizes = {}, ...others } = this.#best.overrides;
-    return this.#try({ ...others, sizes: { ...sizes, [name]: size } });
+    const { sizes = {}, ...otherOverrides } = this.#best.overrides;
+    return this.#try({ ...otherOverrides, sizes: { ...sizes, [name]: size } });
   }
 
   /** Whether the run still fails in the same way. If so, it becomes the best so far. */
   async #try(overrides: PlanOverrides): Promise<boolean> {
     this.#runs++;
     const { failure, eventCount, simulatedMs } = await this.#options.rerun(overrides);
-    if (failure === null || failureKind(failure) !== this.#kind) return false;
+    if (failure === null || failureKind(failure) !== this.#failureKind) return false;
     this.#best = { overrides, failure, eventCount, simulatedMs };
     this.#options.onSmaller?.(this.#best, this.#runs);
     return true;

@@ -40,7 +40,11 @@ export const COMMON_FAULTS = [
   "longPause",
 ] as const;
 
-/** Additional faults for runs over byte streams. */
+/**
+ * Additional faults for runs that simulate the network as byte streams. `oddRead` splits received
+ * data at unusual boundaries. `strangers` floods a node with connections that never send a
+ * handshake.
+ */
 export const STREAM_FAULTS = [
   "streamReset",
   "oddRead",
@@ -62,7 +66,7 @@ export const ELECTION_FAULTS = ["plainElections", "earlyTimeout"] as const;
 export type Fault = (typeof COMMON_FAULTS | typeof STREAM_FAULTS | typeof ELECTION_FAULTS)[number];
 export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS, ...ELECTION_FAULTS];
 
-/** What carries the messages of a run. `thin`: streams over links of limited bandwidth. */
+/** The network model: whole messages, byte streams, or `thin` (byte streams with limited bandwidth). */
 export type Fabric = "messages" | "streams" | "thin";
 
 /** Where the nodes store their logs: in a model of a database, or in real databases. */
@@ -74,11 +78,14 @@ export interface StoreSettings {
   readonly limits: StoreLimits;
   /** Number of clients that use it as etcd's clients do. */
   readonly userCount: number;
-  /** The one node that claims to serve etcd's API. Default: none. */
+  /** The only node that advertises the etcd API. Default: none. */
   readonly etcdNodeId?: NodeId | undefined;
 }
 
-/** Which links are thin: both directions of every node, one direction, or those of one machine. */
+/**
+ * Which links are thin (bandwidth-limited): every node's in both directions, every node's in one
+ * direction, or only those of one node or of the client.
+ */
 export const THIN_LINK_SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
 
 export interface ThinLinks extends LinkLimit {
@@ -106,7 +113,7 @@ export interface SimulationPlan {
   readonly faultGapMeanUs: number;
   readonly crashDuringSyncChance: number;
   readonly snapshots: SnapshotSettings;
-  /** At the end, a server receives a snapshot that conflicts with its log. */
+  /** Whether the run ends by sending a server a snapshot that conflicts with its log. */
   readonly hasSnapshotConflict: boolean;
   /** Mean interval between the operator's membership changes; null: no changes. */
   readonly changeGapMeanUs: number | null;
@@ -115,7 +122,10 @@ export interface SimulationPlan {
   readonly sessionCount: number;
   /** TTL of the client library's sessions. */
   readonly sessionTtlMs: number;
-  /** Settings for the store features added after 0.1; null: they are not used. */
+  /**
+   * Settings for the etcd-style store features added after Quorate 0.1; null if the run does not
+   * use them.
+   */
   readonly store: StoreSettings | null;
   readonly keyCount: number;
   /** Minimum size of a value. Larger values make snapshots take longer. */
@@ -134,7 +144,7 @@ export interface SimulationPlan {
   readonly usesSqlite: boolean;
 }
 
-/** The ids of a new cluster. */
+/** The node ids of a new cluster: n1, n2, and so on. */
 export function nodeNames(count: number): NodeId[] {
   return Array.from({ length: count }, (_, offset) => `n${offset + 1}`);
 }

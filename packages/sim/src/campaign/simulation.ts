@@ -51,18 +51,18 @@ import { checkInvalidCallers } from "../calm/invalid-callers.ts";
 const LIVENESS_LIMIT_US = 30_000_000;
 
 const RESUME_US = 1_000;
-/** Probability that a run over streams has a subscriber. */
+/** Probability that a byte-stream run includes a {@link SimSubscriber}. */
 const SUBSCRIBER_CHANCE = 0.5;
 
 const OPERATOR_RETRY_US = 1_000_000;
 
-/** By this time a leader has stopped trying to notify an unreachable removed server. */
+/** Time after which a leader must have stopped trying to tell an unreachable server of its removal. */
 const REMOVAL_NOTICE_LIMIT_US = 3_000_000;
 
 export interface SimulationOptions {
   /** Called with each event, as one line. */
   readonly onEvent?: (line: string) => void;
-  /** Deliberately broken parts, to prove that the checkers catch them. */
+  /** Deliberately broken node components, to prove that the checkers catch them. */
   readonly parts?: NodeParts;
   /** Changes to the seed's plan. */
   readonly overrides?: PlanOverrides;
@@ -154,7 +154,10 @@ function createRandom(seed: number): SeededRandom {
   return new SeededRandom(`seed ${seed}`);
 }
 
-/** Limited because each client polls every node's status while there is no leader. */
+/**
+ * Maximum number of clients that use the real client library. Kept low because each polls every
+ * node's status while there is no leader.
+ */
 const LIBRARY_CLIENTS_MAX = 3;
 
 /** A client that reports when its last acknowledged write was sent. */
@@ -207,7 +210,7 @@ async function run(
   await subscriber?.requireConvergence();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
-  // The checks below assume the round trips of a local network.
+  // Runs with limited bandwidth end here, because the checks below assume local-network latency.
   if (plan.thinLinks !== null) return checkThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
   await checkInvalidCallers(cluster);
   await addImpostor(cluster);
@@ -230,6 +233,7 @@ type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
 interface Users {
   /** Their writes show that the cluster is available. */
   readonly writers: readonly WritingClient[];
+  /** Clients whose writes are not used for the availability check. */
   readonly others: readonly { stop(): void }[];
   readonly watchers: readonly AnyWatcher[];
   /**
@@ -281,7 +285,10 @@ function startUsers(
   return { writers, others: lockers, watchers, startLateClients, injector, library: writers };
 }
 
-/** In half of the runs over streams, two programs contend for locks and leaderships. */
+/**
+ * In half of the byte-stream runs, starts two clients that contend for locks and in
+ * application-level elections.
+ */
 function startLockUsers(
   cluster: SimCluster,
   streams: SimStreams,
@@ -313,7 +320,10 @@ function startSubscriber(cluster: SimCluster, random: SeededRandom): SimSubscrib
   return subscriber;
 }
 
-/** The owner of a half-open connection must detect that itself, because nothing notifies it. */
+/**
+ * Checks that every half-open connection is closed. The surviving end gets no notification, so it
+ * must detect the failure itself.
+ */
 async function requireNoHalfOpen(cluster: SimCluster): Promise<void> {
   const { streams } = cluster;
   if (streams === null) return;
@@ -460,11 +470,11 @@ async function requireWrites(
 
 /** The operator retries until every server that lost its data is replaced. */
 async function requireReplacement(cluster: SimCluster): Promise<void> {
-  let nextUs = 0;
+  let nextAttemptUs = 0;
   const isDone = (): boolean => {
     if (!cluster.nodes.some((node) => node.isLost)) return true;
-    if (cluster.scheduler.nowUs < nextUs) return false;
-    nextUs = cluster.scheduler.nowUs + OPERATOR_RETRY_US;
+    if (cluster.scheduler.nowUs < nextAttemptUs) return false;
+    nextAttemptUs = cluster.scheduler.nowUs + OPERATOR_RETRY_US;
     return replaceLostMembers(cluster);
   };
   requireInvariant(
@@ -494,8 +504,8 @@ function hasConverged(cluster: SimCluster): boolean {
       state !== null &&
       state.lastApplied === leaderState.lastApplied &&
       state.stateHash === leaderState.stateHash &&
-      // A slow sync from the fault phase may still be running, and could cause a legitimate
-      // leadership transfer later.
+      // Wait for slow disk syncs left over from the fault phase, which could otherwise cause a
+      // legitimate leadership transfer during later checks.
       node.disk.unsyncedBatches === 0 &&
       node.view()?.leaderId === leader.id
     );

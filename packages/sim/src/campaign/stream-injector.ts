@@ -12,8 +12,8 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 const PAUSE_MEAN_US = 400_000;
 const CUT_MEAN_US = 400_000;
 /**
- * Twice the connection limit, because a port allows some sockets beyond its limit before it closes
- * those that have not sent a hello.
+ * Number of sockets in a connection flood. It is twice the connection limit, because a node
+ * tolerates some excess before it closes sockets that have not sent a handshake.
  */
 const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
@@ -23,7 +23,10 @@ const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
  */
 const ACTIVE_MEAN_US = 400_000;
 
-/** Injects the faults of runs over streams: in connections, client processes and client links. */
+/**
+ * Injects the faults specific to byte-stream runs: broken connections, connection floods, and
+ * paused or partitioned clients.
+ */
 export class StreamInjector {
   readonly #cluster: SimCluster;
   readonly #streams: SimStreams;
@@ -80,7 +83,7 @@ export class StreamInjector {
     for (const { process } of this.#clients) process.resume();
   }
 
-  /** Repeatedly silences the client for longer than its session's TTL. */
+  /** Repeatedly pauses or partitions the client for longer than its session's TTL. */
   #silenceLater(client: SimLibraryClient): void {
     const random = this.#silenceRandom;
     const action = (): void => {
@@ -118,7 +121,7 @@ export class StreamInjector {
     const process = new SimProcess(scheduler, 1, () => undefined);
     for (let count = 0; count < FLOOD_SOCKETS; count++) {
       const stream = this.#streams.connect("crowd", process, { host: id, port: SIM_PORT });
-      // A stream that nobody reads does not report its end.
+      // Consume the data, because an unread stream does not report that it has closed.
       stream.on("data", () => undefined);
       stream.once("close", () => this.#idleStreams.delete(stream));
       this.#idleStreams.add(stream);

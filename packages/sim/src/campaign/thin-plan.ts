@@ -23,7 +23,10 @@ export const NOT_ON_THIN_LINKS: readonly Fault[] = [
   "snapshotDamage",
 ];
 
-/** Turns a plan over streams into one with the daemon's default timeouts, large values and thin links. */
+/**
+ * Adapts a byte-stream plan to thin links: limits the bandwidth, and uses large values and the
+ * daemon's default timeouts.
+ */
 export function withThinLinks(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
   const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));
   return {
@@ -32,7 +35,7 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
       shape: random.pick(THIN_LINK_SHAPES),
       // 4 and 10 Mbit/s.
       bytesPerMs: random.pick([500, 500, 1250]),
-      // A round trip crosses four links at most: 100 ms.
+      // Delay per link. A round trip crosses at most four links, which adds up to 100 ms.
       delayUs: random.pick([500, 25_000, 25_000]),
     },
     configuration: configurationOf({ voters }),
@@ -46,7 +49,8 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
     changeGapMeanUs: null,
     sessionTtlMs: SESSION_TTL_DEFAULT_MS,
     store: { limits: STORE_LIMITS, userCount: 0 },
-    // Larger than a connection's first send window, so that faults hit frames between their fragments.
+    // Larger than a connection's initial send window, so that a fault can occur while a frame is
+    // only partly sent.
     valueBytes: 20_000,
     thinkMeanUs: 200_000,
     faultGapMeanUs: 800_000,

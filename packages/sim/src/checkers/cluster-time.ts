@@ -3,9 +3,10 @@ import { GRACE_MAX_MS } from "@quorate/node/internal/service/writes/outages";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
- * The store's clock does not advance while commands carry earlier timestamps (Diss. §6.3). A leader
- * sets its timestamps back to give leases a grace period after an outage, but they must not lag the
- * latest applied timestamp by more than the longest grace period.
+ * Checks that a new command's timestamp is at most GRACE_MAX_MS behind the latest applied
+ * timestamp. A larger lag would stall the store's clock, which only advances with command
+ * timestamps (Raft dissertation §6.3). Some lag is allowed, because a leader sets its timestamps
+ * back after an outage to give leases a grace period.
  */
 export function checkTimestamp(node: NodeId, timeMs: number, appliedMs: number): void {
   requireInvariant(

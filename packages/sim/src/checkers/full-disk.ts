@@ -3,25 +3,25 @@ import type { RaftCore, RaftView } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
- * Bounded Windows (rule 54): a leader with a full disk accepts no commands, because it could not
- * reply to them. Checked after each turn of a node's event loop, during which its disk does not
- * change.
+ * Checks that a leader with a full disk accepts no commands, since it could not reply to them (the
+ * "Bounded Windows" invariant, rule 54). Runs after each event loop iteration; a disk cannot become
+ * full during one.
  */
 export class FullDiskChecker {
   readonly #node: NodeId;
-  /** The view after the last turn, if the node was then a leader with a full disk. */
-  #before: RaftView | null = null;
+  /** The Raft state after the previous iteration, if the node was then a leader with a full disk. */
+  #lastView: RaftView | null = null;
 
   constructor(node: NodeId) {
     this.#node = node;
   }
 
   checkAfterTurn(isFull: boolean, core: Pick<RaftCore, "view" | "entryAt">): void {
-    const before = this.#before;
+    const previousView = this.#lastView;
     const view = isFull ? core.view() : null;
-    this.#before = view?.role === "leader" ? view : null;
-    if (before === null || this.#before?.currentTerm !== before.currentTerm) return;
-    for (let index = before.lastLogIndex + 1; index <= this.#before.lastLogIndex; index++) {
+    this.#lastView = view?.role === "leader" ? view : null;
+    if (previousView === null || this.#lastView?.currentTerm !== previousView.currentTerm) return;
+    for (let index = previousView.lastLogIndex + 1; index <= this.#lastView.lastLogIndex; index++) {
       requireInvariant(
         core.entryAt(index)?.kind !== "command",
         "Bounded Windows",

@@ -4,12 +4,12 @@ import type { ModelLease } from "@quorate/node/internal/model/store/store-model"
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
- * Tolerance for early expiry: node clocks measure a machine's suspension in coarse steps, and round
- * it up.
+ * A lease may expire this much too early, because a node's clock rounds up the time for which its
+ * machine was suspended.
  */
 const SLACK_MS = 50;
 
-/** When a command was stamped with its cluster time, and in which term. */
+/** The true time and the term at which a leader gave a command its timestamp. */
 interface Stamp {
   readonly atUs: number;
   readonly term: Term;
@@ -25,8 +25,8 @@ export class LeaseTimeChecker {
   /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
   readonly #clockRateMax: number | null;
   /**
-   * For each cluster time (the leaders' clock for leases), when a command was first stamped with
-   * it.
+   * Maps each cluster time (a reading of the clock that leaders use for leases) to when it was
+   * first used as a command's timestamp.
    */
   readonly #stamps = new Map<number, Stamp>();
 
@@ -36,13 +36,13 @@ export class LeaseTimeChecker {
     this.#clockRateMax = clockRateMax;
   }
 
-  /** A leader stamps a command with this time. */
+  /** Records that a leader is using `clusterTimeMs` as a command's timestamp. */
   recordStamp(clusterTimeMs: number, term: Term): void {
     if (this.#stamps.has(clusterTimeMs)) return;
     this.#stamps.set(clusterTimeMs, { atUs: this.#nowUs(), term });
   }
 
-  /** A leader of `term` has expired the lease. */
+  /** Checks that a lease, just expired by the leader of `term`, lasted its full TTL. */
   checkExpiry(lease: ModelLease, term: Term): void {
     const start = this.#stamps.get(lease.endsAtMs - lease.ttlMs);
     this.#coverage.add("leasesEnded");

@@ -2,7 +2,7 @@ import type { LeaseId } from "@quorate/wire";
 import type { Lock } from "@quorate/client/lib";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
-/** A lock or a leadership. */
+/** A client's handle for a lock that it acquired or an election that it won. */
 export type HeldLock = Pick<Lock, "key" | "token" | "signal">;
 
 interface LockHolder {
@@ -12,27 +12,27 @@ interface LockHolder {
 }
 
 /**
- * Checks the holders of locks and leaderships for mutual exclusion, until the cluster is rebuilt or
- * restored. Assumes accurate clocks.
+ * Checks that each lock or election has at most one holder at a time. Valid only until the cluster
+ * is rebuilt or restored, and only with accurate clocks.
  */
 export class LockLedger {
   readonly #holders = new Map<string, LockHolder>();
 
   acquired(holder: string, name: string, held: HeldLock): void {
-    // The lock is already lost, and its holder knows that: the process was paused between the
-    // cluster's reply and this call.
+    // Ignore a lock that its holder already knows to be lost. This happens if the process was
+    // paused between the cluster's reply and this call.
     if (held.signal.aborted) return;
-    const before = this.#holders.get(name);
-    if (before !== undefined) {
+    const previous = this.#holders.get(name);
+    if (previous !== undefined) {
       requireInvariant(
-        before.held.signal.aborted,
+        previous.held.signal.aborted,
         "Locks Exclude",
-        () => `${holder} got ${name} while ${before.holder} still believes that it holds it`,
+        () => `${holder} got ${name} while ${previous.holder} still believes that it holds it`,
       );
       requireInvariant(
-        before.held.token < held.token,
+        previous.held.token < held.token,
         "Locks Exclude",
-        () => `${holder} got ${name} with token ${held.token}, after ${before.held.token}`,
+        () => `${holder} got ${name} with token ${held.token}, after ${previous.held.token}`,
       );
     }
     this.#holders.set(name, { holder, name, held });

@@ -13,13 +13,17 @@ interface Contender {
 }
 
 /**
- * Compares what the holders of permits believe with the wait queues in the store, until the cluster
- * is rebuilt or restored. A lock counts as a semaphore with one permit. Assumes accurate clocks.
+ * Checks each client that believes it holds a semaphore permit against the wait queue in the store.
+ * A lock counts as a semaphore with one permit. Valid only until the cluster is rebuilt or
+ * restored, and only with accurate clocks.
  */
 export class PermitLedger {
-  /** By key, oldest first. */
+  /** Everyone who holds or awaits a permit, by store key, oldest first. */
   readonly #contenders = new Map<string, Contender>();
-  /** The contenders that had fewer than `limit` ahead of them at some revision, by token. */
+  /**
+   * The contenders that were entitled to a permit at some revision (fewer than `limit` were ahead
+   * of them), by fencing token.
+   */
   readonly #eligible = new Map<number, Contender>();
   readonly #holders = new Map<string, Contender & { readonly held: HeldLock }>();
   readonly #evicted = new Set<string>();
@@ -54,21 +58,22 @@ export class PermitLedger {
       );
       this.#holders.delete(key);
     }
-    const queue = [...this.#contenders.values()].filter((one) => one.name === name);
-    for (const [position, one] of queue.entries()) {
-      if (position < one.limit) this.#eligible.set(one.token, one);
+    const queue = [...this.#contenders.values()].filter((entry) => entry.name === name);
+    for (const [position, entry] of queue.entries()) {
+      if (position < entry.limit) this.#eligible.set(entry.token, entry);
     }
   }
 
   /**
-   * After a restore, the nodes replay the backup's logs from different snapshots. Returns false for
-   * a change older than the current revision. After a gap in revisions, any known contender may
-   * have acquired and released a permit.
+   * Advances to `revision`, or returns false if it is older than the current one. Revisions can
+   * repeat or be skipped after a restore, because the nodes replay the backup's logs from different
+   * snapshots. After a skip, all known contenders count as eligible, since any of them may have
+   * held a permit meanwhile.
    */
   #advanceTo(revision: number): boolean {
     if (revision < this.#revision) return false;
     if (revision > this.#revision + 1) {
-      for (const one of this.#contenders.values()) this.#eligible.set(one.token, one);
+      for (const entry of this.#contenders.values()) this.#eligible.set(entry.token, entry);
       this.#contenders.clear();
     }
     this.#revision = revision;
@@ -82,12 +87,13 @@ export class PermitLedger {
       "Permits Limit",
       () => `${holder} got token ${held.token} out of turn, or after its key was deleted`,
     );
-    // Reading `held.key` would keep the client from reusing the lease.
+    // Use the contender's key, because the `held.key` getter has a side effect: the client no
+    // longer reuses the lease.
     const { key } = contender;
     if (held.signal.aborted || this.#evicted.has(key)) return;
     this.#holders.set(key, { ...contender, held });
     const holders = [...this.#holders.values()].filter(
-      (one) => one.name === contender.name && !one.held.signal.aborted,
+      (entry) => entry.name === contender.name && !entry.held.signal.aborted,
     );
     requireInvariant(
       holders.every(({ limit }) => holders.length <= limit),

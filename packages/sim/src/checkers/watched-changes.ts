@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyRange } from "@quorate/wire";
 import type { WatchMessage } from "@quorate/node/internal/service/watch/watch-hub";
 import type { ModelChange } from "@quorate/node/internal/model/store/model-store";
-import { isIn } from "@quorate/node/internal/model/store/model-store";
+import { isKeyInRange } from "@quorate/node/internal/model/store/model-store";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { StoreChecker } from "@quorate/node/internal/model/checkers/store-checker";
 import { toPlain } from "@quorate/node/internal/model/checkers/store-checker";
@@ -25,7 +25,7 @@ export class WatchedChanges {
   /** Everything before this revision has been delivered; 0: the watch has not started. */
   #nextRevision = 0;
   /** How many changes of the next revision have been delivered. */
-  #deliveredOfNext = 0;
+  #deliveredInNextRevision = 0;
 
   constructor(client: string, store: StoreChecker, filter: WatchFilter) {
     this.#client = client;
@@ -47,17 +47,20 @@ export class WatchedChanges {
     );
     this.#nextRevision = startRevision;
     // A partly delivered revision is sent again from its start.
-    this.#deliveredOfNext = 0;
+    this.#deliveredInNextRevision = 0;
   }
 
-  /** `compactRevision` is the oldest revision that the node could read when it sent this. */
+  /**
+   * Checks a watch message against the model. `compactRevision` is the oldest revision that the
+   * node could read when it sent the message.
+   */
   received({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
     this.#require(
       revision >= this.#nextRevision - 1 && revision <= this.#store.model.revision,
       () =>
         `received revision ${revision}, but already had everything before ${this.#nextRevision}`,
     );
-    const pending = this.#pendingUntil(revision).slice(this.#deliveredOfNext);
+    const pending = this.#pendingUntil(revision).slice(this.#deliveredInNextRevision);
     const expected = (isPart ? pending.slice(0, events.length) : pending).map(({ record }) => {
       const event = this.#store.model.eventOf(record, compactRevision);
       return this.#filter.prevKv ? event : { ...event, prevKv: null };
@@ -72,23 +75,27 @@ export class WatchedChanges {
     const isSameRevision = this.#nextRevision === revision;
     this.#nextRevision = isPart ? revision : revision + 1;
     const count = events.filter(({ kv }) => kv.modRevision === revision).length;
-    if (isPart) this.#deliveredOfNext = (isSameRevision ? this.#deliveredOfNext : 0) + count;
-    else this.#deliveredOfNext = 0;
+    if (isPart) {
+      this.#deliveredInNextRevision = (isSameRevision ? this.#deliveredInNextRevision : 0) + count;
+    } else this.#deliveredInNextRevision = 0;
   }
 
-  /** The next revision is compacted on the node. The client resumes at `compactRevision`. */
+  /**
+   * Called when the node has compacted away the next revision to deliver. The client resumes at
+   * `compactRevision`.
+   */
   compacted(compactRevision: number): void {
     this.#require(
       this.#nextRevision < compactRevision && compactRevision <= this.#store.model.compactRevision,
       () => `was refused ${this.#nextRevision} by a node compacted at ${compactRevision}`,
     );
     this.#nextRevision = compactRevision;
-    this.#deliveredOfNext = 0;
+    this.#deliveredInNextRevision = 0;
   }
 
   /** Whether all matching changes up to `revision` have been delivered. */
   hasAll(revision: number): boolean {
-    return this.#pendingUntil(revision).length <= this.#deliveredOfNext;
+    return this.#pendingUntil(revision).length <= this.#deliveredInNextRevision;
   }
 
   #pendingUntil(revision: number): readonly ModelChange[] {
@@ -98,7 +105,7 @@ export class WatchedChanges {
       .filter(
         ({ record }) =>
           record.modRevision <= revision &&
-          isIn(this.#filter, record.key) &&
+          isKeyInRange(this.#filter, record.key) &&
           !(record.version === 0 ? noDelete : noPut),
       );
   }

@@ -10,8 +10,11 @@ import type { SimStreams } from "../network/sim-streams.ts";
 
 const NAME = "prompt";
 /** Mean time from a write's acknowledgement to the read. */
-const TO_NODE_MEAN_US = 50;
-/** Probability of staying with the same node, so that a read overlaps the previous one. */
+const READ_DELAY_MEAN_US = 50;
+/**
+ * Probability that a read goes to the same node as the previous read, so that the two can overlap
+ * there.
+ */
 const SAME_NODE_CHANCE = 0.8;
 const TIMEOUT_MS = 1000;
 
@@ -23,8 +26,8 @@ type SendRead = (
 ) => void;
 
 /**
- * Reads the key of a write as soon as the write is acknowledged, usually from a node that does not
- * yet know that it is committed.
+ * Reads a key as soon as a write to it is acknowledged, usually from a node that has not yet
+ * learned that the write is committed.
  */
 export class ReadBackClient {
   readonly #cluster: SimCluster;
@@ -54,7 +57,7 @@ export class ReadBackClient {
       this.#node = this.#random.pick(this.#cluster.nodes);
     }
     const node = this.#node;
-    scheduler.schedule(1 + this.#random.exponential(TO_NODE_MEAN_US), () => {
+    scheduler.schedule(1 + this.#random.exponential(READ_DELAY_MEAN_US), () => {
       const { history } = checker;
       const operation: Operation = { client: NAME, key, command: null, floor: history.floor };
       const isBehind = (node.view()?.commitIndex ?? operation.floor) < operation.floor;

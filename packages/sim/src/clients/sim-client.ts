@@ -8,7 +8,7 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { ReadAnswer, SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-const TO_NODE_MEAN_US = 200;
+const LATENCY_MEAN_US = 200;
 /** Mean backoff after a failed request. */
 const BACKOFF_MEAN_US = 20_000;
 const BURST_MAX_WRITES = 12;
@@ -21,19 +21,24 @@ interface Call {
 }
 
 /**
- * A mostly sequential client. It puts unique values, deletes keys and reads linearizably, through
- * the node that it considers best, and never retries. It checks every reply against the history.
+ * A simulated client that usually has one request in flight. It puts unique values, deletes keys
+ * and reads linearizably. It tends to follow leader hints, never retries, and checks every reply
+ * against the committed history.
  */
 export class SimClient {
   readonly #name: string;
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  /** Probability of using the node that last served it, or that it was redirected to. */
+  /**
+   * Probability that the next request goes to the node that served the last one, or to the leader
+   * named in a redirect.
+   */
   readonly #stickiness: number;
   #isActive = true;
   #target: SimNode;
   #operations = 0;
+  /** A key that only this client writes, created in order to be deleted. */
   #ownKey: Uint8Array | null = null;
   #isOwnKeyDeleted = false;
   #lastAcknowledgedSentUs = -1;
@@ -69,7 +74,7 @@ export class SimClient {
     });
   }
 
-  /** Usually one write. Sometimes a burst, in which case it waits only for the last. */
+  /** Usually sends one write. Sometimes sends a burst, and waits only for its last write. */
   #writeSome(): void {
     const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
     for (let sent = 0; sent < burst; sent++) this.#write({ waits: false });
@@ -82,9 +87,9 @@ export class SimClient {
     const node = this.#target;
     const call = this.#call(key, command);
     call.isOver = !waits;
-    this.#after(TO_NODE_MEAN_US, () => {
+    this.#after(LATENCY_MEAN_US, () => {
       const isListening = node.propose(command, (outcome) => {
-        this.#after(TO_NODE_MEAN_US, () => this.#settleWrite(call, node, outcome));
+        this.#after(LATENCY_MEAN_US, () => this.#settleWrite(call, node, outcome));
       });
       if (!isListening) this.#finish(call, null);
     });
@@ -129,10 +134,10 @@ export class SimClient {
     const key = this.#drawReadKey();
     const node = this.#target;
     const call = this.#call(key, null);
-    this.#after(TO_NODE_MEAN_US, () => {
+    this.#after(LATENCY_MEAN_US, () => {
       const isListening = node.read(key, (answer) => {
         const isLeader = this.#cluster.leader() === node;
-        this.#after(TO_NODE_MEAN_US, () => this.#settleRead(call, answer, isLeader));
+        this.#after(LATENCY_MEAN_US, () => this.#settleRead(call, answer, isLeader));
       });
       if (!isListening) this.#finish(call, null);
     });

@@ -37,10 +37,10 @@ export class SimLibraryClient {
   #operations = 0;
   /** A key that only this client writes, and that it will delete next. */
   #ownKey: Uint8Array | null = null;
-  #revision = 0;
-  /** Each key's revision when it was last read; 0 if it did not exist. */
+  #highestSeenRevision = 0;
+  /** Each key's modification revision when it was last read; 0 if the key did not exist. */
   readonly #readRevisions = new Map<string, number>();
-  /** The newest of its sessions that it knows to have expired; 0: none. */
+  /** The id of this client's newest session that is known to have expired; 0 if none. */
   #lastExpiredSession = 0;
   #lastAcknowledgedSentUs = -1;
   #atNextWrite: (() => void) | null = null;
@@ -59,7 +59,7 @@ export class SimLibraryClient {
     const libraryRandom = random.fork("library");
     let boots = 0;
     const voters = random.shuffle(plan.configuration.voters);
-    const known = nodes ?? voters.slice(0, random.between(1, voters.length));
+    const endpointIds = nodes ?? voters.slice(0, random.between(1, voters.length));
     const requestTimeoutMs = plan.requestTimeoutUs / 1000;
     this.#timeoutMs = hasSessions ? random.pick([requestTimeoutMs, 1500, 5000]) : requestTimeoutMs;
     const stack = new SimStack(streams, name, this.process);
@@ -68,7 +68,7 @@ export class SimLibraryClient {
     this.#isBalanced = isBalanced;
     this.#client = (create ?? ((...args) => new QuorateClient(...args)))(
       {
-        endpoints: (isBalanced ? [BALANCER_HOST] : known).map(simAddress),
+        endpoints: (isBalanced ? [BALANCER_HOST] : endpointIds).map(simAddress),
         timeoutMs: this.#timeoutMs,
         clientName: name,
         sessions: hasSessions,
@@ -156,7 +156,7 @@ export class SimLibraryClient {
   async #write(change: KeyChange): Promise<void> {
     const { checker, coverage, scheduler } = this.#cluster;
     const { history } = checker;
-    // A command is identified by its effect, without its condition.
+    // The history checker identifies a command by its encoding without the `ifRevision` condition.
     const operation = this.#operation(change.key, encodeCommand({ ...change, ifRevision: null }));
     history.registerUnique(operation, this.#lastExpiredSession);
     const sentUs = scheduler.nowUs;
@@ -168,11 +168,11 @@ export class SimLibraryClient {
         const { index, created, revision } = await this.#client.put(key, change.value, options);
         if (ifRevision !== null) coverage.add("conditionsMet");
         history.uniqueAcknowledged(operation, index, created);
-        this.#revision = Math.max(this.#revision, revision);
+        this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       } else {
         const { index, deleted, revision } = await this.#client.delete(key);
         history.uniqueAcknowledged(operation, index, deleted);
-        this.#revision = Math.max(this.#revision, revision);
+        this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       }
       coverage.add("writesAcknowledged");
       if (this.#isBalanced) coverage.add("writesThroughBalancer");
@@ -196,7 +196,10 @@ export class SimLibraryClient {
     if (history.expiredSessionFor(operation) > 0) coverage.add("sessionsExpiredInLibrary");
   }
 
-  /** The session has expired, so the outcome of a write that reached a node is unknown. */
+  /**
+   * Checks a write that failed because its session expired. If the write reached a node, its
+   * outcome is unknown.
+   */
   #sessionExpired(operation: Operation, { outcome }: RequestError, sentUs: number): void {
     const { checker, coverage, scheduler } = this.#cluster;
     this.#lastExpiredSession = Math.max(
@@ -222,7 +225,7 @@ export class SimLibraryClient {
     const key = this.#drawReadKey();
     const isStale = this.#random.chance(0.2);
     const operation = this.#operation(key, null);
-    const revisionBefore = this.#revision;
+    const revisionBefore = this.#highestSeenRevision;
     try {
       const consistency = isStale ? "stale" : "linearizable";
       const { found, revision, appliedIndex } = await this.#client.get(key, { consistency });
@@ -231,7 +234,7 @@ export class SimLibraryClient {
         "Fresh Reads",
         () => `${this.name} read at revision ${revision} after it had seen ${revisionBefore}`,
       );
-      this.#revision = Math.max(this.#revision, revision);
+      this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       this.#readRevisions.set(Buffer.from(key).toString("latin1"), found?.modRevision ?? 0);
       const read = isStale ? { ...operation, floor: 0 } : operation;
       checker.history.readAnswered(read, appliedIndex, found?.value ?? null);
@@ -252,10 +255,10 @@ export class SimLibraryClient {
   #drawChange(): KeyChange {
     if (this.#random.chance(0.9)) return this.#drawPut();
     // A delete has no value that identifies it, so each one uses a unique key.
-    const own = this.#ownKey;
-    if (own !== null) {
+    const ownKey = this.#ownKey;
+    if (ownKey !== null) {
       this.#ownKey = null;
-      return { kind: "delete", key: own };
+      return { kind: "delete", key: ownKey };
     }
     const key = Buffer.from(this.#nextName(), "latin1");
     this.#ownKey = key;

@@ -10,7 +10,10 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const WATCHED = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
-/** Several watches of one client, so that nodes send them shared messages. */
+/**
+ * The client opens several identical watches, so that a node sends one message to more than one
+ * watch.
+ */
 const WATCH_COUNT = 3;
 
 /** A process that watches all shared keys through the client library, which picks the nodes. */
@@ -20,8 +23,8 @@ export class SimLibraryWatcher {
   readonly #streams: SimStreams;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #changes: readonly WatchedChanges[];
-  #clients = 0;
+  readonly #checkers: readonly WatchedChanges[];
+  #clientCount = 0;
   readonly #watches = new Map<WatchedChanges, Watch>();
   #client: QuorateClient | null = null;
 
@@ -33,7 +36,7 @@ export class SimLibraryWatcher {
     this.#random = random;
     const { store } = cluster.checker.history;
     const options = { prevKv: false, noPut: false, noDelete: false };
-    this.#changes = Array.from(
+    this.#checkers = Array.from(
       { length: WATCH_COUNT },
       () => new WatchedChanges(name, store, { ...WATCHED, ...options }),
     );
@@ -43,7 +46,10 @@ export class SimLibraryWatcher {
     this.#begin(this.#plan.configuration.voters);
   }
 
-  /** Resumes the watch in a new process, because every node that it knew may have been removed. */
+  /**
+   * Resumes the watches with a new client whose endpoints are the running nodes. All of the old
+   * client's endpoints may have left the cluster.
+   */
   settle(): void {
     this.stop();
     this.#begin(this.#cluster.nodes.filter(({ isRunning }) => isRunning).map(({ id }) => id));
@@ -57,12 +63,12 @@ export class SimLibraryWatcher {
 
   get isCaughtUp(): boolean {
     const { revision } = this.#cluster.checker.history.store.model;
-    return this.#changes.every((changes) => changes.hasAll(revision));
+    return this.#checkers.every((checker) => checker.hasAll(revision));
   }
 
   #begin(nodes: readonly string[]): void {
-    this.#clients += 1;
-    const name = `${this.#name}-${this.#clients}`;
+    this.#clientCount += 1;
+    const name = `${this.#name}-${this.#clientCount}`;
     const process = new SimProcess(this.#cluster.scheduler, 1, () => undefined);
     const libraryRandom = this.#random.fork(name);
     this.#client = new QuorateClient(
@@ -75,33 +81,33 @@ export class SimLibraryWatcher {
     );
     const client = this.#client;
     process.deliver(() => {
-      for (const changes of this.#changes) {
-        this.#follow(client, changes).catch((error: unknown) =>
+      for (const checker of this.#checkers) {
+        this.#follow(client, checker).catch((error: unknown) =>
           this.#cluster.promises.failed(error),
         );
       }
     });
   }
 
-  async #follow(client: QuorateClient, changes: WatchedChanges): Promise<void> {
+  async #follow(client: QuorateClient, checker: WatchedChanges): Promise<void> {
     const { coverage, trace } = this.#cluster;
-    const startRevision = changes.nextRevision;
+    const startRevision = checker.nextRevision;
     const watch = client.watch({ prefix: WATCHED.key }, { startRevision });
-    this.#watches.set(changes, watch);
+    this.#watches.set(checker, watch);
     try {
-      changes.opened(await watch.opened, 0);
-      trace.record("watches", this.#name, changes.nextRevision);
+      checker.opened(await watch.opened, 0);
+      trace.record("watches", this.#name, checker.nextRevision);
       for await (const { revision, events } of watch) {
         trace.record("watched", this.#name, revision);
-        changes.received({ revision, events, isPart: false }, 0);
+        checker.received({ revision, events, isPart: false }, 0);
         coverage.add("changesWatchedInLibrary", events.length);
       }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       trace.record("unwatched", this.#name, error.code);
       if (error.code !== "compacted") return;
-      changes.compacted(error.compactRevision ?? 0);
-      await this.#follow(client, changes);
+      checker.compacted(error.compactRevision ?? 0);
+      await this.#follow(client, checker);
     }
   }
 }

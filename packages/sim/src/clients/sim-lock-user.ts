@@ -2,17 +2,20 @@ import { RequestError } from "@quorate/client/lib";
 import type { HeldLock, LockLedger } from "../checkers/lock-ledger.ts";
 import { resultOrError, type SimProgram } from "./sim-program.ts";
 
-/** One name is nested in the other, and holders write keys under both. */
+/**
+ * Lock names. One is deliberately a prefix of the other, and holders also write data keys under
+ * each name.
+ */
 const NAMES = ["locks/a", "locks/a", "locks/a/b"] as const;
 const TTL_MS = 2000;
-const HOLD_MEANS_MS = [0, 0, 2, 100, 1500] as const;
+const MEAN_HOLD_TIMES_MS = [0, 0, 2, 100, 1500] as const;
 
 /** Repeatedly takes a lock or wins an election, through the client library. */
 export class SimLockUser {
   readonly program: SimProgram;
-  /** How often it has held a lock or a leadership. */
+  /** How many times this client has acquired a lock or won an election. */
   turns = 0;
-  /** Releases at once, so that many handovers happen in a short time. */
+  /** If set, each lock is released immediately, so that many handovers happen in a short time. */
   releasesAtOnce = false;
   readonly #ledger: () => LockLedger | null;
   readonly #stop = new AbortController();
@@ -53,7 +56,7 @@ export class SimLockUser {
     if (ledger === this.#ledger()) ledger?.acquired(holder, name, held);
     if (!this.releasesAtOnce) {
       await resultOrError(client.put(`${name}/2026-data`, holder, { signal: held.signal }));
-      await this.program.sleep(random.exponential(random.pick(HOLD_MEANS_MS)));
+      await this.program.sleep(random.exponential(random.pick(MEAN_HOLD_TIMES_MS)));
     }
     if (held.signal.aborted) world.coverage.add("locksLost");
     await held[Symbol.asyncDispose]();

@@ -30,8 +30,8 @@ export class SimOperator {
   readonly #random: SeededRandom;
   readonly #addressRandom: SeededRandom;
   /**
-   * The initial members. Only they are given wrong addresses: they know each other, so each can
-   * still dial a peer that cannot reach it.
+   * The initial members. Only they are ever assigned a wrong address: they already know each
+   * other's addresses, so a member that has become unreachable can still dial its peers.
    */
   readonly #initialMembers: ReadonlySet<NodeId>;
   #isActive = true;
@@ -139,22 +139,30 @@ export class SimOperator {
    * is only one mistake at a time, because the next address change corrects it.
    */
   #changeAddress(current: ConfigurationTarget, id: NodeId): ConfigurationTarget {
-    const others = current.addresses.filter((member) => member.id !== id);
-    const valid = { ...current, addresses: [...others.map(correctAddress), aliasAddress(id)] };
+    const otherAddresses = current.addresses.filter((member) => member.id !== id);
+    const validTarget = {
+      ...current,
+      addresses: [...otherAddresses.map(correctAddress), aliasAddress(id)],
+    };
     const isMistake = this.#initialMembers.has(id) && this.#addressRandom.chance(0.5);
-    if (!isMistake || this.#cluster.streams === null) return valid;
-    const address = this.#addressRandom.pick(["nowhere:7001", ...others.map((one) => one.address)]);
+    if (!isMistake || this.#cluster.streams === null) return validTarget;
+    const address = this.#addressRandom.pick([
+      "nowhere:7001",
+      ...otherAddresses.map((one) => one.address),
+    ]);
     this.#cluster.coverage.add("addressesMistaken");
-    return { ...valid, addresses: [...others.map(correctAddress), { id, address }] };
+    return { ...validTarget, addresses: [...otherAddresses.map(correctAddress), { id, address }] };
   }
 
   /** A random subset of the members as voters, so that several change at once. */
   #drawVoterSubset(current: ConfigurationTarget): ConfigurationTarget {
     const { voters, learners, addresses } = current;
     const members = this.#random.shuffle([...voters, ...learners]);
-    const chosen = members.slice(0, this.#random.between(1, members.length));
-    const kept = learners.filter((id) => !chosen.includes(id) && this.#random.chance(0.7));
-    return { voters: chosen, learners: kept, staging: [], addresses };
+    const newVoters = members.slice(0, this.#random.between(1, members.length));
+    const keptLearners = learners.filter(
+      (id) => !newVoters.includes(id) && this.#random.chance(0.7),
+    );
+    return { voters: newVoters, learners: keptLearners, staging: [], addresses };
   }
 
   #formerMember(retired: readonly NodeId[]): MemberAddress | null {
@@ -201,7 +209,10 @@ export function replaceLostMembers(cluster: SimCluster): boolean {
   return false;
 }
 
-/** Every member's address. A new server knows no others, and needs these to find them. */
+/**
+ * Every member's address. A new server starts without knowing any peer, and finds them through
+ * these.
+ */
 export function memberAddresses(configuration: Configuration): MemberAddress[] {
   return allMembers(configuration).map((id) => {
     const known = configuration.addresses.find((member) => member.id === id);
@@ -237,9 +248,12 @@ function reuseRemovedId(current: ConfigurationTarget, former: MemberAddress | nu
   return { target: withLearner(current, former, true), check, mark: "formerMembersRefused" };
 }
 
-/** Adds a member that could not be decoded from the log, which must be refused. */
-function addMalformedMember(current: ConfigurationTarget, isAddress: boolean): Attempt {
-  const member = isAddress
+/**
+ * Tries to add a member whose id or address could not be decoded from the log. The change must be
+ * refused.
+ */
+function addMalformedMember(current: ConfigurationTarget, hasBadAddress: boolean): Attempt {
+  const member = hasBadAddress
     ? { id: "n99", address: "n".repeat(1000) }
     : { id: "no id", address: "n99:7001" };
   const check = (outcome: ChangeOutcome): void => {

@@ -4,15 +4,21 @@ import { resultOrError, type SimProgram } from "./sim-program.ts";
 
 const TASKS = 4;
 const TTL_MS = 2000;
-const HOLD_MEANS_MS = [0, 20, 100, 600] as const;
-/** Occasionally a task disagrees about the limit. */
+const MEAN_HOLD_TIMES_MS = [0, 20, 100, 600] as const;
+/**
+ * Semaphore limits to pick from. The rare 3 simulates a task that is configured differently from
+ * the rest.
+ */
 const LIMITS = [2, 2, 2, 2, 2, 2, 2, 3] as const;
 const EVICTION_CHANCE = 0.05;
 
-/** Several tasks share a client, and use a semaphore and a lock in each of their forms. */
+/**
+ * Runs several tasks on one client. They contend for a semaphore and a lock through the blocking,
+ * try and callback APIs.
+ */
 export class SimPermitUser {
   readonly program: SimProgram;
-  /** How often it has held a permit or the lock. */
+  /** How many times its tasks have acquired a permit or the lock. */
   turns = 0;
   readonly #ledger: () => PermitLedger;
   readonly #stop = new AbortController();
@@ -70,7 +76,7 @@ export class SimPermitUser {
     world.trace.record("permit", name, holding.token);
     world.coverage.add("permitsTaken");
     if (ledger === this.#ledger()) ledger.acquired(name, holding);
-    await this.program.sleep(random.exponential(random.pick(HOLD_MEANS_MS)));
+    await this.program.sleep(random.exponential(random.pick(MEAN_HOLD_TIMES_MS)));
   }
 
   /** Deletes the key of a holder or a waiter, as an operator might. */

@@ -50,7 +50,7 @@ export class SimProgram {
     );
   }
 
-  /** A rejection of `work` fails the run. */
+  /** Runs `work` in this process. If it rejects, the simulation fails. */
   run(work: () => Promise<unknown>): void {
     const failed = (error: unknown): void => this.world.promises.failed(error);
     this.process.deliver(() => void work().catch(failed));
@@ -73,7 +73,7 @@ export class SimProgram {
     };
   }
 
-  /** Blocks the event loop for `blockMs` in each of its turns, until the returned function is called. */
+  /** Makes every event loop iteration take `blockMs`, until the returned function is called. */
   blockLoop(blockMs: number): () => void {
     const { scheduler, trace } = this.world;
     trace.record("busy", this.name, blockMs);

@@ -8,7 +8,7 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { indexAt } from "@quorate/node/internal/model/checkers/change-position";
 import { StoreWorkload } from "./store-workload.ts";
 
-const TO_NODE_MEAN_US = 200;
+const LATENCY_MEAN_US = 200;
 const RETRY_MEAN_US = 30_000;
 /** The shortest TTL that the store allows, so that idle clients lose their session. */
 const TTL_MS = 1000;
@@ -16,10 +16,10 @@ const LATE_RESEND_MEAN_US = 300_000;
 /** Maximum number of changes in flight: far fewer than a session allows. */
 const IN_FLIGHT_MAX = 4;
 /**
- * How many serials a new change may be ahead of the oldest unanswered one, so that the session
- * still stores the oldest one's reply.
+ * Maximum gap between the serial numbers of a new change and the oldest unanswered change. Within
+ * this gap, the server's session still caches the oldest change's reply.
  */
-const AHEAD_MAX = 16;
+const SERIAL_GAP_MAX = 16;
 
 /** A change that is retried until it gets a reply. */
 interface Change {
@@ -31,10 +31,10 @@ interface Change {
 }
 
 /**
- * A client with a session (Diss. §6.3) and several changes in flight. If an outcome is unknown, it
- * retries with the same serial on other nodes. Some changes go to two nodes at once, and some are
- * sent again long after their reply. Each must take effect once, and every copy must get the
- * original reply.
+ * A client with a session (Raft dissertation §6.3) and several changes in flight. If an outcome is
+ * unknown, it retries with the same serial number on other nodes. Some changes go to two nodes at
+ * once, and some are sent again long after their reply. Each must take effect once, and every
+ * duplicate must get the original reply.
  */
 export class SimSessionClient {
   readonly #name: string;
@@ -43,7 +43,7 @@ export class SimSessionClient {
   readonly #random: SeededRandom;
   readonly #concurrency: number;
   readonly #workload: StoreWorkload;
-  /** Whether it uses store features added after 0.1. */
+  /** Whether this client uses the etcd-style store features, such as transactions and leases. */
   readonly #isStoreUser: boolean;
   #isActive = true;
   #sessionId: number | null = null;
@@ -78,13 +78,13 @@ export class SimSessionClient {
   }
 
   /** Sends one change after another, for as long as the session lasts. */
-  #beginLater(sessionId: number): void {
+  #scheduleChange(sessionId: number): void {
     this.#after(this.#plan.thinkMeanUs, () => {
       if (!this.#isActive || this.#sessionId !== sessionId) return;
       const isIdle = this.#cluster.scheduler.nowUs < this.#idleUntilUs;
-      const isAhead = this.#serial - Math.min(...this.#unanswered) >= AHEAD_MAX;
-      if (isIdle || isAhead) this.#beginLater(sessionId);
-      else this.#begin(sessionId);
+      const isTooFarAhead = this.#serial - Math.min(...this.#unanswered) >= SERIAL_GAP_MAX;
+      if (isIdle || isTooFarAhead) this.#scheduleChange(sessionId);
+      else this.#startChange(sessionId);
     });
   }
 
@@ -113,10 +113,10 @@ export class SimSessionClient {
     this.#sessionId = sessionId;
     this.#serial = 0;
     this.#unanswered.clear();
-    for (let slot = 0; slot < this.#concurrency; slot++) this.#beginLater(sessionId);
+    for (let slot = 0; slot < this.#concurrency; slot++) this.#scheduleChange(sessionId);
   }
 
-  #begin(sessionId: number): void {
+  #startChange(sessionId: number): void {
     const serial = ++this.#serial;
     this.#unanswered.add(serial);
     const ackedBelow = Math.min(...this.#unanswered);
@@ -142,7 +142,7 @@ export class SimSessionClient {
   #send(change: Change): void {
     const node = this.#random.pick(this.#cluster.nodes);
     this.#cluster.trace.record("change key", node.id, this.#name);
-    this.#after(TO_NODE_MEAN_US, () => {
+    this.#after(LATENCY_MEAN_US, () => {
       node.proposeInSession(change.command, change.session, (outcome) => {
         this.#settle(change, outcome);
       });
@@ -202,7 +202,7 @@ export class SimSessionClient {
     if (this.#random.chance(0.03)) {
       this.#idleUntilUs = this.#cluster.scheduler.nowUs + 2 * TTL_MS * 1000;
     }
-    this.#beginLater(sessionId);
+    this.#scheduleChange(sessionId);
   }
 
   #drawCommand(sessionId: number): KeyChange | StoreChange {

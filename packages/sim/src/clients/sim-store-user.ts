@@ -5,7 +5,7 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { StoreWorkload } from "./store-workload.ts";
 
-const TO_NODE_MEAN_US = 200;
+const LATENCY_MEAN_US = 200;
 
 /**
  * A client without a session that uses the store as etcd's clients do: transactions, ranges at old
@@ -33,7 +33,7 @@ export class SimStoreUser {
   start(): void {
     this.#after(this.#plan.thinkMeanUs, () => {
       if (!this.#isActive) return;
-      // Writes need the leader, while any node serves ranges.
+      // Usually pick the leader, which writes need. Any node can serve range reads.
       const leader = this.#cluster.leader();
       const usesLeader = leader !== null && this.#random.chance(0.7);
       this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
@@ -53,7 +53,7 @@ export class SimStoreUser {
     const { checker, coverage, trace } = this.#cluster;
     const { floor } = checker.history;
     trace.record(command.kind, this.#target.id, this.#name);
-    this.#after(TO_NODE_MEAN_US, () => {
+    this.#after(LATENCY_MEAN_US, () => {
       this.#target.proposeInSession(command, null, (outcome) => {
         if (outcome.kind !== "applied") return;
         const { result, index } = outcome;
@@ -70,10 +70,10 @@ export class SimStoreUser {
     const { checker, coverage, trace } = this.#cluster;
     const { floor, store } = checker.history;
     // Request no sorting or limit: clients sort a paged range themselves.
-    const inOrder = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
-    const selection = { ...this.#workload.selection(), ...inOrder };
+    const noSortOrLimit = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
+    const selection = { ...this.#workload.selection(), ...noSortOrLimit };
     trace.record("range", this.#target.id, this.#name);
-    this.#after(TO_NODE_MEAN_US, () => {
+    this.#after(LATENCY_MEAN_US, () => {
       this.#target.readRange(selection, (answer, appliedIndex) => {
         checker.history.reached(this.#name, floor, appliedIndex);
         const { revision, compactRevision } = store.model.pointAt(appliedIndex);

@@ -12,9 +12,9 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const RESUBSCRIBE_MEAN_US = 100_000;
-/** Mean time until it cancels its subscription. */
+/** Mean time until the subscriber cancels its subscription. */
 const SUBSCRIPTION_MEAN_US = 700_000;
-/** How many past events it requests. */
+/** Choices for the number of past events that a subscription requests. */
 const BACKLOGS = [0, 0, 5] as const;
 const APPLIED_WITHIN_US = 2_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
@@ -31,13 +31,19 @@ export class SimSubscriber {
   readonly #client: QuorateClient;
   #subscription: Subscription | null = null;
   #isActive = true;
-  /** It no longer cancels its subscription. */
+  /** Set for the final check: the subscription is no longer cancelled at random. */
   #staysSubscribed = false;
-  /** The status built from states and deltas; null before the first. */
+  /**
+   * The node's status, rebuilt from full states and deltas; null until the first full state
+   * arrives.
+   */
   #status: NodeStatus | null = null;
-  /** The last event of the node's current process that was received or reported lost, or null. */
+  /**
+   * Sequence number of the last event that was received or reported lost. Null if unknown, as after
+   * the node restarts.
+   */
   #sequence: number | null = null;
-  /** The stream has not yet sent the state that it must begin with. */
+  /** True until the stream delivers its first message, which must be a full state. */
   #awaitsInitialState = true;
 
   constructor(cluster: SimCluster, streams: SimStreams, random: SeededRandom) {
@@ -61,15 +67,18 @@ export class SimSubscriber {
     this.#process.deliver(() => this.#subscribe());
   }
 
-  /** The subscriber's status must converge to the node's, if it is up, and again after a write. */
+  /**
+   * Checks that the subscriber's copy of the status converges to the node's real status, both now
+   * and after one more write. Passes if the node is down.
+   */
   async requireConvergence(): Promise<void> {
     this.#staysSubscribed = true;
     await this.#waitForMatch();
-    const before = this.#node.appliedState()?.lastApplied ?? 0;
+    const appliedBefore = this.#node.appliedState()?.lastApplied ?? 0;
     const command = { kind: "put", key: Buffer.from("watched"), value: Buffer.from("1") } as const;
     this.#cluster.leader()?.propose(encodeCommand(command), () => undefined);
-    // A removed node never receives the write.
-    const isApplied = (): boolean => (this.#node.appliedState()?.lastApplied ?? 0) > before;
+    // A timeout here is not a failure, because a removed node never receives the write.
+    const isApplied = (): boolean => (this.#node.appliedState()?.lastApplied ?? 0) > appliedBefore;
     await this.#cluster.runUntil(isApplied, APPLIED_WITHIN_US);
     await this.#waitForMatch();
     this.#isActive = false;
@@ -173,11 +182,12 @@ export class SimSubscriber {
   #onEvents(events: readonly NodeEvent[]): void {
     this.#requireState();
     for (const { sequence } of events) {
-      const before = this.#sequence;
+      const previousSequence = this.#sequence;
       requireInvariant(
-        before === null || sequence === before + 1,
+        previousSequence === null || sequence === previousSequence + 1,
         "Wire Sanity",
-        () => `a subscriber of ${this.#node.id} got event ${sequence} after ${before ?? 0}`,
+        () =>
+          `a subscriber of ${this.#node.id} got event ${sequence} after ${previousSequence ?? 0}`,
       );
       this.#sequence = sequence;
     }

@@ -17,7 +17,10 @@ export interface WatchingNode {
   readonly scheduler: SimScheduler;
 }
 
-/** A watch on one node, paced by how fast its client reads. Silent after {@link close}. */
+/**
+ * A watch on one node, paced by how fast its client reads. No callback is called after
+ * {@link close}.
+ */
 export class SimWatch implements WatchSink {
   onOpened: (startRevision: number) => void = () => undefined;
   onMessage: (message: WatchMessage, compactRevision: number) => void = () => undefined;

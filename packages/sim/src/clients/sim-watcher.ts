@@ -7,10 +7,13 @@ import type { SimNode } from "../machine/sim-node.ts";
 import type { SimWatch } from "./sim-watch.ts";
 import { StoreWorkload } from "./store-workload.ts";
 
-/** Mean time until it moves to another node, as if it had lost its connection. */
+/** Mean time until the watcher moves to another node, as if it had lost its connection. */
 const STAY_MEAN_US = 300_000;
-/** Mean time between reads. Most clients are fast, and some are slow. */
-const READ_MEANS_US = [200, 200, 20_000] as const;
+/**
+ * Choices for the mean time that the watcher takes to read a message. Most watchers are fast, and
+ * some are slow.
+ */
+const MEAN_READ_TIMES_US = [200, 200, 20_000] as const;
 
 /**
  * A client that watches some keys and resumes on another node whenever it leaves one. It follows
@@ -34,7 +37,7 @@ export class SimWatcher {
     this.#random = random;
     const { store } = cluster.checker.history;
     this.#filter = new StoreWorkload(random.fork("store"), store.model, plan).watchFilter();
-    this.#readMeanUs = random.pick(READ_MEANS_US);
+    this.#readMeanUs = random.pick(MEAN_READ_TIMES_US);
     this.#changes = new WatchedChanges(name, store, this.#filter);
   }
 
@@ -76,8 +79,8 @@ export class SimWatcher {
     );
     this.#watch = watch;
     if (watch === null) return;
-    watch.onOpened = (first) => {
-      this.#changes.opened(first, minRevision);
+    watch.onOpened = (firstRevision) => {
+      this.#changes.opened(firstRevision, minRevision);
       if (startRevision > 0) coverage.add("watchesResumed");
     };
     watch.onMessage = (message, compactRevision) => {

@@ -21,8 +21,8 @@ import { textOf } from "@quorate/node/internal/model/store/model-store";
 import type { StoreModel } from "@quorate/node/internal/model/store/store-model";
 
 /**
- * Requests are kept small, because every lease must expire within a run, and a snapshot may have to
- * travel at 10 kB/s.
+ * Limits for generated requests. TTLs are short so that every lease expires within a run. Sizes are
+ * small because a snapshot may be sent at only 10 kB/s.
  */
 export const SMALL_LIMITS: RequestLimits = {
   keyBytes: 40,
@@ -32,7 +32,10 @@ export const SMALL_LIMITS: RequestLimits = {
 };
 const STORE_CHANGES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] as const;
 
-/** Generated requests, in the form that simulated clients without a connection pass to a node. */
+/**
+ * Generates random store requests for simulated clients that call a node directly, without a
+ * connection.
+ */
 export class StoreWorkload {
   readonly #generator: RequestGenerator;
 
@@ -55,8 +58,8 @@ export class StoreWorkload {
   }
 
   /**
-   * Any change except a plain put or delete. Without a session, the checkers would need each put
-   * and delete to be unique.
+   * Any change except a plain put or delete, for clients without a session. The checkers can track
+   * such a client's puts and deletes only if each is unique, and generated ones are not.
    */
   storeChange(): KeyChange | StoreChange {
     return this.#drawCommand(STORE_CHANGES);
@@ -68,16 +71,23 @@ export class StoreWorkload {
   }
 
   selection(): RangeSelection {
-    const { wantsPacked: _packed, countsRest: _counts, ...selection } = this.#withKey("Range");
+    const {
+      wantsPacked: _packed,
+      countsRest: _counts,
+      ...selection
+    } = this.#generateWithNonEmptyKey("Range");
     return selection;
   }
 
   watchFilter(): WatchFilter {
-    const { key, rangeEnd, prevKv, noPut, noDelete } = this.#withKey("Watch");
+    const { key, rangeEnd, prevKv, noPut, noDelete } = this.#generateWithNonEmptyKey("Watch");
     return { key, rangeEnd, prevKv, noPut, noDelete };
   }
 
-  /** Malformed transactions are proposed too, because every member must refuse them as well. */
+  /**
+   * Generates a command that is either valid or a malformed transaction. The latter tests that
+   * every member's state machine rejects it.
+   */
   #drawCommand(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
     for (;;) {
       const request = { ...this.#generator.oneOf(types), session: null };
@@ -90,10 +100,10 @@ export class StoreWorkload {
 
   /** A request for the first page of the change history. */
   history(): ChangeSelection {
-    return { ...this.#withKey("History"), cursor: null };
+    return { ...this.#generateWithNonEmptyKey("History"), cursor: null };
   }
 
-  #withKey<T extends "Range" | "Watch" | "History">(type: T) {
+  #generateWithNonEmptyKey<T extends "Range" | "Watch" | "History">(type: T) {
     for (;;) {
       const request = this.#generator.oneOf([type]);
       if ((request as { readonly key: Uint8Array }).key.length > 0) return request;

@@ -1,4 +1,7 @@
-/* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
+/*
+ * Faults in which a member's data directory is moved, copied or reverted. Each starts and ends with
+ * a healthy cluster, unless noted otherwise.
+ */
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
@@ -6,10 +9,13 @@ import type { CopySite } from "./copy-site.ts";
 import { installImage } from "./copy-site.ts";
 import { forkLineage } from "../disk/sim-volume.ts";
 
-/** Long enough for every peer to record a node's new boot. */
+/** Long enough for every peer to record a restarted node's boot number (its count of starts). */
 export const SETTLE_MS = 2500;
 
-/** A member moves to another machine with its disk. After a power cut, its connections stay open. */
+/**
+ * Moves a member and its disk to another machine. Sometimes the old machine loses power, which
+ * leaves its connections half open.
+ */
 export async function move(site: CopySite): Promise<void> {
   const { random, members } = site;
   const from = random.pick(members);
@@ -37,12 +43,12 @@ export async function clone(site: CopySite): Promise<void> {
   advanceBootNumber(image, random.pick([0, 0, 5]));
 
   // One peer may be disconnected from the original, and so has no reason to refuse the clone.
-  const unaware = random.chance(0.4) ? [random.pick(peers)] : [];
-  const heal = site.cut(original, unaware);
-  for (const peer of unaware) await site.restart(peer);
+  const disconnectedPeers = random.chance(0.4) ? [random.pick(peers)] : [];
+  const heal = site.cut(original, disconnectedPeers);
+  for (const peer of disconnectedPeers) await site.restart(peer);
   const copy = site.addMachineLike(original);
   installImage(copy, image);
-  const allow = site.forbidParticipation(copy, image);
+  const allowParticipation = site.forbidParticipation(copy, image);
   copy.start();
   await site.untilRefused(copy);
   heal();
@@ -52,7 +58,7 @@ export async function clone(site: CopySite): Promise<void> {
   await restartRandomly(site, copy, peers);
   original.start();
   await site.untilHealthy();
-  allow();
+  allowParticipation();
   copy.crash();
 }
 
@@ -64,7 +70,8 @@ export async function revert(site: CopySite): Promise<void> {
   const { random, testbed } = site;
   const victim = random.pick(site.members);
   const peers = site.peersOf(victim);
-  // A follower that misses the writes would accept the victim's vote.
+  // Make one follower miss the writes. It cannot detect the revert, and so would accept the
+  // victim's vote.
   const lagging = random.pick(peers.filter((peer) => peer !== site.leadingHost));
   const witnesses = peers.filter((peer) => peer !== lagging);
   const image = victim.data.copy();
@@ -77,7 +84,7 @@ export async function revert(site: CopySite): Promise<void> {
   installImage(victim, image);
   healVictim();
   await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
-  const allow = site.forbidParticipation(victim, image);
+  const allowParticipation = site.forbidParticipation(victim, image);
   // The peers that saw the victim's newer state reply late, but within the timeout of a dial.
   testbed.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
   victim.start();
@@ -90,7 +97,7 @@ export async function revert(site: CopySite): Promise<void> {
     victim.start();
     await site.untilRefused(victim);
   }
-  allow();
+  allowParticipation();
   victim.swapDisk();
   victim.start();
   await site.untilVoters(site.members);
@@ -104,11 +111,12 @@ export async function revert(site: CopySite): Promise<void> {
  */
 export async function revertUnseen(site: CopySite): Promise<void> {
   const { random, leadingHost: leader } = site;
-  const others = site.peersOf(leader);
-  const victim = random.pick(others);
-  const lagging = others.filter((host) => host !== victim);
+  const followers = site.peersOf(leader);
+  const victim = random.pick(followers);
+  const lagging = followers.filter((host) => host !== victim);
   const image = victim.data.copy();
-  // Only the leader sees this start, so it alone would refuse the reverted disk's boot number.
+  // Hide the victim's restart from the other follower, so that only the leader knows that the
+  // reverted disk's boot number is stale.
   const healVictim = site.cut(victim, lagging);
   if (random.chance(0.25)) await restartAll(site, [victim], [victim, leader]);
   const heals = [site.cut(leader, lagging)];
@@ -123,11 +131,12 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   heals.push(site.cut(leader, [victim]));
   const logEnd = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
   installImage(victim, image);
-  forkLineage(others.map(({ data }) => data));
+  forkLineage(followers.map(({ data }) => data));
   healVictim();
   victim.start();
-  await site.untilHealthy(others);
-  // The new leader's log is shorter than the lost one, or longer, or compacted beyond its end.
+  await site.untilHealthy(followers);
+  // Vary the number of writes, so that the new leader's log is shorter than the old leader's,
+  // longer, or compacted past the old log's end.
   await site.write(random.pick([0, 7, 40]));
   for (const heal of heals) heal();
   leader.mayBeContradicted = true;
@@ -139,7 +148,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
     () => `${leader.settings.machine} gave up entries that only it had`,
   );
   await site.testbed.runFor(SETTLE_MS);
-  await site.untilHealthy(others);
+  await site.untilHealthy(followers);
 }
 
 /**
@@ -165,14 +174,14 @@ export async function drill(site: CopySite): Promise<void> {
 
   const swapped = new Set([random.pick(members)]);
   if (members.length > 3) swapped.add(random.pick(members));
-  const others = members.filter((host) => !swapped.has(host));
+  const unswappedHosts = members.filter((host) => !swapped.has(host));
   const undo = [...swapped].map((host) => {
     const original = host.swapDisk(copies.get(host));
-    const allow = site.forbidParticipation(host, host.data.copy());
+    const allowParticipation = site.forbidParticipation(host, host.data.copy());
     host.mayBeContradicted = true;
     host.start();
     return (): void => {
-      allow();
+      allowParticipation();
       host.mayBeContradicted = false;
       host.swapDisk(original);
       host.start();
@@ -180,12 +189,12 @@ export async function drill(site: CopySite): Promise<void> {
   });
   // Meanwhile the originals lose their quorum, for a moment or for longer than any election.
   await testbed.runFor(random.pick([0, random.below(1000)]));
-  const victim = random.pick(others);
+  const victim = random.pick(unswappedHosts);
   if (random.chance(0.8)) victim.crash(random.chance(0.6));
   await testbed.runFor(random.pick([1, 1500, 6000]));
   victim.start();
   await site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
-  await site.untilHealthy(others);
+  await site.untilHealthy(unswappedHosts);
   for (const restore of undo) restore();
   await site.untilHealthy();
 }

@@ -21,9 +21,10 @@ const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
 };
 
 /**
- * One seeded run in which members restart, move and are cloned, one disk is reverted, and copies
- * from a recovery drill are started again. No copy may take part in Raft, no original may be locked
- * out, and no write may be lost while a peer that saw the newer state is reachable.
+ * One seeded run in which members restart, move and are cloned, one disk is reverted, and disk
+ * copies left over from a recovery drill are started. Checks that no node started from a copied
+ * disk takes part in Raft, and that no original is locked out. A reverted disk must not lose writes
+ * as long as a peer that saw its state before the revert is reachable.
  *
  * @throws InvariantViolation
  */

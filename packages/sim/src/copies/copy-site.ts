@@ -24,7 +24,7 @@ export class CopySite extends SimSite {
     return this.members.filter((other) => other !== host);
   }
 
-  /** Another machine with the configuration of `host`, and a blank disk. It is down. */
+  /** Adds a machine with the configuration of `host` and a blank disk, without starting it. */
   addMachineLike({ settings: { name, initialCluster } }: SimNode): SimNode {
     this.#machines += 1;
     return this.addHost({ name, initialCluster, machine: `${name}-vm${this.#machines}` });
@@ -63,7 +63,10 @@ export class CopySite extends SimSite {
     });
   }
 
-  /** Fails the run if `host` takes part in Raft with `image`, until the returned function is called. */
+  /**
+   * `host` runs on a copy of the disk `image`. Until the returned function is called, the run fails
+   * if the host follows a leader, or if its term, vote or last index differs from the image's.
+   */
   forbidParticipation(host: SimNode, { disk: image }: MemberData): () => void {
     const monitor = { isOn: true };
     const check = (): void => {
@@ -87,8 +90,8 @@ export class CopySite extends SimSite {
   }
 
   /**
-   * Waits until the status of `host` reports that it was refused as a copy, and suggests `member
-   * replace`.
+   * Waits until the status of `host` shows that a peer refused it for running on a copied data
+   * directory. That refusal is recognized by its advice to run `member replace`.
    */
   async untilRefused(host: SimNode): Promise<void> {
     await this.until(`${host.settings.machine} reports that it is a copy`, () =>

@@ -10,14 +10,18 @@ function awaitCallback(call: (onDone: () => void) => void): Promise<void> {
   return new Promise((resolve) => call(resolve));
 }
 
-/** Beyond any entry in the log of a cluster that has had no writes. */
+/**
+ * The added entries start after this index, which exceeds any log index of a cluster that has had
+ * no writes.
+ */
 const FIRST_INDEX = 1000;
 const TERM = 1000;
 
 /**
  * Adds `keyCount` keys to the data directory of a stopped node, as if they had been written and
- * then snapshotted. This takes seconds, where clients would need minutes. Use it on every node of a
- * cluster that has had no writes, with the same count, so that all have the same log.
+ * then snapshotted. This takes seconds; writing them through a client would take minutes. The
+ * cluster must have had no writes. Call this for every node with the same count, so that all have
+ * the same log.
  */
 export async function addKeys(directory: string, keyCount: number): Promise<void> {
   const storage = await openStorage({

@@ -5,7 +5,7 @@ import { StorageLoop } from "@quorate/node/internal/storage/thread/storage-loop"
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SqliteDirectory } from "./sqlite-directory.ts";
 
-/** A second process is started on a directory that is in use: it must be refused (rule 60). */
+/** Checks that a second process cannot open a data directory that is in use (rule 60). */
 export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory): void {
   let outcome = "nothing";
   const second = new StorageLoop(
@@ -29,7 +29,10 @@ export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory)
   );
 }
 
-/** A second bootstrap of an idle directory must be refused (rule 38). */
+/**
+ * Checks that an existing data directory cannot be bootstrapped again, even when no process has it
+ * open (rule 38).
+ */
 export function requireNoSecondBootstrap({ folder, nodeId, label }: SqliteDirectory): void {
   let outcome = "done";
   try {

@@ -7,15 +7,15 @@ import {
 } from "@quorate/node/internal/kv/encoding/snapshot-format";
 
 /** Offset of the records in a snapshot's first block. The header record comes first. */
-const FIRST_BODY_AT = PREAMBLE_BYTES + BLOCK_HEAD_BYTES;
-/** The last byte of the header's first field, the revision. */
-const REVISION_LOW_AT = FIRST_BODY_AT + 8;
+const FIRST_BODY_OFFSET = PREAMBLE_BYTES + BLOCK_HEAD_BYTES;
+/** Offset of the revision's lowest byte. The revision is the header record's first field. */
+const REVISION_LOW_BYTE_OFFSET = FIRST_BODY_OFFSET + 8;
 
 /** Alters the state in a complete snapshot, and repairs the checksums. */
 export function forge(snapshot: Buffer): void {
-  const end = FIRST_BODY_AT + snapshot.readUInt32BE(PREAMBLE_BYTES);
-  snapshot.writeUInt8(snapshot.readUInt8(REVISION_LOW_AT) ^ 1, REVISION_LOW_AT);
-  snapshot.writeUInt32BE(crc32(snapshot.subarray(FIRST_BODY_AT, end)), PREAMBLE_BYTES + 4);
+  const end = FIRST_BODY_OFFSET + snapshot.readUInt32BE(PREAMBLE_BYTES);
+  snapshot.writeUInt8(snapshot.readUInt8(REVISION_LOW_BYTE_OFFSET) ^ 1, REVISION_LOW_BYTE_OFFSET);
+  snapshot.writeUInt32BE(crc32(snapshot.subarray(FIRST_BODY_OFFSET, end)), PREAMBLE_BYTES + 4);
 }
 
 /** Whether a starting node would accept these bytes as a snapshot. */

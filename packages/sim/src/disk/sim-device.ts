@@ -15,13 +15,14 @@ import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 /** The limits of a machine's disk. A run may change them at any time. */
 export class SimDevice {
   capacityBytes: number = 2 ** 40;
-  /** Taken by other programs. */
+  /** Disk space used by other programs. */
   foreignBytes = 0;
   /**
-   * Snapshots have their own bandwidth, so that a small store's snapshot can take as long as a
-   * large one's.
+   * Write speeds. The snapshot speed is separate, so that a run can slow it down to imitate a large
+   * store.
    */
   readonly bytesPerMs = { log: 200_000, snapshots: 200_000 };
+  /** Whether the node has set aside its emergency reserve of disk space (RESERVE_BYTES). */
   hasReserve = false;
   /** Deletes the data directory under the running process. */
   deleteFiles: () => void = () => undefined;
@@ -114,7 +115,7 @@ function createVolume({ device, data, process }: DeviceContext): Volume {
 
 function limitedSnapshots(store: SnapshotStore, context: DeviceContext): SnapshotStore {
   const { device, data, process } = context;
-  const limit = <File extends Pick<SnapshotWriter, "write" | "abort">>(
+  const withDeviceLimits = <File extends Pick<SnapshotWriter, "write" | "abort">>(
     file: File,
     onDiscarded: OnDiscarded | undefined,
   ): File => {
@@ -132,9 +133,10 @@ function limitedSnapshots(store: SnapshotStore, context: DeviceContext): Snapsho
   };
   return {
     create: (index, term, onDiscarded) => {
-      const file = limit(store.create(index, term), onDiscarded);
+      const file = withDeviceLimits(store.create(index, term), onDiscarded);
       if (index !== data.disk.snapshot.lastIncludedIndex) return file;
-      // The new file replaces the current one, so the log need not switch to another snapshot.
+      // This rewrites the current snapshot at the same index. No log update follows, so clear the
+      // lost flag as soon as the file is complete.
       const finish = file.finish.bind(file);
       file.finish = (done, check) =>
         finish(() => {
@@ -143,7 +145,8 @@ function limitedSnapshots(store: SnapshotStore, context: DeviceContext): Snapsho
         }, check);
       return file;
     },
-    receive: (name, totalBytes, onDiscarded) => limit(store.receive(name, totalBytes), onDiscarded),
+    receive: (name, totalBytes, onDiscarded) =>
+      withDeviceLimits(store.receive(name, totalBytes), onDiscarded),
     open: () => store.open(),
   };
 }

@@ -24,7 +24,7 @@ export class SimDirectory implements NodeDirectory {
   readonly snapshots: SnapshotStore;
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly #options: SimDirectoryOptions;
-  readonly #writtenOrder = new Map<NodeId, number>();
+  readonly #lastWrittenRequest = new Map<NodeId, number>();
   #requestCount = 0;
 
   constructor(options: SimDirectoryOptions) {
@@ -55,11 +55,12 @@ export class SimDirectory implements NodeDirectory {
   }
 
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void {
-    const order = ++this.#requestCount;
+    const requestNumber = ++this.#requestCount;
     this.#options.afterSync(() => {
-      // The real thread writes in request order, so the latest request wins.
-      if (order > (this.#writtenOrder.get(id) ?? 0)) {
-        this.#writtenOrder.set(id, order);
+      // Simulated syncs can complete out of order. The real storage thread writes in request order,
+      // so skip this write if a later one has completed.
+      if (requestNumber > (this.#lastWrittenRequest.get(id) ?? 0)) {
+        this.#lastWrittenRequest.set(id, requestNumber);
         this.#options.identity.remember(id, start);
       }
       done();

@@ -8,8 +8,8 @@ export function incarnationOf(id: NodeId): string {
 }
 
 /**
- * What a data directory stores besides the log: its incarnation, its boot number, and the last
- * admitted boot of each peer.
+ * What a data directory stores besides the log: its incarnation, its boot number (count of process
+ * starts), and for each peer the identity of the process that was last allowed to connect.
  */
 export class SimIdentity {
   readonly incarnation: string;
@@ -38,9 +38,9 @@ export class SimIdentity {
   }
 
   /**
-   * Records a start, durably, before the process does anything else. A real database supplies
-   * `bootNumber`. It must increase with each start, or peers would take the node for an older copy
-   * (rule 60).
+   * Durably records a process start, before the process does anything else. Runs on a real database
+   * pass that database's `bootNumber`. It must increase with each start, or peers would conclude
+   * that the node runs on an outdated copy of its data (rule 60).
    */
   recordBoot(bootNumber: number = this.#bootNumber + 1): void {
     requireInvariant(
@@ -57,7 +57,7 @@ export class SimIdentity {
     return this.#peers.get(id) ?? null;
   }
 
-  /** Takes effect durably at once. */
+  /** Records the identity of a peer's process. The record is durable immediately. */
   remember(id: NodeId, start: PeerStart): void {
     this.#peers.set(id, start);
   }

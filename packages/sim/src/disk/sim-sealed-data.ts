@@ -6,7 +6,10 @@ import type { DirectoryListener } from "@quorate/node/internal/storage/index";
 import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
-/** Far less than a real node sends, so that faults fall between the chunks of a small store. */
+/**
+ * Maximum chunk size. It is far smaller than a real node's, so that even a small store takes
+ * several chunks and a fault can interrupt the transfer.
+ */
 const READ_MAX_BYTES = 16 * 1024;
 
 interface Contents {
@@ -14,13 +17,16 @@ interface Contents {
   readonly snapshots: SimSnapshotFiles;
 }
 
-/** The bytes of the snapshot that a disk's log follows. */
+/** The contents of the disk's current snapshot, in chunks. */
 export function snapshotPieces({ disk, snapshots }: Contents): readonly Uint8Array[] {
   const { lastIncludedIndex, lastIncludedTerm } = disk.snapshot;
   return snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
 }
 
-/** A member's old data, which `quorate recover` has set aside on a simulated volume. */
+/**
+ * A member's old data, which `quorate recover` has sealed (set aside for the recovery) on a
+ * simulated volume.
+ */
 export class SimSealedData<Data extends Contents> implements SealedData {
   readonly data: Data;
   seal: Seal;
@@ -30,7 +36,7 @@ export class SimSealedData<Data extends Contents> implements SealedData {
    */
   afterSync: () => Promise<void> = () => Promise.resolve();
   readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };
-  #copy: Uint8Array | null = null;
+  #backupFile: Uint8Array | null = null;
 
   constructor(data: Data, seal: Seal, volume: { onWritten: () => void; unseal: () => void }) {
     this.data = data;
@@ -66,7 +72,7 @@ export class SimSealedData<Data extends Contents> implements SealedData {
   }
 
   copyBytes(): number | null {
-    return this.#copy?.length ?? null;
+    return this.#backupFile?.length ?? null;
   }
 
   async writeCopy({ header, content }: BackupSource): Promise<void> {
@@ -78,13 +84,13 @@ export class SimSealedData<Data extends Contents> implements SealedData {
       pieces.push(new Uint8Array(chunk));
       await afterSync();
     }
-    this.#copy = Buffer.concat([...pieces, encoder.finish().trailer]);
+    this.#backupFile = Buffer.concat([...pieces, encoder.finish().trailer]);
     this.#volume.onWritten();
   }
 
   async readCopy(offset: number, maxBytes: number): Promise<Uint8Array> {
     await this.afterSync();
     const end = offset + Math.min(maxBytes, READ_MAX_BYTES);
-    return this.#copy?.subarray(offset, end) ?? new Uint8Array();
+    return this.#backupFile?.subarray(offset, end) ?? new Uint8Array();
   }
 }

@@ -21,7 +21,7 @@ interface SimFile {
   /** The bytes that the receiver has reported as stored. */
   storedBytes: number;
   isWhole: boolean;
-  /** Its contents were altered, and its checksums repaired. */
+  /** Whether a fault altered the file's contents and recomputed its checksums. */
   isForged: boolean;
 }
 
@@ -72,7 +72,7 @@ export class SimSnapshotFiles {
     return null;
   }
 
-  /** The newest whole file that ends at `index` in `term`, or null. */
+  /** The newest complete snapshot file with this last included index and term, or null. */
   wholeAt(index: LogIndex, term: Term): SimFile | null {
     const files = [...this.#files].filter(
       ({ name, isWhole }) =>
@@ -86,7 +86,7 @@ export class SimSnapshotFiles {
   }
 
   /** Removes all partly received files except `kept`. */
-  removeReceivedBut(kept: SnapshotName | null): void {
+  removePartialExcept(kept: SnapshotName | null): void {
     for (const file of this.#files) {
       if (file.totalBytes === null || file.isWhole) continue;
       if (kept === null || keyOf(kept) !== keyOf(file.name)) this.remove(file);
@@ -94,8 +94,8 @@ export class SimSnapshotFiles {
   }
 
   /**
-   * Call at startup. Removes every complete file except the snapshot at `index` and `term`, which
-   * the log follows.
+   * Call at startup. Removes every complete file except the current snapshot, identified by `index`
+   * and `term`.
    */
   keepOnly(index: LogIndex, term: Term): void {
     const current = this.wholeAt(index, term);
@@ -117,7 +117,10 @@ export class SimSnapshotFiles {
     }
   }
 
-  /** Flips one byte of the complete file at `index`. Returns whether there is such a file. */
+  /**
+   * Simulates bit rot: flips one byte of the complete file at `index`. Returns whether there is
+   * such a file.
+   */
   rot(index: LogIndex, term: Term, pickOffset: (sizeBytes: number) => number): boolean {
     const file = this.wholeAt(index, term);
     if (file === null || file.sizeBytes === 0) return false;
@@ -152,9 +155,12 @@ export class SimSnapshotFiles {
     return file !== null && matchesSnapshotId(file.name, bytesOf(file));
   }
 
-  /** The size of the files at `index` and later. A real store deletes those before its current one. */
-  static bytesFrom(all: SimSnapshotFiles, index: LogIndex): number {
-    const files = [...all.#files].filter(({ name }) => name.lastIncludedIndex >= index);
+  /**
+   * Total size of the snapshot files at `index` and later. Older files are not counted, because the
+   * real snapshot store deletes them.
+   */
+  static bytesFrom(snapshotFiles: SimSnapshotFiles, index: LogIndex): number {
+    const files = [...snapshotFiles.#files].filter(({ name }) => name.lastIncludedIndex >= index);
     return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
@@ -164,22 +170,22 @@ export class SimSnapshotFiles {
 }
 
 /** Calls `done` when the simulated disk completes an operation, which may be late or never. */
-export type Later = (done: () => void) => void;
+export type ScheduleCompletion = (done: () => void) => void;
 
 export interface SimSnapshotStoreOptions {
   readonly files: SimSnapshotFiles;
-  /** The index and term of the snapshot that the durable log follows. */
+  /** The index and term of the current snapshot, according to the durable log. */
   readonly current: () => { readonly lastIncludedIndex: LogIndex; readonly lastIncludedTerm: Term };
-  readonly later: Later;
+  readonly later: ScheduleCompletion;
   /** Like `later`, for reads, which need no disk space. Default: `later`. */
-  readonly readLater?: Later;
+  readonly readLater?: ScheduleCompletion;
   /** Called when a transfer resumes from a partly received file. */
   readonly onResumed?: (name: SnapshotName) => void;
   /** Validates a received file. By default, every file is valid. */
   readonly isSound?: (bytes: Uint8Array, name: SnapshotName) => boolean;
 }
 
-/** The SnapshotStore port for one process. */
+/** A simulated {@link SnapshotStore}, for one process. */
 export class SimSnapshotStore implements SnapshotStore {
   readonly #options: SimSnapshotStoreOptions;
 
@@ -216,7 +222,7 @@ export class SimSnapshotStore implements SnapshotStore {
 
   receive(name: SnapshotName, totalBytes: number): SnapshotReceiver {
     const { files, later, isSound, onResumed } = this.#options;
-    files.removeReceivedBut(name);
+    files.removePartialExcept(name);
     const file = files.findReceived(name) ?? files.create(name, totalBytes);
     if (file.storedBytes > 0) onResumed?.(name);
     const calls = new CallGuard(later);
@@ -274,13 +280,16 @@ export class SimSnapshotStore implements SnapshotStore {
   }
 }
 
-/** Enforces the port's contract: calls do not overlap, and none follows the last. */
+/**
+ * Enforces the contract of a snapshot reader or writer: calls do not overlap, and none follows
+ * `abort` or `close`.
+ */
 class CallGuard {
-  readonly #later: Later;
+  readonly #later: ScheduleCompletion;
   #isInFlight = false;
   #isEnded = false;
 
-  constructor(later: Later) {
+  constructor(later: ScheduleCompletion) {
     this.#later = later;
   }
 
@@ -315,7 +324,10 @@ function append(file: SimFile, chunk: Uint8Array): void {
   file.sizeBytes += chunk.length;
 }
 
-/** Without a tear, all stored bytes survive. */
+/**
+ * Applies a crash to a partly received file. If `tear` is null, exactly the bytes reported as
+ * stored survive.
+ */
 function tearFile(file: SimFile, tear: Tear | null): void {
   const { kept, sound } = tear ?? { kept: file.storedBytes, sound: file.storedBytes };
   const bytes = bytesOf(file).subarray(0, kept);

@@ -15,6 +15,7 @@ export interface DiskSpeed {
   readonly slowSyncMaxUs: number;
 }
 
+/** A disk without slow syncs. */
 export const CALM_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSyncMaxUs: 1 };
 
 /** Interval between retries of a write on a full disk, as in the real storage. */
@@ -22,11 +23,17 @@ export const FULL_RETRY_MS = 500;
 
 /** A storage whose machine can lose power. */
 export interface CrashableStorage extends Storage {
-  /** Simulates a power cut, which the oldest `survivors` unsynced batches survive. */
+  /**
+   * Simulates a power cut. `survivors` is how many unsynced batches, oldest first, still reach the
+   * disk.
+   */
   cut(survivors: number): void;
   /** `full`: a write is waiting for disk space. */
   state(): "ok" | "full";
-  /** The boot number that the directory itself records. If absent, the model counts starts. */
+  /**
+   * The number of process starts, as recorded by a real data directory. If absent, the simulator
+   * counts them.
+   */
   readonly bootNumber?: number;
 }
 

@@ -27,8 +27,8 @@ export class MemberData {
   /** The invariant checker of this member's lineage: the members that share one log history. */
   checker: ClusterChecker;
   /**
-   * Whether this is a copy whose `checker` still observes the original's disk. See
-   * {@link forkLineage}.
+   * True for a copied directory that still shares the original's `checker`, until
+   * {@link forkLineage} gives it its own.
    */
   needsFork: boolean;
 
@@ -55,7 +55,7 @@ export class MemberData {
     }
   }
 
-  /** What an image of the disk holds: everything that is durable now. */
+  /** Takes a disk image: a copy of everything that is durable now. */
   copy(): MemberData {
     return new MemberData(this.plan, this.checker, this);
   }
@@ -73,8 +73,9 @@ export class MemberData {
 }
 
 /**
- * From now on these members are checked as a lineage of their own. Copies may reuse the terms and
- * indexes that their originals have used since, which Raft's invariants forbid within one lineage.
+ * Gives these members their own invariant checker. Members started from copied directories may
+ * reuse terms and indexes that the originals used after the copy was taken. A shared checker would
+ * report that as a Raft violation.
  */
 export function forkLineage(members: readonly MemberData[]): void {
   const checker = members[0]?.checker.fork(new Map(members.map(({ id, disk }) => [id, disk])));
@@ -91,8 +92,8 @@ export interface VolumeObserver {
 }
 
 /**
- * The staging area of a restore. Writing takes several event loop turns, so that a crash or another
- * plan can interrupt it.
+ * The staging area of a restore. Writing takes several event loop iterations, so that a crash or a
+ * competing restore can interrupt it.
  */
 class SimRestoreStaging implements RestoreStaging {
   state: InitialState | null = null;
@@ -148,11 +149,11 @@ export class SimVolume implements WaitingDirectory, SealStore {
   kept: SimSealedData<MemberData> | null = null;
   #recoveredBy: RecoveryPlan | null = null;
   /**
-   * A restored or recovered cluster is known to have superseded this volume's data, so no process
-   * starts on it.
+   * Set once a restored or recovered cluster is known to have superseded this volume's data. No
+   * process starts on the volume after that.
    */
   isReplaced = false;
-  /** Another volume is mounted over it. */
+  /** Whether another volume is mounted over this one. */
   isHidden = false;
   readonly stage: SimRestoreStaging = new SimRestoreStaging(() => this.#onWritten());
   readonly #observer: VolumeObserver | null;
@@ -175,12 +176,19 @@ export class SimVolume implements WaitingDirectory, SealStore {
   seal(seal: Seal): void {
     const { member } = this;
     if (member === null) return;
-    const setKept = (kept: SimVolume["kept"]): void => {
-      [this.kept, this.member, this.record] = [kept, kept === null ? member : null, null];
+    const setSealedData = (sealedData: SimVolume["kept"]): void => {
+      [this.kept, this.member, this.record] = [
+        sealedData,
+        sealedData === null ? member : null,
+        null,
+      ];
       this.#onWritten();
     };
-    setKept(
-      new SimSealedData(member, seal, { onWritten: this.#onWritten, unseal: () => setKept(null) }),
+    setSealedData(
+      new SimSealedData(member, seal, {
+        onWritten: this.#onWritten,
+        unseal: () => setSealedData(null),
+      }),
     );
   }
 

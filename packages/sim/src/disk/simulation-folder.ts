@@ -28,7 +28,7 @@ function removeFolders(shouldRemove: (pid: number) => boolean): void {
     try {
       fs.rmSync(join(parent, name), { recursive: true, force: true });
     } catch {
-      // It belongs to another user, or another process is removing it.
+      // Ignore the failure: the folder belongs to another user, or another process is removing it.
     }
   }
 }

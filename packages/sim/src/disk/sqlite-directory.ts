@@ -20,8 +20,8 @@ const WAL_FRAME_HEADER_BYTES = 24;
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
 /**
- * The chance of corrupting the last eligible frame header. It is favoured, because the fewer frames
- * follow the damage, the harder it is to detect.
+ * Probability that header corruption hits the last WAL frame in which damage is detectable. That
+ * frame is favoured because damage is hardest to detect when few frames follow it.
  */
 const LAST_HEADER_CHANCE = 0.5;
 const CORRUPTION_TRIES = 30;
@@ -39,7 +39,10 @@ export interface DirectoryImage {
 export class SqliteDirectory {
   readonly #folder: string;
   readonly #nodeId: NodeId;
-  /** Incremented by each crash, so that old handles refer to files that are no longer used. */
+  /**
+   * Names the current subfolder. Each crash switches to a new one, so that the crashed process's
+   * open handles cannot change the files in use.
+   */
   #generation = 0;
   #isCorrupted = false;
 
@@ -115,9 +118,8 @@ export class SqliteDirectory {
 
   /**
    * Corrupts one stored byte, but not in the last transaction of the write-ahead log, where damage
-   * is indistinguishable from a torn write. It targets entries and headers specifically. Entries
-   * are most of a real server's data but little of a short-lived database, and headers are small
-   * but every byte matters.
+   * is indistinguishable from a torn write. Usually aims at a log entry or a header, because a
+   * random byte of a small test database would rarely be in either.
    */
   corrupt(random: SeededRandom): void {
     const tryTargeted = random.pick([
@@ -207,9 +209,9 @@ export class SqliteDirectory {
 }
 
 /**
- * The log after a torn write of the first transaction that `after` adds to `before`. Any of its
- * sectors may be present, but at least one is missing. SQLite syncs a new header before any frame
- * that follows it.
+ * Simulates a torn write. `before` and `after` are the write-ahead log before and after some
+ * writes. In the result, the first new transaction lacks at least one random sector. The WAL header
+ * is never torn, because SQLite syncs it before writing frames.
  */
 export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
   const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
@@ -248,16 +250,19 @@ function changedSectors(before: Buffer, after: Buffer): number[] {
 }
 
 /**
- * The end of the part of the log in which damage is detectable; 0: none. It excludes the newest
- * transaction. It also excludes the last frame before it, if a sector boundary separates that
- * frame's commit field from its salts, because a crash can leave the same pattern.
+ * The WAL offset up to which corruption can be told apart from a torn write; 0 if nowhere. The
+ * newest transaction is always excluded. So is the previous transaction's commit frame, if a sector
+ * boundary separates its commit field from its salts: a crash could leave that frame looking
+ * corrupted.
  */
 function detectableEnd(wal: Buffer): number {
   const [last, secondLast] = transactionEnds(wal).toReversed();
   if (last === undefined) return 0;
   if (secondLast === undefined) return WAL_HEADER_BYTES;
-  const commit = secondLast - WAL_FRAME_BYTES;
-  return (commit + WAL_SALTS_OFFSET) % SECTOR_BYTES === 0 ? commit : secondLast;
+  const commitFrameOffset = secondLast - WAL_FRAME_BYTES;
+  return (commitFrameOffset + WAL_SALTS_OFFSET) % SECTOR_BYTES === 0
+    ? commitFrameOffset
+    : secondLast;
 }
 
 /** A random offset in the log's header or in a frame header, within the first `bytes`. */
@@ -269,7 +274,7 @@ function offsetInHeader(bytes: number, random: SeededRandom): number {
   return start + random.below(WAL_FRAME_HEADER_BYTES);
 }
 
-/** Where each transaction of the log's current generation ends. */
+/** The end offset of each transaction written since the WAL was last reset. */
 function transactionEnds(wal: Buffer): number[] {
   if (wal.length < WAL_HEADER_BYTES) return [];
   const salts = wal.readBigUInt64BE(16);

@@ -30,7 +30,7 @@ interface WaitingBatch {
   readonly batch: PersistBatch;
   readonly request: StorageRequest;
   readonly done: () => void;
-  /** Whether the disk model has it in the page cache. */
+  /** Whether the batch has been written to the disk model's page cache. */
   isWritten: boolean;
 }
 
@@ -80,8 +80,9 @@ class PreparedWal extends WalFile {
 }
 
 /**
- * The real database code on real files, in simulated time, alongside a disk model. The recovered
- * state must match the model. The storage thread's loop runs inline, whenever a sync completes.
+ * Runs the real database code on real files in simulated time, and mirrors each write in a disk
+ * model. After a restart, the recovered state must match the model. There is no storage thread: its
+ * loop is called directly when a simulated sync completes.
  */
 export class SqliteSimStorage implements CrashableStorage {
   readonly recovered: RecoveredState;
@@ -91,17 +92,17 @@ export class SqliteSimStorage implements CrashableStorage {
   readonly #loop: StorageLoop;
   readonly #order: BatchOrder;
   readonly #waiting: WaitingBatch[] = [];
-  /** What the disk certainly holds while a failing sync is in flight. */
+  /** The files' contents just before the sync that is planned to fail; null if none is. */
   #beforeFailure: DirectoryImage | null = null;
   /** Which of the upcoming syncs fails. */
-  #failing: "none" | "first" | "second" = "none";
+  #syncToFail: "none" | "first" | "second" = "none";
   /** The failing sync is a background one, which no write waits for. */
   #failsInBackground = false;
   #hasSyncFailed = false;
   #ticket = 0;
   #sizeBytes = 0;
   #lastSyncEndUs = 0;
-  #isLimited = false;
+  #isSizeLimited = false;
   #isFull = false;
   #hasFailed = false;
   #hasCrashed = false;
@@ -211,7 +212,7 @@ export class SqliteSimStorage implements CrashableStorage {
   #imageAfterPowerCut(survivors: number): DirectoryImage {
     const unsynced = this.#waiting.filter(({ isWritten }) => isWritten);
     if (unsynced.length === 0) return this.#directory.read();
-    this.#liftLimit();
+    this.#liftSizeLimit();
     for (const { request } of unsynced.slice(0, survivors)) this.#loop.onRequest(request);
     const image = this.#directory.read();
     const next = unsynced[survivors];
@@ -240,7 +241,7 @@ export class SqliteSimStorage implements CrashableStorage {
     } else if (trouble.isReadOnly) {
       process.deliver(() => onFailure("the file system is read-only"));
     } else {
-      if (trouble.isFull && !this.#isLimited) this.#limit();
+      if (trouble.isFull && !this.#isSizeLimited) this.#limitSize();
       this.#chooseFailure();
       this.#request(request);
       this.#requireStopAfterFailure();
@@ -256,7 +257,10 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#rethrow();
   }
 
-  /** Rethrows outside the loop, which would mistake a checker's violation for a disk failure. */
+  /**
+   * Rethrows an exception from a report handler. If thrown inside the storage loop, an invariant
+   * violation would be mistaken for a disk failure.
+   */
   #rethrow(): void {
     if (this.#thrown !== null) throw this.#thrown.error;
   }
@@ -266,17 +270,17 @@ export class SqliteSimStorage implements CrashableStorage {
     const { random, disk } = this.#context;
     const { trouble } = disk;
     if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextTidying = true;
-    else if (trouble.failsNextSync) this.#failing = "first";
+    else if (trouble.failsNextSync) this.#syncToFail = "first";
     trouble.failsNextSync = false;
-    if (this.#failing === "first") this.#beforeFailure = this.#directory.read();
-    else if (trouble.failsNextTidying) this.#failing = "second";
+    if (this.#syncToFail === "first") this.#beforeFailure = this.#directory.read();
+    else if (trouble.failsNextTidying) this.#syncToFail = "second";
   }
 
   /** Runs the loop's background work. */
   #runInBackground(work: () => void): void {
     if (this.#hasCrashed || this.#hasFailed) return;
     if (this.#context.disk.trouble.failsNextTidying) {
-      this.#failing = "first";
+      this.#syncToFail = "first";
       this.#failsInBackground = true;
       this.#beforeFailure = this.#directory.read();
     }
@@ -287,25 +291,26 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   #clearPlannedFailure(): void {
-    this.#failing = "none";
+    this.#syncToFail = "none";
     this.#failsInBackground = false;
     this.#beforeFailure = null;
   }
 
   #failsThisSync(isRollingBack: boolean): boolean {
-    if (this.#failing === "second") {
-      // The write is in the log, and its own sync succeeds.
+    if (this.#syncToFail === "second") {
+      // This first sync belongs to the write, and succeeds. The background sync after it will fail.
       this.#beforeFailure = this.#directory.read();
       this.#failsInBackground = true;
-      this.#failing = "first";
+      this.#syncToFail = "first";
       return false;
     }
-    if (this.#failing === "none") return false;
+    if (this.#syncToFail === "none") return false;
     // The system reports the error once. The next sync succeeds, but lost data stays lost.
-    this.#failing = "none";
+    this.#syncToFail = "none";
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
-    // A write that failed for lack of space is not in the log, so it cannot survive.
+    // A rollback erases a write that ran out of space. Treat its failed sync like a background one:
+    // no pending write can survive.
     this.#failsInBackground ||= isRollingBack;
     return true;
   }
@@ -319,8 +324,8 @@ export class SqliteSimStorage implements CrashableStorage {
     );
   }
 
-  #limit(): void {
-    this.#isLimited = true;
+  #limitSize(): void {
+    this.#isSizeLimited = true;
     this.#request({ kind: "limitSize", sizeMaxBytes: PAGE_BYTES });
     this.#pollForSpace();
   }
@@ -329,13 +334,13 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#context.scheduler.schedule(FAULT_POLL_US, () => {
       if (this.#hasCrashed) return;
       if (this.#context.disk.trouble.isFull) this.#pollForSpace();
-      else this.#liftLimit();
+      else this.#liftSizeLimit();
     });
   }
 
-  #liftLimit(): void {
-    if (!this.#isLimited) return;
-    this.#isLimited = false;
+  #liftSizeLimit(): void {
+    if (!this.#isSizeLimited) return;
+    this.#isSizeLimited = false;
     this.#request({ kind: "limitSize", sizeMaxBytes: 2 ** 32 });
   }
 
@@ -432,7 +437,7 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 }
 
-/** Collects the reports of an opening storage. */
+/** Collects the reports that the storage loop sends while it opens the database. */
 class OpenReportCollector {
   #entries: LogEntry[] = [];
   #contents: DirectoryContents | null = null;
@@ -456,8 +461,8 @@ class OpenReportCollector {
 }
 
 /**
- * Cuts the power again during the next start: while it checkpoints the log into the database, or
- * while it writes to the restarted log.
+ * Cuts the power again during the next start: while the WAL is checkpointed into the database, or
+ * during the first write after the WAL is reset.
  */
 function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): void {
   const before = directory.read();

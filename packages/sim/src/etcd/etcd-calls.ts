@@ -16,7 +16,7 @@ const TIMED_OUT = "etcdserver: request timed out";
 export interface EtcdContext {
   readonly testbed: Testbed;
   readonly ledger: WriteLedger;
-  /** The newest revision that any client has seen. A linearizable read must not precede it. */
+  /** The newest revision that any client has seen. A linearizable read must not return an older one. */
   seenRevision: number;
   /**
    * Called when a write without a deadline, sent through `frontEnd`, is first applied on any node,
@@ -86,11 +86,11 @@ export class CheckedCall {
     }
     const { compactRevision } = this.#context.ledger.store.model;
     const requestedRevision = selection.revision === 0 ? minRevision : selection.revision;
-    const isWrong = reply.message.endsWith("future revision")
+    const isErrorUnjustified = reply.message.endsWith("future revision")
       ? requestedRevision <= minRevision
       : reply.message.endsWith("compacted") && requestedRevision >= compactRevision;
     requireInvariant(
-      !isWrong,
+      !isErrorUnjustified,
       "Fresh Reads",
       () =>
         `${this.#client} read at revision ${requestedRevision} and got "${reply.message}"; revisions ` +
@@ -114,9 +114,9 @@ export class CheckedCall {
    */
   async keepAlive(ids: readonly LeaseId[]): Promise<null> {
     const { ledger, testbed } = this.#context;
-    const before = new Map(ledger.renewals);
+    const renewalsBefore = new Map(ledger.renewals);
     for (const [at, { id, ttl }] of (await this.#call.keepAlive(ids)).entries()) {
-      const isRenewed = id !== null && ledger.renewals.get(id) !== before.get(id);
+      const isRenewed = id !== null && ledger.renewals.get(id) !== renewalsBefore.get(id);
       requireInvariant(
         id === ids[at] && (ttl === 0 || isRenewed),
         "Leases Last",
@@ -193,8 +193,8 @@ export class CheckedCall {
     { kvs, count, more }: Omit<etcd.RangeResponse, "header">,
   ): void {
     const { ledger, testbed } = this.#context;
-    const at = selection.revision === 0 ? revision : selection.revision;
-    ledger.store.rangeAnswered(this.#client, selection, at, { kvs, count, more });
+    const readRevision = selection.revision === 0 ? revision : selection.revision;
+    ledger.store.rangeAnswered(this.#client, selection, readRevision, { kvs, count, more });
     testbed.coverage.add("etcdReads");
   }
 

@@ -21,12 +21,13 @@ const LIVENESS_LIMIT_MS = 30_000;
 /** Small enough that the store is often full. */
 const SMALL_QUOTA = { ...STORE_LIMITS, maxBytes: 8000, historyBytes: 16_000 };
 const SHORT_SESSION_MS = 1000;
-const PROBES = 4;
+const PROBE_WRITES = 4;
 
 /**
- * Clients call the etcd front end of every node, alongside a native client, while nodes and
- * connections fail. Then the faults end. Every front end must serve again, and release all memory
- * and forwarding connections once its clients have disconnected.
+ * Simulated clients call every node's etcd front end (its etcd API server), alongside a native
+ * client, while nodes and connections fail. After the faults end, every front end must serve again.
+ * Once its clients have disconnected, it must release their memory and close the connections that
+ * it used to forward writes to the leader.
  */
 export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("etcdRuns");
@@ -94,8 +95,9 @@ function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEn
 }
 
 /**
- * Isolates a follower just before the leader replies to a write that the follower forwarded, often
- * for longer than the follower's session TTL. Random partitions seldom hit that moment.
+ * Isolates a follower just before the leader replies to a write that the follower forwarded. The
+ * isolation often outlasts the follower's session TTL. Random partitions would seldom hit that
+ * moment.
  */
 function loseOneReply(context: EtcdContext): void {
   const { testbed } = context;
@@ -128,9 +130,9 @@ async function runNativeClient(
       checkRevision(context, name, put.revision, 0);
     }
     await program.sleep(random.exponential(50));
-    const floor = context.seenRevision;
+    const minRevision = context.seenRevision;
     const read = await resultOrError(client.get(key));
-    if (!(read instanceof RequestError)) checkRevision(context, name, read.revision, floor);
+    if (!(read instanceof RequestError)) checkRevision(context, name, read.revision, minRevision);
   }
   await client.close();
 }
@@ -152,16 +154,16 @@ async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
     await requireEventually(testbed, () => reply.isSuccess, "Liveness", `${id} serves no write`);
   };
   await write();
-  const [sessions, sinceMs] = [ledger.sessionsOpened, testbed.nowMs];
-  for (let left = PROBES; left > 0; left--) await write();
+  const [sessionsBefore, sinceMs] = [ledger.sessionsOpened, testbed.nowMs];
+  for (let left = PROBE_WRITES; left > 0; left--) await write();
   // If a late election delayed the writes, the session may have expired, so new sessions are
   // allowed.
   const isUndisturbed = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
-  const opened = ledger.sessionsOpened - sessions;
+  const newSessions = ledger.sessionsOpened - sessionsBefore;
   requireInvariant(
-    !isUndisturbed || opened < PROBES / 2,
+    !isUndisturbed || newSessions < PROBE_WRITES / 2,
     "Nothing Leaks",
-    () => `${id} opened ${opened} sessions for ${PROBES} consecutive writes`,
+    () => `${id} opened ${newSessions} sessions for ${PROBE_WRITES} consecutive writes`,
   );
   client.connect(null);
 }

@@ -6,7 +6,10 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import type { ServingNode } from "../machine/node-settings.ts";
 import { SimConnection } from "./sim-call.ts";
 
-/** The real etcd front end of one process, and what its clients have seen of it. */
+/**
+ * Wraps one process's real etcd front end (its etcd API server), and tracks its calls for the
+ * checkers.
+ */
 export class FrontEnd {
   readonly node: ServingNode;
   /**
@@ -44,11 +47,12 @@ export class FrontEnd {
     const period = this.#busyPeriod;
     period.writes += 1;
     return (session) => {
-      const held = session === null ? 0 : session.serial - session.ackedBelow;
+      const heldSlots = session === null ? 0 : session.serial - session.ackedBelow;
       requireInvariant(
-        held < period.writes,
+        heldSlots < period.writes,
         "Nothing Leaks",
-        () => `${this.node.id} holds ${held + 1} slots of a session for ${period.writes} writes`,
+        () =>
+          `${this.node.id} holds ${heldSlots + 1} slots of a session for ${period.writes} writes`,
       );
     };
   }

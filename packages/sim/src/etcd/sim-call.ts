@@ -65,7 +65,7 @@ export class SimCall extends EndSignal implements Call {
   halfClosedAfterMs: number | null = null;
   readonly requestBytes = 0;
   readonly encoding = "grpc";
-  readonly #slices: Buffer[] = [];
+  readonly #responseSlices: Buffer[] = [];
   #hasLastSlice = false;
 
   constructor(connection: SimConnection, timeoutMs: number | null) {
@@ -81,7 +81,7 @@ export class SimCall extends EndSignal implements Call {
   noteWaiting(): void {}
 
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
-    this.#slices.push(Buffer.from(bytes));
+    this.#responseSlices.push(Buffer.from(bytes));
     this.#hasLastSlice = isLast;
     this.connection.node.process.soon(onSent);
     if (isLast) this.end();
@@ -98,10 +98,12 @@ export class SimCall extends EndSignal implements Call {
     const method = METHODS[name] as { request: Message<unknown>; response: Message<unknown> };
     const handler = this.connection.handlers[name] as (...args: unknown[]) => Promise<unknown>;
     try {
-      const response = await handler(transmit(method.request, request), this);
-      if (this.#slices.length === 0) return transmit(method.response, response) as ResponseOf<Name>;
+      const response = await handler(encodeAndDecode(method.request, request), this);
+      if (this.#responseSlices.length === 0) {
+        return encodeAndDecode(method.response, response) as ResponseOf<Name>;
+      }
       if (!this.#hasLastSlice) return timedOut();
-      const frame = Buffer.concat(this.#slices);
+      const frame = Buffer.concat(this.#responseSlices);
       return method.response.decode(frame.subarray(GRPC_PREFIX_BYTES)) as ResponseOf<Name>;
     } catch (error) {
       if (error instanceof EtcdError) return error;
@@ -119,7 +121,8 @@ export class SimCall extends EndSignal implements Call {
         isWritable: true,
         encoding: "grpc",
         write: () => undefined,
-        send: (response) => responses.push(transmit(METHODS.LeaseKeepAlive.response, response)),
+        send: (response) =>
+          responses.push(encodeAndDecode(METHODS.LeaseKeepAlive.response, response)),
         onDrain: () => undefined,
         setPaused: () => undefined,
         end: () => this.end(),
@@ -135,6 +138,6 @@ export class SimCall extends EndSignal implements Call {
   }
 }
 
-function transmit<T>(type: Message<T>, message: unknown): T {
+function encodeAndDecode<T>(type: Message<T>, message: unknown): T {
   return type.decode(type.frame(message as Init<T>).subarray(GRPC_PREFIX_BYTES));
 }

@@ -13,7 +13,7 @@ import { SimCall } from "./sim-call.ts";
 import { singleStepTxn } from "./write-ledger.ts";
 
 export const KEY_COUNT = 6;
-/** More concurrent writes than one session can have in flight. */
+/** Size of a burst of concurrent writes. It exceeds what one session can have in flight. */
 const BURST_WRITES = 70;
 const TYPES = [
   ...(["Put", "Delete", "Txn", "Compact", "Range"] as const),
@@ -24,8 +24,9 @@ const PLAIN_PUT = { lease: null, ignoreValue: false, ignoreLease: false, prevKv:
 type CallAction = (call: CheckedCall) => Promise<EtcdError | null>;
 
 /**
- * Sends generated requests to the front end of one node after another. It does not wait for replies,
- * and like etcd's clients it never retries. It sets deadlines, cancels calls and disconnects.
+ * Sends generated requests to a node's etcd API, and occasionally switches nodes. It does not wait
+ * for replies and, like etcd's clients, never retries. At random it sets deadlines, cancels calls,
+ * and disconnects.
  */
 export class SimEtcdClient {
   readonly #name: string;
@@ -119,9 +120,14 @@ export class SimEtcdClient {
     const request = this.#generator.oneOf(types);
     switch (request.type) {
       case "Put":
-        return transact({ kind: "put", key: request.key, value: request.value, ...PLAIN_PUT });
+        return singleStepAction({
+          kind: "put",
+          key: request.key,
+          value: request.value,
+          ...PLAIN_PUT,
+        });
       case "Delete":
-        return transact({
+        return singleStepAction({
           kind: "deleteRange",
           key: request.key,
           rangeEnd: NO_BYTES,
@@ -130,8 +136,10 @@ export class SimEtcdClient {
       case "Txn": {
         const { transaction } = request;
         const [step] = transaction.success;
-        if (step !== undefined && this.#random.chance(0.3)) return transact(step);
-        return transactAll(this.#random.chance(0.2) ? withoutWrites(transaction) : transaction);
+        if (step !== undefined && this.#random.chance(0.3)) return singleStepAction(step);
+        return transactionAction(
+          this.#random.chance(0.2) ? withoutWrites(transaction) : transaction,
+        );
       }
       case "Compact": {
         // Avoid revision 0: such a compaction may succeed without being executed, so the checker
@@ -157,11 +165,11 @@ export class SimEtcdClient {
   }
 }
 
-function transact(step: Operation): CallAction {
-  return transactAll(singleStepTxn(step).transaction);
+function singleStepAction(step: Operation): CallAction {
+  return transactionAction(singleStepTxn(step).transaction);
 }
 
-function transactAll(transaction: Transaction): CallAction {
+function transactionAction(transaction: Transaction): CallAction {
   const isRead = onlyReads(transaction) && findReadRange(transaction) !== null;
   return (call) => (isRead ? call.readAll(transaction) : call.write({ kind: "txn", transaction }));
 }

@@ -18,7 +18,7 @@ const WRITES = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseR
 
 /** One client's write, from its call to its execution. */
 export interface Write {
-  /** Who sent it, and its content. */
+  /** The client's name and the write's content, for error messages. */
   readonly name: string;
   /** Checks the session fields of the log entry that executes this write. */
   readonly onLogged: (session: SessionOperation | null) => void;
@@ -70,8 +70,8 @@ export class WriteLedger {
   }
 
   /**
-   * Checks that the reply matches the write's single execution. `answer` has the form of the
-   * equivalent transaction's answer.
+   * Checks that the write was executed, and that its reply matches the model's result. `answer` is
+   * in the format of a transaction result, even for a plain put or delete; null skips comparing it.
    */
   acknowledged(write: Write, revision: number, answer: object | null): void {
     write.state = "acknowledged";
@@ -152,14 +152,14 @@ function isWrite<T extends DecodedCommand>(command: T): command is T & (KeyChang
   return WRITES.has(command.kind);
 }
 
-/** The transaction of one step. */
+/** Wraps a single operation in a transaction. */
 export function singleStepTxn(step: Operation): StoreChange & { readonly kind: "txn" } {
   return { kind: "txn", transaction: { compare: [], success: [step], failure: [] } };
 }
 
 /**
- * Identifies a write by its content. A plain put or delete has the same key as the equivalent
- * transaction.
+ * A string that identifies a write by its content. A plain put or delete yields the same string as
+ * the equivalent transaction.
  */
 function contentKey(change: KeyChange | StoreChange): string {
   switch (change.kind) {

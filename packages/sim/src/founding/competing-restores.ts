@@ -5,14 +5,17 @@ import { simBackup } from "./sim-backup.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimSite } from "./sim-site.ts";
 
-/** Longer than any `init` of the run can last. */
+/** How long to wait for running `init` commands to end. It exceeds their timeouts. */
 const SETTLE_MS = 20_000;
-const NAMES = ["monday", "tuesday"] as const;
+const BACKUP_NAMES = ["monday", "tuesday"] as const;
 
-/** Operators who restore two different backups, and run a plain `init` once a restore has begun. */
+/**
+ * Simulates operators who race to restore two different backups. Once a restore has begun, some
+ * also run a plain `init`, which asks for an empty cluster.
+ */
 export class CompetingRestores {
   readonly #site: SimSite;
-  readonly #backups: readonly SimBackup[] = NAMES.map((name) => simBackup({ saved: name }));
+  readonly #backups: readonly SimBackup[] = BACKUP_NAMES.map((name) => simBackup({ saved: name }));
 
   /** `survivor` never loses its disk, and so never forgets that a restore has begun. */
   constructor(site: SimSite, survivor: SimNode) {
@@ -39,7 +42,7 @@ export class CompetingRestores {
     const { found } = await site.request((client) => client.get("saved"));
     const [value, expected] = [
       Buffer.from(found?.value ?? []).toString(),
-      NAMES[this.#restoredIndex()],
+      BACKUP_NAMES[this.#restoredIndex()],
     ];
     requireInvariant(
       value === expected,
@@ -50,7 +53,7 @@ export class CompetingRestores {
     requireInvariant(revision > 1e15, "One History", () => `the revision is only ${revision}`);
   }
 
-  /** Position of the backup that the members' data is from, or -1. */
+  /** The index in `#backups` of the backup that was restored, or -1. */
   #restoredIndex(): number {
     const origins = this.#site.hosts.flatMap(({ volume: { member } }) => [
       member?.plan.configuration.origin?.id,

@@ -13,7 +13,7 @@ import { FaultPhase } from "../machine/testbed.ts";
 
 const FAULTS_MS = 30_000;
 
-/** What happened in a run, so that a test can tell that it was not trivial. */
+/** Statistics of a run, so that a test can check that the intended faults occurred. */
 export interface FoundingReport {
   readonly digest: string;
   /** Disks wiped before the first leader was elected. `lateWipes` counts those wiped afterwards. */
@@ -21,7 +21,7 @@ export interface FoundingReport {
   readonly lateWipes: number;
   readonly replacements: number;
   readonly writes: number;
-  /** A majority of the disks was lost, and the rest never had a leader again. */
+  /** Whether a majority of the disks was lost, and the remaining hosts never elected a leader again. */
   readonly endedWithoutQuorum: boolean;
 }
 
@@ -52,9 +52,9 @@ export async function simulateFounding(
     faults.stop();
     await competingRestores?.settle();
     const outcome = await site.initialize();
-    const isLost = outcome instanceof InitError;
-    requireInvariant(!isLost || !faults.hasKeptMajority, "Liveness", () =>
-      isLost ? [`init fails: ${outcome.message}`, ...outcome.why].join("\n") : "",
+    const hasInitFailed = outcome instanceof InitError;
+    requireInvariant(!hasInitFailed || !faults.hasKeptMajority, "Liveness", () =>
+      hasInitFailed ? [`init fails: ${outcome.message}`, ...outcome.why].join("\n") : "",
     );
     site.keepConfirming();
     if (faults.hasKeptMajority) await site.untilVoters();
@@ -67,7 +67,7 @@ export async function simulateFounding(
       replacements: site.hosts.filter((host) => host.status()?.nodeId.includes(".") === true)
         .length,
       writes: site.acknowledgedCount,
-      endedWithoutQuorum: isLost,
+      endedWithoutQuorum: hasInitFailed,
     };
   });
 }
@@ -78,22 +78,22 @@ class FoundingFaults {
   hasKeptMajority = true;
   readonly #site: SimSite;
   readonly #random: SeededRandom;
-  readonly #keepsMajority: boolean;
+  readonly #mustKeepMajority: boolean;
   /**
    * The host that is never wiped. If all disks were lost, `init` would rightly create a new
    * cluster.
    */
   readonly survivor: SimNode;
-  /** Hosts that have lost a disk, and do not vote again yet. */
+  /** Hosts whose disk was wiped, and that have not yet become voters again. */
   readonly #wiped = new Set<SimNode>();
   #hasHadLeader = false;
   readonly #phase: FaultPhase;
 
-  constructor(site: SimSite, keepsMajority: boolean) {
+  constructor(site: SimSite, mustKeepMajority: boolean) {
     this.#site = site;
     this.#random = site.testbed.random.fork("faults");
     this.#phase = new FaultPhase(site.testbed, this.#random);
-    this.#keepsMajority = keepsMajority;
+    this.#mustKeepMajority = mustKeepMajority;
     this.survivor = this.#random.pick(site.hosts);
   }
 
@@ -146,9 +146,9 @@ class FoundingFaults {
         if (random.chance(0.5)) {
           kill();
         } else if (this.#phase.isActive) {
-          const { machine: slow } = random.pick(hosts).settings;
-          testbed.streams.block(machine, slow);
-          testbed.after(random.below(3000), () => testbed.streams.unblock(machine, slow));
+          const { machine: delayedMachine } = random.pick(hosts).settings;
+          testbed.streams.block(machine, delayedMachine);
+          testbed.after(random.below(3000), () => testbed.streams.unblock(machine, delayedMachine));
         }
       });
     }
@@ -170,11 +170,11 @@ class FoundingFaults {
   #mayWipe(host: SimNode): boolean {
     const site = this.#site;
     for (const wiped of this.#wiped) if (site.isVoter(wiped)) this.#wiped.delete(wiped);
-    const kept = site.hosts.length - new Set([...this.#wiped, host]).size;
+    const intactDisks = site.hosts.length - new Set([...this.#wiped, host]).size;
     if (host === this.survivor) return false;
-    if (kept >= majorityOf(site.hosts.length)) return true;
-    this.hasKeptMajority &&= this.#keepsMajority;
-    return !this.#keepsMajority;
+    if (intactDisks >= majorityOf(site.hosts.length)) return true;
+    this.hasKeptMajority &&= this.#mustKeepMajority;
+    return !this.#mustKeepMajority;
   }
 
   #wipe(host: SimNode): void {

@@ -27,7 +27,7 @@ const RETRY_MS = 400;
  */
 const CHECK_INTERVAL_MS = 100;
 const WAIT_MAX_MS = 120_000;
-/** The time of day at which every simulation begins. */
+/** The wall-clock time at which every simulation begins, in Unix milliseconds. */
 const START_WALL_MS = 1.9e12;
 
 const HOST_DEFAULTS = {
@@ -65,8 +65,9 @@ export abstract class HostGroup {
   onWritten: (host: SimNode) => void = () => undefined;
   readonly #initialCluster: readonly MemberAddress[];
   /**
-   * Keyed by origin id, which identifies a cluster's creation, restore or recovery. A cluster
-   * created with --bootstrap has none at first.
+   * One invariant checker per cluster, by origin id (the id assigned when a cluster is created,
+   * restored or recovered). The key is undefined for a cluster created with --bootstrap, which
+   * starts without one.
    */
   readonly #checkers = new Map<string | undefined, ClusterChecker>();
 
@@ -77,7 +78,7 @@ export abstract class HostGroup {
     for (const name of nodeNames(size)) this.addHost({ name, machine: name });
   }
 
-  /** The operator's time of day. */
+  /** The wall-clock time that operator commands see, in Unix milliseconds. */
   get wallMs(): number {
     return START_WALL_MS + Math.floor(this.testbed.nowMs);
   }
@@ -108,11 +109,14 @@ export abstract class HostGroup {
     return this.testbed.cut(host.host, machines);
   }
 
-  /** Starts a command. An error of the class `Expected` is its outcome, and any other fails the run. */
+  /**
+   * Starts an operator's command. If it throws an `ExpectedError`, that error becomes its outcome.
+   * Any other error fails the run.
+   */
   launch<Result, Failure = never>(
     machine: string,
     run: (caller: Pick<InitOptions, "stack" | "dialer" | "hello">) => Promise<Result>,
-    Expected?: new (...args: never[]) => Failure,
+    ExpectedError?: new (...args: never[]) => Failure,
   ): SimCommand<Result | Failure> {
     const { scheduler, streams, trace, promises } = this.testbed;
     const process = new SimProcess(scheduler, 1, () => undefined);
@@ -128,7 +132,7 @@ export abstract class HostGroup {
         command.outcome = await run(caller);
         trace.record("command ends", machine, "ok");
       } catch (error) {
-        if (Expected !== undefined && error instanceof Expected) command.outcome = error;
+        if (ExpectedError !== undefined && error instanceof ExpectedError) command.outcome = error;
         else promises.failed(error);
         trace.record("command ends", machine, String(error));
       }
@@ -201,8 +205,9 @@ export abstract class HostGroup {
   }
 
   /**
-   * Finds the checker of the cluster that admitted `id`. A joining node's data names no origin, and
-   * by the time it is written, the node may even have been removed again.
+   * Finds the checker of the cluster that admitted the joining node `id`. The node's data has no
+   * origin id yet, so this searches the clusters' member lists. Removed members count too, because
+   * the node may be removed before it has written its data.
    */
   #findAdmittingChecker(id: NodeId): ClusterChecker {
     const active = [...this.#checkers.values()].filter(

@@ -12,9 +12,10 @@ import { FaultPhase } from "../machine/testbed.ts";
 const FAULTS_MS = 45_000;
 const SIZES = [7, 3, 4, 5] as const;
 
-/** What happened in a run, so that a test can tell that it was not trivial. */
+/** Statistics of a run, so that a test can check that the intended faults occurred. */
 export interface LateVolumeReport {
   readonly digest: string;
+  /** Times that a host booted before its data volume was mounted. */
   readonly lateBoots: number;
   /** Volumes that were mounted while their node was running without data, waiting to join. */
   readonly mountsWhileWaiting: number;
@@ -25,9 +26,9 @@ export interface LateVolumeReport {
 }
 
 /**
- * One seeded run in which hosts boot without their volume and get it back, in any order, between
- * crashes, partitions and lost disks. Once every volume is back, the cluster must serve without an
- * operator, and nobody may have to remove a learner.
+ * One seeded run in which hosts boot before their data volume is mounted, amid crashes, partitions
+ * and lost disks. Once every volume is mounted again, the cluster must serve without an operator's
+ * help, and no leftover learner may need removing by hand.
  *
  * @throws InvariantViolation
  */
@@ -52,7 +53,7 @@ export async function simulateLateVolumes(
     await site.request((client) => client.put("after", "the volumes are back"));
     site.keepConfirming();
     await site.until("every host votes with its volume", () => {
-      for (const host of site.hosts) faults.emptyIfReplaced(host);
+      for (const host of site.hosts) faults.wipeIfReplaced(host);
       return site.committedMembers()?.length === site.hosts.length && faults.isWhole();
     });
     await site.checkWrites();
@@ -88,9 +89,11 @@ class VolumeFaults {
     const returnChance = random.pick([0, 0.15, 0.4]);
     // Mount the volume, or crash the leader, just as the replacement member is added or promoted.
     site.onChange = (leader) => {
-      const late = [...this.#unmounted.keys()];
-      if (late.length > 0 && random.chance(returnChance)) {
-        this.#phase.after(random.pick([0, 1, 20]), () => this.#mount(random.pick(late)));
+      const hostsWithoutVolume = [...this.#unmounted.keys()];
+      if (hostsWithoutVolume.length > 0 && random.chance(returnChance)) {
+        this.#phase.after(random.pick([0, 1, 20]), () =>
+          this.#mount(random.pick(hostsWithoutVolume)),
+        );
       }
       if (random.chance(0.1)) this.#phase.after(random.below(20), () => this.#restart(leader));
     };
@@ -116,7 +119,7 @@ class VolumeFaults {
    * If the cluster has replaced the host's member, wipes its volume and restarts it, as `quorate
    * status` advises.
    */
-  emptyIfReplaced(host: SimNode): void {
+  wipeIfReplaced(host: SimNode): void {
     if (this.#unmounted.has(host) || host.status()?.retired !== true) return;
     host.swapDisk();
     host.start();
@@ -125,7 +128,8 @@ class VolumeFaults {
   #bootWithoutVolume(host: SimNode): void {
     const site = this.#site;
     const random = this.#random;
-    // Mostly one host at a time: if several are blank at once, no quorum is left to replace them.
+    // Usually wait until all hosts are voters. If several lack their data at once, no quorum may be
+    // left to replace them.
     const mayBoot = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
     if (!mayBoot || this.#unmounted.has(host)) return;
     this.counts.lateBoots += 1;
@@ -161,12 +165,12 @@ class VolumeFaults {
   }
 
   /**
-   * Simulates an operator who promotes a provisional member only if its host has its volume
-   * mounted.
+   * Simulates an operator who promotes the host's member if it is provisional (awaiting
+   * confirmation), but only while the host's volume is mounted.
    */
   #actAsOperator(host: SimNode): void {
     if (this.#unmounted.has(host)) return;
-    this.emptyIfReplaced(host);
+    this.wipeIfReplaced(host);
     const id = host.volume.member?.id;
     const member = this.#site.committedMembers()?.find((one) => one.id === id);
     if (member?.provisional === true) this.#site.change({ kind: "promote", id: member.id });

@@ -51,7 +51,8 @@ export function simBackup(
   for (const chunk of content) encoder.add(chunk);
   const { trailer, summary } = encoder.finish();
   const bytes = Buffer.concat([encoder.start, ...content, trailer]);
-  // Short reads make even a small backup take several requests.
+  // Each read returns at most a quarter of the backup, so that even a small upload takes several
+  // requests.
   const partBytes = Math.ceil(bytes.length / 4);
   const read = (offset: number, length: number): Promise<Uint8Array> =>
     Promise.resolve(bytes.subarray(offset, offset + Math.min(length, partBytes)));

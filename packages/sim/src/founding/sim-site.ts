@@ -110,15 +110,15 @@ export class SimSite extends HostGroup {
    * Call before a recovery, so that a leader with a new origin id is not reported as a second
    * cluster.
    */
-  forgetLineage(): void {
+  forgetOrigin(): void {
     this.#origin = null;
   }
 
   /** The status of the leader with the highest term. */
   leader(): NodeStatus | null {
     const statuses = this.hosts.flatMap((host) => host.status() ?? []);
-    const newest = statuses.toSorted((a, b) => b.currentTerm - a.currentTerm);
-    return newest.find(({ role }) => role === "leader") ?? null;
+    const byTermDescending = statuses.toSorted((a, b) => b.currentTerm - a.currentTerm);
+    return byTermDescending.find(({ role }) => role === "leader") ?? null;
   }
 
   /**
@@ -149,7 +149,7 @@ export class SimSite extends HostGroup {
     );
   }
 
-  /** Runs a request of the client library to its end. */
+  /** Retries a client library request until it succeeds. */
   request<T>(send: (client: SimProgram["client"]) => Promise<T>): Promise<T> {
     return this.requestFrom(this.program, send);
   }

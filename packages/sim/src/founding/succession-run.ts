@@ -17,11 +17,11 @@ import { HostGroup } from "./host-group.ts";
 
 const CLIENTS = 3;
 
-/** What happened in a run, so that a test can tell that it was not trivial. */
+/** Statistics of a run, so that a test can check that the intended situations occurred. */
 export interface SuccessionReport {
   /**
-   * Writes that an old cluster acknowledged after the restore or recovery that replaces it had
-   * begun.
+   * Split-brain writes: those that the old cluster acknowledged after a restore or recovery had
+   * begun to replace it.
    */
   splitWrites: number;
   recoveries: number;
@@ -63,7 +63,10 @@ export async function simulateSuccession(
 
 interface Client {
   readonly program: SimProgram;
-  /** The index of the lineage that last replied, in order of succession. */
+  /**
+   * Which lineage last replied: 0 for the original cluster, 1 for its successor, and so on; -1
+   * before any reply.
+   */
   generation: number;
 }
 
@@ -113,37 +116,37 @@ class SuccessionRun extends HostGroup {
     if (this.#firstRevisions.length > 0) await testbed.runFor(6000);
     const backup = this.#backUp();
     const hosts = random.shuffle(this.hosts);
-    const lost = hosts.splice(random.between(1, hosts.length - 1));
-    const sides = [hosts, lost].map((side) => side.map(({ settings }) => settings.machine));
+    const lostHosts = hosts.splice(random.between(1, hosts.length - 1));
+    const sides = [hosts, lostHosts].map((side) => side.map(({ settings }) => settings.machine));
     const operator = `operator${this.#firstRevisions.length}`;
     testbed.cut(operator, sides[1] ?? []);
     const heals = [
-      ...lost.map(({ settings }) => testbed.cut(settings.machine, sides[0] ?? [])),
+      ...lostHosts.map(({ settings }) => testbed.cut(settings.machine, sides[0] ?? [])),
       ...this.#clients.map(({ program }) => testbed.cut(program.name, random.pick([...sides, []]))),
     ];
-    for (const host of lost) if (random.chance(0.3)) host.crash(random.chance(0.5));
-    const recovers =
-      hosts.length < lost.length && random.chance(0.7) && backup.header.origin !== null;
-    const oldDisks = recovers ? [] : hosts.map((host) => [host, host.swapDisk()] as const);
+    for (const host of lostHosts) if (random.chance(0.3)) host.crash(random.chance(0.5));
+    const usesRecovery =
+      hosts.length < lostHosts.length && random.chance(0.7) && backup.header.origin !== null;
+    const oldDisks = usesRecovery ? [] : hosts.map((host) => [host, host.swapDisk()] as const);
     for (const host of hosts) host.start();
     // A recovery is refused until a surviving leader has stepped down.
-    if (recovers) await testbed.runFor(2000);
+    if (usesRecovery) await testbed.runFor(2000);
     const { wallMs } = this;
     this.#firstRevisions.push(wallMs * 1000);
     await this.#runCommand(operator, hosts, (options) =>
-      recovers
+      usesRecovery
         ? recover({ ...options, endpoints: hosts.map(({ address }) => address) }, wallMs)
         : restoreCluster({ ...options, backup, wallMs, ignoresInitialCluster: true }),
     );
-    if (recovers) this.report.recoveries += 1;
+    if (usesRecovery) this.report.recoveries += 1;
     await testbed.runFor(random.between(1000, 5000));
-    if (!recovers && random.chance(0.6)) await this.#rollBack(oldDisks, heals.splice(0));
+    if (!usesRecovery && random.chance(0.6)) await this.#rollBack(oldDisks, heals.splice(0));
     for (const heal of random.shuffle(heals)) {
       heal();
       await testbed.runFor(random.below(800));
     }
     this.#removedDisks.push(...oldDisks);
-    await this.#retire(lost);
+    await this.#retire(lostHosts);
   }
 
   /**
@@ -232,12 +235,12 @@ class SuccessionRun extends HostGroup {
 
   /** Returns whether the client has moved to a later lineage. */
   #checkReply(client: Client, revision: number, wasNotified: boolean): boolean {
-    const { program, generation: before } = client;
-    const current = this.#firstRevisions.filter((first) => revision >= first).length;
-    client.generation = current;
-    if (before < 0 || current === before) return false;
-    const move = `${program.name} went from lineage ${before} to ${current}`;
-    requireInvariant(current > before, "One History", () => move);
+    const { program, generation: previousGeneration } = client;
+    const currentGeneration = this.#firstRevisions.filter((first) => revision >= first).length;
+    client.generation = currentGeneration;
+    if (previousGeneration < 0 || currentGeneration === previousGeneration) return false;
+    const move = `${program.name} went from lineage ${previousGeneration} to ${currentGeneration}`;
+    requireInvariant(currentGeneration > previousGeneration, "One History", () => move);
     requireInvariant(wasNotified, "One History", () => `${move} without historyChanged`);
     this.report.moves += 1;
     return true;
@@ -261,13 +264,13 @@ class SuccessionRun extends HostGroup {
     const { transport, listener } = serving.assembly;
     const outbound = configuration.voters.map((id) => transport.answerOf(id));
     const inbound = [...(listener?.connections ?? [])].map(({ remoteHello }) => remoteHello);
-    const other = [...outbound, ...inbound].find(
+    const foreignHello = [...outbound, ...inbound].find(
       (hello) => (hello?.origin ?? origin.id) !== origin.id,
     );
     requireInvariant(
-      other === undefined,
+      foreignHello === undefined,
       "One History",
-      () => `${host} of lineage ${origin.id} is connected to a member of ${other?.origin}`,
+      () => `${host} of lineage ${origin.id} is connected to a member of ${foreignHello?.origin}`,
     );
   }
 }

@@ -20,15 +20,18 @@ type Scenario = (site: GuardSite, random: SeededRandom) => Promise<void>;
 /** The longest that a bulk load may delay another client's small write. */
 const SMALL_WRITE_MS = 2500;
 /**
- * The largest allowed log. It covers trailing entries, entries written before and during a
- * snapshot, and those that are unapplied or in flight.
+ * Upper bound on a log's size. It allows for the entries retained behind a snapshot, those written
+ * before and during the next snapshot, and those that are unapplied or in flight.
  */
 const LOG_MAX_BYTES = 4.5 * SNAPSHOT_LOG_DEFAULT_BYTES;
 
-/** A follower has disk space for the log but not for a snapshot, and then another member fails. */
+/**
+ * Another program's file leaves a follower enough disk space for its log, but not for a snapshot.
+ * Then another member crashes.
+ */
 const foreignFile: Scenario = async (site, random) => {
   const { testbed, client } = site;
-  const [leader, other, lowOnSpace] = site.members;
+  const [leader, healthyFollower, lowOnSpace] = site.members;
   await site.requireSuccess("a load", site.write("data/", 8 * MIB));
   await site.requireSuccess("a load", site.write("spare/", 2 * MIB));
   const freeBytes = random.between(2, 7) * MIB;
@@ -41,7 +44,7 @@ const foreignFile: Scenario = async (site, random) => {
   await site.deleteAndCompact("spare/");
   await testbed.runFor(3000);
   if (random.chance(0.3)) await restart(site, lowOnSpace);
-  const failed = random.pick([leader, other]);
+  const failed = random.pick([leader, healthyFollower]);
   failed.crash();
   await site.requireSuccess("a delete that a majority can store", client.delete("data/0"));
   await site.requireSuccess("a read", client.get("data/1"));
@@ -52,19 +55,20 @@ const foreignFile: Scenario = async (site, random) => {
 
 /** Keys or their old revisions outgrow some of the disks. */
 const smallDisks: Scenario = async (site, random) => {
-  const small = site.members.slice(random.below(3));
-  for (const node of small) deviceOf(node).capacityBytes = random.between(20, 28) * MIB;
+  const smallDiskNodes = site.members.slice(random.below(3));
+  for (const node of smallDiskNodes) deviceOf(node).capacityBytes = random.between(20, 28) * MIB;
   await site.requireSuccess("a load", site.write("data/", 2 * MIB));
   await site.testbed.runFor(2000);
   const load = site.write("spare/", random.between(10, 30) * MIB, random.pick([4, Infinity]));
-  if (small.length === 1) await site.requireSuccess("a load that a majority can store", load);
-  else await site.finish("the load ends", resultOrError(load));
+  if (smallDiskNodes.length === 1) {
+    await site.requireSuccess("a load that a majority can store", load);
+  } else await site.finish("the load ends", resultOrError(load));
   if (random.chance(0.5)) await restart(site, random.pick(site.members));
   await site.deleteAndCompact("spare/");
   await site.requireHealthy();
 };
 
-/** One member can store nothing. */
+/** One member cannot write: its disk is full or stalled, or its data directory is deleted. */
 const stuckMember: Scenario = async (site, random) => {
   const stuck = random.pick(site.members);
   const cause = random.pick(["full", "stalled", "deleted"]);
@@ -97,12 +101,12 @@ const lostSnapshots: Scenario = async (site, random) => {
   await site.requireHealthy();
 };
 
-/** A bulk load outpaces the snapshots of some members. */
+/** A bulk load grows the log faster than some members can write snapshots to compact it. */
 const slowSnapshots: Scenario = async (site, random) => {
   const { testbed, client, members } = site;
   await site.requireSuccess("a load", site.write("data/", 8 * MIB));
-  const slow = random.pick([members, members.slice(0, 1), members.slice(1)]);
-  for (const node of slow) deviceOf(node).bytesPerMs.snapshots = 600;
+  const slowNodes = random.pick([members, members.slice(0, 1), members.slice(1)]);
+  for (const node of slowNodes) deviceOf(node).bytesPerMs.snapshots = 600;
   for (const node of members) node.serving?.assembly.driver.takeSnapshot();
   const endMs = testbed.nowMs + 9000;
   const value = new Uint8Array(random.pick([12_000, 100_000]));

@@ -14,6 +14,10 @@ const SYNC_MS = 1;
 
 interface Machine {
   readonly volume: SimVolume;
+  /**
+   * Whether the scenario expects this node to discover that its log has diverged from its peers'.
+   * It then exits instead of failing the run.
+   */
   readonly mayBeContradicted: boolean;
   start(): void;
 }
@@ -56,6 +60,7 @@ export class AutoJoin {
     }
   }
 
+  /** Creates the auto-join hooks for a process whose volume holds a member's data. */
   partsOf({ plan }: MemberData): AutoJoinHooks {
     const { settings, exit } = this.#boot;
     const { volume } = this.#machine;
@@ -81,6 +86,10 @@ export class AutoJoin {
     };
   }
 
+  /**
+   * Creates the component that serves the data that `quorate recover` has sealed (set aside), if
+   * there is any.
+   */
   #sealedNode({ kept, stage }: SimVolume): SealedNode | undefined {
     if (kept === null) return undefined;
     const { clock, log } = this.#createContext();
@@ -91,8 +100,8 @@ export class AutoJoin {
   }
 
   /**
-   * Restarts the simulated process. A real node restarts without exiting, which is equivalent,
-   * because it keeps no state from before the restart.
+   * Exits the simulated process and starts a new one. A real node restarts within the same process,
+   * but keeps no in-memory state, so the effect is the same.
    */
   #restart(): void {
     this.#boot.process.after(SYNC_MS, () => {

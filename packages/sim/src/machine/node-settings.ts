@@ -31,7 +31,10 @@ import type { VolumeObserver } from "../disk/sim-volume.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import type { PromiseLoop } from "./promise-loop.ts";
 
-/** Replaces parts of every node. A test supplies a broken part to prove that it is caught. */
+/**
+ * Replacement components for every node. A test supplies a broken one to prove that the checkers
+ * catch it.
+ */
 export interface NodeParts {
   readonly createCore?: CreateCore;
   /**
@@ -74,7 +77,7 @@ export interface SnapshotSettings {
   readonly damageChance: number;
 }
 
-/** A process of a node that has restored its state. */
+/** A node's running process, once it has restored its state. */
 export interface ServingNode {
   readonly id: NodeId;
   readonly process: SimProcess;
@@ -90,20 +93,23 @@ interface NodeTuning {
   /** TTL of the sessions that the node opens on behalf of clients. */
   readonly sessionTtlMs: number;
   /**
-   * If null, the store uses only the features of release 0.1. Runs over byte streams use the
-   * default limits instead.
+   * Limits of the etcd-style store. Null restricts the store to the features of Quorate 0.1, except
+   * in byte-stream runs, where it means the default limits.
    */
   readonly storeLimits: StoreLimits | null;
   /** The speed of this node's clock; 1 is accurate. */
   readonly clockRate: number;
   readonly diskSpeed: () => DiskSpeed;
-  /** Mean duration of a turn of the process's event loop. */
+  /** Mean duration of one event loop iteration. */
   readonly turnMeanUs: () => number;
   /** The directory of a real database; null to use the storage model. */
   readonly directory: SqliteDirectory | null;
 }
 
-/** The daemon's timing on a healthy machine, with snapshots early enough for a short run. */
+/**
+ * Defaults: the daemon's timing, a healthy machine, and a snapshot threshold low enough for a short
+ * run to reach.
+ */
 export const NODE_DEFAULTS: NodeTuning = {
   raft: { ...RAFT_DEFAULTS, trailingEntries: 50 },
   tickIntervalMs: 10,
@@ -119,7 +125,7 @@ export const NODE_DEFAULTS: NodeTuning = {
 /** A node's configuration and hardware, and the hooks of its run. Each start reads them again. */
 export interface NodeSettings extends NodeTuning {
   readonly name: NodeId;
-  /** Its name on the network. */
+  /** The host name on the simulated network. */
   readonly machine: string;
   /** Distinguishes successive nodes at the same address. Default: `machine`. */
   readonly serial?: string;
@@ -130,10 +136,13 @@ export interface NodeSettings extends NodeTuning {
   /** If present, the node runs with `auto-join`, and may start on a blank volume. */
   readonly autoJoin?: VolumeObserver;
   readonly autoReplaceMs?: number;
-  /** Default: the disk is unlimited, and the node cannot measure it. */
+  /**
+   * A disk with limited space and speed. By default the disk is unlimited, and the node cannot
+   * query its free space.
+   */
   readonly device?: SimDevice;
   readonly holdUpgrades?: boolean;
-  /** Default: the cluster has no certificates. */
+  /** The certificate authority for TLS. By default the cluster uses no certificates. */
   readonly issuer?: Issuer;
   /** The memory budget for clients. Default: the budget of a node without a memory limit. */
   readonly budgetBytes?: number;
@@ -160,7 +169,7 @@ export interface Boot {
   readonly process: SimProcess;
   readonly clock: Clock;
   readonly random: SeededRandom;
-  /** Whether this is still the machine's process. */
+  /** False once this process has crashed or exited. */
   readonly isAlive: () => boolean;
   readonly exit: () => void;
 }

@@ -8,7 +8,7 @@ const { queueMicrotask } = globalThis;
 
 /**
  * Lets promises settle between simulated events: the microtask queue drains before time advances.
- * The language defines its order, so runs stay deterministic.
+ * JavaScript specifies the order of microtasks, so runs stay deterministic.
  */
 export class PromiseLoop {
   #rejection: { readonly reason: unknown } | null = null;
@@ -42,8 +42,9 @@ export class PromiseLoop {
   }
 
   /**
-   * Calls `step` until it returns false, and lets promises settle after each call. It is a loop
-   * around {@link settle} without a promise for each step, which is costly under node:test.
+   * Calls `step` until it returns false, and lets promises settle after each call. Equivalent to
+   * awaiting {@link settle} in a loop, but avoids creating a promise per step, which is slow under
+   * node:test.
    */
   async repeat(step: () => boolean): Promise<void> {
     await new Promise<void>((resolve, reject) => {

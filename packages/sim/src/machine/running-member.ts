@@ -41,7 +41,7 @@ export class RunningMember {
   #core: RaftCore | null = null;
 
   /** Starts from the disk's contents. Throws `StorageError` if they are damaged. */
-  constructor(boot: Boot, data: MemberData, joining?: AutoJoinHooks) {
+  constructor(boot: Boot, data: MemberData, autoJoinHooks?: AutoJoinHooks) {
     const { world, settings, process, random } = boot;
     this.#boot = boot;
     this.data = data;
@@ -58,7 +58,7 @@ export class RunningMember {
       world.parts.createStateMachine?.() ?? new KvStateMachine(settings.applicationOf?.(boot));
     const components = this.#createComponents();
     this.fabric =
-      world.streams === null ? messageFabric(components) : streamFabric(components, joining);
+      world.streams === null ? messageFabric(components) : streamFabric(components, autoJoinHooks);
     this.driver = this.fabric.driver;
   }
 
@@ -74,7 +74,10 @@ export class RunningMember {
     });
   }
 
-  /** As in the request router, a leader with a full disk refuses writes. */
+  /**
+   * Whether this node is a leader with a full disk. Mirrors the server's request router, which then
+   * refuses writes.
+   */
   refusesWrites(): boolean {
     if (this.storage.state() === "ok" || this.driver.view().role !== "leader") return false;
     this.#boot.world.coverage.add("writesRefusedByFullDisks");
@@ -86,8 +89,8 @@ export class RunningMember {
     const { id, disk, checker } = this.data;
     checker.turnEnded(id);
     this.#checkLease();
-    // Check that a full disk rejects writes only in byte-stream runs: other runs bypass the
-    // server's request router, which does the rejecting.
+    // Only byte-stream runs check that a leader with a full disk rejects writes. Other runs bypass
+    // the server's request router, which does the rejecting.
     if (this.#core === null || this.fabric.serving === null) return;
     this.#fullDisk.checkAfterTurn(disk.trouble.isFull, this.#core);
   }

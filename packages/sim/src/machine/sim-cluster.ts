@@ -35,7 +35,8 @@ const POLL_INTERVAL_US = 5_000;
 const TRANSFER_POLL_US = 1_000_000;
 
 /**
- * Minimum snapshot transfer rate, in bytes per second, if snapshots include old revisions.
+ * Minimum snapshot send rate, in bytes per second, for runs whose store keeps old revisions and so
+ * has larger snapshots.
  */
 const SNAPSHOT_RATE_MIN = 100_000;
 
@@ -73,7 +74,7 @@ export class SimCluster implements SimWorld {
   /** The folder of the real databases; null if the storage model is used. */
   readonly #folder: string | null;
   readonly #powerRandom: SeededRandom;
-  #isCalm = false;
+  #haveFaultsEnded = false;
 
   /** The nodes are initially down. */
   constructor({ plan, random, parts, onEvent }: SimClusterOptions) {
@@ -152,20 +153,20 @@ export class SimCluster implements SimWorld {
     if (isReadOnly || (isFull && this.#crashRandom.chance(0.5))) {
       this.trace.record("refused", node.id, isReadOnly ? "read-only" : "full");
       this.scheduler.schedule(START_RETRY_US, () => {
-        if (!this.#isCalm) this.start(node);
+        if (!this.#haveFaultsEnded) this.start(node);
       });
       return;
     }
-    if (!this.#isCalm) this.coverage.add("restarts");
+    if (!this.#haveFaultsEnded) this.coverage.add("restarts");
     const [{ retired }] = this.checker.possibleConfigurations();
     if (retired.includes(node.id)) this.coverage.add("removedServersReturned");
     node.start();
   }
 
-  /** Cuts the power of one machine. Any prefix of its unsynced batches may survive. */
+  /** Crashes one machine. A random prefix of its unsynced batches survives. */
   crash(node: SimNode): void {
-    // A crash that is part of healing the cluster does not count as a fault.
-    const isFault = node.isRunning && !this.#isCalm;
+    // A crash after the fault phase does not count toward fault coverage.
+    const isFault = node.isRunning && !this.#haveFaultsEnded;
     const lostBatches = this.#killProcess(node);
     if (!isFault) return;
     this.coverage.add("crashes");
@@ -224,7 +225,7 @@ export class SimCluster implements SimWorld {
   /** Ends all faults of network, disks and processes; a node that is down stays down. */
   endFaults(): void {
     this.trace.record("calm", null, 0);
-    this.#isCalm = true;
+    this.#haveFaultsEnded = true;
     this.network.faults = CALM_NETWORK;
     this.network.unblockAll();
     this.streams?.endFaults();
@@ -240,7 +241,8 @@ export class SimCluster implements SimWorld {
       const node = this.node(id);
       return node !== null && node.isSound && isUp(node);
     };
-    // A staging server may be promoted at any moment, even just after it went down.
+    // Staging members (learners awaiting automatic promotion) must be available too: one may become
+    // a voter at any moment, even just after it went down.
     return this.checker
       .possibleConfigurations()
       .every((members) => hasQuorum(members, isAvailable) && members.staging.every(isAvailable));
@@ -263,9 +265,9 @@ export class SimCluster implements SimWorld {
   }
 
   /**
-   * Like {@link runUntil}, for a wait that may need a snapshot, since a run may send a megabyte in
-   * 40-byte chunks. The time limit restarts whenever a node has received more of a snapshot than
-   * before in this wait. A transfer that stalls, or keeps restarting, gets no extension.
+   * Like {@link runUntil}, but allows for slow snapshot transfers: some runs send a megabyte in
+   * 40-byte chunks. The time limit restarts whenever a node's count of received snapshot bytes
+   * reaches a new maximum. A transfer that stalls, or keeps restarting, gets no extension.
    */
   async runUntilCaughtUp(isDone: () => boolean, limitUs: number): Promise<boolean> {
     const maxReceived = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
@@ -283,13 +285,13 @@ export class SimCluster implements SimWorld {
   }
 
   async #runFor(durationUs: number): Promise<void> {
-    const turn = { isOver: false };
+    const interval = { isOver: false };
     this.scheduler.schedule(durationUs, () => {
-      turn.isOver = true;
+      interval.isOver = true;
     });
     const step = (): boolean => {
       this.scheduler.runNext();
-      return !turn.isOver;
+      return !interval.isOver;
     };
     if (this.streams === null) while (step());
     else await this.promises.repeat(step);
@@ -308,8 +310,8 @@ export class SimCluster implements SimWorld {
       servesEtcd: plan.store?.etcdNodeId === nodeId,
       tickIntervalMs: plan.tickIntervalMs,
       clockRate: this.#randomClockRate(),
-      diskSpeed: () => (this.#isCalm ? CALM_DISK : plan.disk),
-      turnMeanUs: () => (this.#isCalm ? 0 : plan.turnMeanUs),
+      diskSpeed: () => (this.#haveFaultsEnded ? CALM_DISK : plan.disk),
+      turnMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.turnMeanUs),
       onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
       directory:
         this.#folder === null ? null : new SqliteDirectory(this.#folder, nodeId, configuration),
@@ -331,7 +333,10 @@ export class SimCluster implements SimWorld {
     return node;
   }
 
-  /** Leases assume that no clock is more than a tenth faster than another (Diss. §6.4.1). */
+  /**
+   * Picks a clock speed. With lease reads the drift is kept small, because they assume that no
+   * clock is more than 10% faster than another (Raft dissertation §6.4.1).
+   */
   #randomClockRate(): number {
     const { faults, raft } = this.#plan;
     if (!faults.has("clockDrift")) return 1;
@@ -379,11 +384,12 @@ export class SimCluster implements SimWorld {
   }
 
   #maybeCrashDuringSync(node: SimNode, durationUs: number): void {
-    const chance = this.#isCalm ? 0 : this.#plan.crashDuringSyncChance;
+    const chance = this.#haveFaultsEnded ? 0 : this.#plan.crashDuringSyncChance;
     if (!this.#crashRandom.chance(chance)) return;
     this.scheduler.schedule(this.#crashRandom.below(durationUs), () => {
-      // If the cluster was healed meanwhile, it needs this node.
-      if (!this.#isCalm) this.crash(node);
+      // Skip the crash if the fault phase has ended meanwhile: the liveness checks may need this
+      // node.
+      if (!this.#haveFaultsEnded) this.crash(node);
     });
     this.scheduler.schedule(durationUs + this.#crashRandom.exponential(100_000), () => {
       this.start(node);

@@ -46,8 +46,8 @@ export type ReadAnswer =
   | { readonly kind: "failed"; readonly leaderId: NodeId | null };
 
 /**
- * A simulated machine, used in every kind of run: a volume, and successive processes of the real
- * node.
+ * A simulated machine. It has a storage volume, and runs the real node code in a new simulated
+ * process after each start.
  */
 export class SimNode {
   settings: NodeSettings;
@@ -149,8 +149,8 @@ export class SimNode {
   }
 
   /**
-   * Whether the node is paused with a membership change queued. Once it resumes, the new
-   * configuration may need any server for its quorum.
+   * Whether the node is paused with a membership change queued. If so, no server can safely be
+   * wiped or damaged: the queued configuration may need it for a quorum.
    */
   get isPausedOnChange(): boolean {
     return this.isPaused && (this.#running?.pendingChanges ?? 0) > 0;
@@ -255,19 +255,19 @@ export class SimNode {
     const [boot, running] = [this.#boot, this.#running];
     if (boot === null) return 0;
     const unsynced = running?.data.disk.unsyncedBatches ?? 0;
-    const kept = survivors ?? boot.random.below(unsynced + 1);
-    const lost = unsynced - kept;
+    const survivingBatches = survivors ?? boot.random.below(unsynced + 1);
+    const lost = unsynced - survivingBatches;
     this.#world.trace.record("crash", this.host, lost, `loses ${lost} unsynced batches`);
     boot.process.kill();
     this.#autoJoin?.waiting?.stop();
-    running?.storage.cut(kept);
+    running?.storage.cut(survivingBatches);
     this.#world.network?.attach(this.id, null);
     this.#world.streams?.down(this.host, hasPower);
     [this.#boot, this.#autoJoin, this.#running] = [null, null, null];
     if (running === null) return 0;
     const { id, checker, disk, snapshots } = running.data;
     checker.nodeCrashed(id);
-    const lostBatches = disk.crash(kept);
+    const lostBatches = disk.crash(survivingBatches);
     snapshots.crash(tear);
     return lostBatches;
   }
@@ -356,11 +356,13 @@ export class SimNode {
   ): boolean {
     const running = this.#listening;
     if (running === null) return false;
-    running.process.deliver(() => this.#writesOf(running).propose(command, session, answer));
+    running.process.deliver(() =>
+      this.#getOrCreateWrites(running).propose(command, session, answer),
+    );
     return true;
   }
 
-  #writesOf(running: RunningMember): SimWrites {
+  #getOrCreateWrites(running: RunningMember): SimWrites {
     const writes =
       this.#writes.get(running) ??
       new SimWrites(running, (clusterTimeMs) => {
@@ -391,10 +393,10 @@ export class SimNode {
   appliedBytesAboveSnapshot(): number {
     if (this.#running === null) return 0;
     const { snapshotIndex, lastApplied } = this.#running.driver.view();
-    const above = this.disk.entries.filter(
+    const entriesSinceSnapshot = this.disk.entries.filter(
       ({ index }) => index > snapshotIndex && index <= lastApplied,
     );
-    return above.reduce((sum, { data }) => sum + data.length, 0);
+    return entriesSinceSnapshot.reduce((sum, { data }) => sum + data.length, 0);
   }
 
   /** Size of the node's newest snapshot, or 0 if it has none or is down. */

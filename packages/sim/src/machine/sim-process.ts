@@ -3,11 +3,11 @@ import { assert } from "@quorate/node/internal/raft/index";
 import type { SimScheduler } from "./sim-scheduler.ts";
 
 /**
- * A suspending machine stops its processes before its clock, and resumes them after it. The clock
- * runs for this long while its devices go to sleep and wake up.
+ * The part of a suspension during which processes are stopped but the clock still runs, while the
+ * devices go to sleep and wake up.
  */
 const SUSPEND_OVERHEAD_US = 4000;
-/** A shorter suspension ends before the machine is asleep, so its clock never stops. */
+/** The shortest suspension that stops the clock. A shorter one ends before the machine is asleep. */
 const SUSPENSION_MIN_US = 50_000;
 /** The resolution of the reported uptime. */
 const UPTIME_STEP_MS = 10;
@@ -28,18 +28,18 @@ export class SimProcess implements Clock {
   readonly #turnUs: () => number;
   readonly #deferred: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
   #state: "running" | "paused" | "dead" = "running";
-  /** The clock's offset from the time that its rate alone implies. */
-  #aheadMs = 0;
+  /** Offset added to the clock: increased by jumps, and decreased by suspensions. */
+  #offsetMs = 0;
   /** When the machine was suspended and its clock stopped; null while it runs. */
   #clockStoppedUs: number | null = null;
   #suspendedMs = 0;
-  /** When the latest event loop turn finishes reading its sockets. */
+  /** When the I/O phase of the latest event loop turn ends. Callbacks passed to `soon` run then. */
   #turnEndUs = 0;
 
   /**
-   * A clock with a `rate` of 1.1 runs a tenth too fast. `afterTurn` is called after each callback.
-   * `turnUs` returns how long the next turn reads its sockets; whatever arrives meanwhile is part
-   * of that turn.
+   * `rate` is the clock's speed: 1.1 runs 10% fast. `afterTurn` is called after each callback.
+   * `turnUs` returns the duration of the next event loop turn's I/O phase; events that arrive
+   * during it belong to that turn.
    */
   constructor(
     scheduler: SimScheduler,
@@ -60,13 +60,13 @@ export class SimProcess implements Clock {
 
   nowMs(): number {
     const atUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
-    return (atUs * this.#rate) / 1000 + this.#aheadMs;
+    return (atUs * this.#rate) / 1000 + this.#offsetMs;
   }
 
   /** Time since the machine booted, at the same clock rate, including time spent suspended. */
   bootMs(): number {
     const stoppedUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
-    const stoppedMs = this.#spanMs(this.#scheduler.nowUs - stoppedUs);
+    const stoppedMs = this.#toClockMs(this.#scheduler.nowUs - stoppedUs);
     return this.nowMs() + this.#suspendedMs + stoppedMs;
   }
 
@@ -78,7 +78,7 @@ export class SimProcess implements Clock {
   /** Moves the clock forward, as after a suspension or a correction by the host. */
   jumpClock(aheadMs: number): void {
     assert(aheadMs >= 0, `a monotonic clock that jumps by ${aheadMs} ms`);
-    this.#aheadMs += aheadMs;
+    this.#offsetMs += aheadMs;
   }
 
   after(delayMs: number, fn: () => void): Timer {
@@ -119,8 +119,8 @@ export class SimProcess implements Clock {
     if (this.#clockStoppedUs !== null) {
       const pausedUs = this.#scheduler.nowUs - this.#clockStoppedUs;
       const slept = pausedUs >= SUSPENSION_MIN_US;
-      const stoppedMs = slept ? this.#spanMs(pausedUs - SUSPEND_OVERHEAD_US) : 0;
-      this.#aheadMs -= stoppedMs;
+      const stoppedMs = slept ? this.#toClockMs(pausedUs - SUSPEND_OVERHEAD_US) : 0;
+      this.#offsetMs -= stoppedMs;
       this.#suspendedMs += stoppedMs;
       this.#clockStoppedUs = null;
     }
@@ -135,7 +135,7 @@ export class SimProcess implements Clock {
     this.#state = "dead";
   }
 
-  #spanMs(durationUs: number): number {
+  #toClockMs(durationUs: number): number {
     return (durationUs * this.#rate) / 1000;
   }
 

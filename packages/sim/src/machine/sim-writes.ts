@@ -21,7 +21,7 @@ export class SimWrites {
   readonly #proposer: Proposer;
   readonly #batcher: WriteBatcher<OutcomeCallback>;
 
-  /** `onStamped` is called with the cluster time of each entry. */
+  /** `onStamped` is called with the timestamp of each proposed entry. */
   constructor(member: RunningMember, onStamped: (clusterTimeMs: number) => void) {
     const { driver, fabric } = member;
     const propose = (data: Uint8Array, done: OutcomeCallback): void => {

@@ -51,13 +51,13 @@ export class Testbed implements SimWorld {
   }
 
   async runFor(durationMs: number): Promise<void> {
-    const turn = { isOver: false };
+    const interval = { isOver: false };
     this.after(durationMs, () => {
-      turn.isOver = true;
+      interval.isOver = true;
     });
     await this.promises.repeat(() => {
       this.scheduler.runNext();
-      return !turn.isOver;
+      return !interval.isOver;
     });
   }
 

@@ -13,14 +13,14 @@ interface TraceEvent {
 }
 
 /**
- * Hashes every event of a simulation, since the same seed must give the same hash. Keeps the last
- * events for failure reports.
+ * Hashes every event of a simulation, so that tests can check that the same seed gives the same
+ * run. Keeps the last events for failure reports.
  */
 export class Trace {
   readonly #scheduler: SimScheduler;
   readonly #onEvent: ((line: string) => void) | null;
   readonly #hash = new RunningHash();
-  readonly #last: TraceEvent[] = [];
+  readonly #recentEvents: TraceEvent[] = [];
   readonly #kindNumbers = new Map<string, number>();
   #count = 0;
 
@@ -35,7 +35,10 @@ export class Trace {
     return this.#count;
   }
 
-  /** `content` goes into the hash; `subject` is only shown and must not change afterwards. */
+  /**
+   * Records an event. `content` is hashed. `subject` is only displayed, and must not be mutated
+   * afterwards, because it may be formatted later.
+   */
   record(
     kind: string,
     nodeId: NodeId | null,
@@ -50,7 +53,7 @@ export class Trace {
     else if (typeof content === "string") this.#hash.text(content);
     else this.#hash.bytes(content);
     const event = { atUs, kind, nodeId, subject };
-    this.#last[this.#count % REMEMBERED_EVENTS] = event;
+    this.#recentEvents[this.#count % REMEMBERED_EVENTS] = event;
     this.#count++;
     if (this.#onEvent !== null) this.#onEvent(describe(event));
   }
@@ -64,8 +67,8 @@ export class Trace {
     const start = this.#count % REMEMBERED_EVENTS;
     const ordered =
       this.#count <= REMEMBERED_EVENTS
-        ? this.#last
-        : [...this.#last.slice(start), ...this.#last.slice(0, start)];
+        ? this.#recentEvents
+        : [...this.#recentEvents.slice(start), ...this.#recentEvents.slice(0, start)];
     return ordered.map(describe);
   }
 

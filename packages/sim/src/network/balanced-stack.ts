@@ -3,7 +3,10 @@ import type { NetworkStack } from "@quorate/wire/net";
 /** The only host that a client behind a load balancer can reach. */
 export const BALANCER_HOST = "balancer";
 
-/** A host without a listener. */
+/**
+ * A host on which nothing listens. Connections that bypass the balancer are sent here, so they
+ * fail.
+ */
 const NOWHERE = "nowhere";
 
 /** Puts a client behind a TCP load balancer, which sends each new connection to the host that `pick` names. */

@@ -15,20 +15,20 @@ export class ByteQueue {
   /** Removes and returns up to `maxBytes` bytes. */
   take(maxBytes: number): Uint8Array {
     const taken: Uint8Array[] = [];
-    let missing = Math.min(maxBytes, this.#length);
-    this.#length -= missing;
-    let used = 0;
+    let remainingBytes = Math.min(maxBytes, this.#length);
+    this.#length -= remainingBytes;
+    let consumedChunks = 0;
     for (const chunk of this.#chunks) {
-      if (missing === 0) break;
-      const part = chunk.subarray(0, missing);
+      if (remainingBytes === 0) break;
+      const part = chunk.subarray(0, remainingBytes);
       taken.push(part);
-      missing -= part.length;
-      if (part.length < chunk.length) this.#chunks[used] = chunk.subarray(part.length);
-      else used++;
+      remainingBytes -= part.length;
+      if (part.length < chunk.length) this.#chunks[consumedChunks] = chunk.subarray(part.length);
+      else consumedChunks++;
     }
-    this.#chunks.splice(0, used);
-    const [only] = taken;
-    return only !== undefined && taken.length === 1 ? only : Buffer.concat(taken);
+    this.#chunks.splice(0, consumedChunks);
+    const [firstChunk] = taken;
+    return firstChunk !== undefined && taken.length === 1 ? firstChunk : Buffer.concat(taken);
   }
 
   clear(): void {

@@ -9,10 +9,10 @@ import {
 import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
-/** One in this many messages with entries is decoded again with a corrupted byte. */
+/** Of the messages that carry log entries, one in this many is checked. */
 const SAMPLE_INTERVAL = 50;
-/** An offset into the encoded entries that falls within the first entry's data. */
-const DATA_OFFSET = 31;
+/** Multiplied by the message count to choose the byte to flip, so that its position varies. */
+const OFFSET_STRIDE = 31;
 
 /**
  * Checks the Wire Sanity invariant (rule 58): entries that were corrupted in transit, despite the
@@ -32,7 +32,7 @@ export class EntryCorruptionChecker {
     if (this.#count++ % SAMPLE_INTERVAL !== 0) return;
     const records = encodeEntries(message.entries);
     const corrupted = Buffer.from(frame);
-    const at = corrupted.indexOf(records) + ((DATA_OFFSET * this.#count) % records.length);
+    const at = corrupted.indexOf(records) + ((OFFSET_STRIDE * this.#count) % records.length);
     corrupted[at] = ~(corrupted[at] ?? 0);
     requireInvariant(
       isRefused(corrupted),

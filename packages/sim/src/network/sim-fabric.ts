@@ -77,7 +77,7 @@ export interface NodeFabric {
  * Creates the component that proposes the cluster's origin (its unique identity). The message
  * fabric has no handshakes, so every member is assumed to support origins.
  */
-function originKeeper(
+function createOriginKeeper(
   driver: () => RaftDriver<KvResult>,
   nodeId: NodeId,
   random: Random,
@@ -101,7 +101,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
   const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = components.settings;
   assert(world.network !== undefined, "the run has no network");
   const transport = new SimTransport(config.nodeId, world.network, process);
-  const keeper = originKeeper(() => driver, config.nodeId, random.fork("origin"));
+  const keeper = createOriginKeeper(() => driver, config.nodeId, random.fork("origin"));
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
     machine,
@@ -123,7 +123,8 @@ export function messageFabric(components: NodeComponents): NodeFabric {
     createCore: components.createCore,
     observer: combineObservers<KvResult>([
       keeper,
-      // The driver is constructed before the components that use it.
+      // These callbacks look up `housekeeper` lazily, because it can only be constructed after the
+      // driver.
       {
         onStep: (before, after) => (housekeeper ?? clusterClock).onStep(before, after),
         onMessageReceived: (_from, message) => clusterClock.onMessage(message),
@@ -169,8 +170,8 @@ export function messageFabric(components: NodeComponents): NodeFabric {
 }
 
 /**
- * Counts sockets closed at the connection limit. They get no reply, so only the node's log shows
- * the reason.
+ * A logger that counts the sockets closed at the connection limit, for coverage. The node closes
+ * them without a reply, so its log is the only place to observe this.
  */
 function coverageLog(coverage: Coverage): Log {
   const warn = (fields: unknown): void => {
@@ -210,14 +211,17 @@ export interface AutoJoinHooks {
 }
 
 /** The daemon's real components, including its connections, over byte streams. */
-export function streamFabric(components: NodeComponents, joining?: AutoJoinHooks): NodeFabric {
+export function streamFabric(
+  components: NodeComponents,
+  autoJoinHooks?: AutoJoinHooks,
+): NodeFabric {
   const { world, settings, config, process, clock, directory } = components;
   const { machine, snapshots, issuer, autoReplaceMs } = settings;
   const { nodeId } = config;
   const { incarnation, bootNumber } = directory.identity;
   const { identity, stack } = createProcessContext(components);
   const addresses = new Map(settings.initialCluster.map(({ id, address }) => [id, address]));
-  if (joining !== undefined) addresses.set(settings.name, identity.address);
+  if (autoJoinHooks !== undefined) addresses.set(settings.name, identity.address);
   if (issuer !== undefined) {
     const holder = {
       kind: "node",
@@ -240,7 +244,7 @@ export function streamFabric(components: NodeComponents, joining?: AutoJoinHooks
       snapshotLogBytes: snapshots.logBytes,
       snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
       storeLimits,
-      autoJoin: joining !== undefined,
+      autoJoin: autoJoinHooks !== undefined,
       ...(autoReplaceMs === undefined ? {} : { autoReplaceMs }),
       holdUpgrades: settings.holdUpgrades ?? false,
     }),
@@ -259,7 +263,7 @@ export function streamFabric(components: NodeComponents, joining?: AutoJoinHooks
     residentBytes: () => 0,
     observers: components.observers,
     createCore: components.createCore,
-    ...joining?.options,
+    ...autoJoinHooks?.options,
   });
   return {
     serving: { id: nodeId, process, assembly, budget },
@@ -269,7 +273,7 @@ export function streamFabric(components: NodeComponents, joining?: AutoJoinHooks
     begin: () => {
       void assembly.listen(machine, SIM_PORT).then(() => {
         assembly.begin();
-        joining?.onBegun(assembly);
+        autoJoinHooks?.onBegun(assembly);
       });
     },
     // The node's real connections detect a lost peer themselves.

@@ -16,8 +16,8 @@ export interface HostLimits {
 const OVERHEAD_BYTES = 52;
 
 /**
- * Limited bandwidth. All connections of a machine share one queue in each direction, which never drops a
- * packet: a heartbeat waits behind whatever was sent before it, on any connection.
+ * Simulates limited bandwidth. All connections of a machine share one unbounded queue in each
+ * direction, so a heartbeat waits behind whatever was sent before it on any connection.
  */
 export class SimLinks {
   readonly #scheduler: SimScheduler;
@@ -43,7 +43,10 @@ export class SimLinks {
     return this.#sentBytes.get(host) ?? 0;
   }
 
-  /** Calls `arrive` once a segment has crossed both links: at once if neither is limited. */
+  /**
+   * Calls `arrive` once a segment has crossed the sender's uplink and the receiver's downlink. That
+   * is immediate if neither is limited.
+   */
   carry(from: string, to: string, bytes: number, arrive: () => void): void {
     this.#sentBytes.set(from, this.sentBytes(from) + bytes);
     this.#cross(from, "up", bytes, () => this.#cross(to, "down", bytes, arrive));

@@ -2,20 +2,23 @@ import type { ByteStream, StreamEvents } from "@quorate/wire/net";
 import { ByteQueue } from "./byte-queue.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 
-/** Above this, `write` signals backpressure until `drain`, as Node's sockets do. */
+/**
+ * Once this many bytes are queued, `write` signals backpressure until `drain`, as Node's sockets
+ * do.
+ */
 const HIGH_WATER_BYTES = 64 * 1024;
 /** Maximum size of one read from the operating system. */
 const READ_MAX_BYTES = 64 * 1024;
 
-/** The network below a socket. */
+/** The simulated network, as seen by a socket. */
 export interface SocketNetwork {
   /** Maximum number of bytes in flight or unread. */
   readonly windowBytes: number;
   readonly segmentMaxBytes: number;
   /** Carries bytes, or the end of the stream (null), to the peer. */
   carry(from: SimSocket, bytes: Uint8Array | null): void;
-  /** `by` has read `count` bytes, which opens its peer's send window. */
-  wasRead(by: SimSocket, count: number): void;
+  /** Reports that `reader` has read `count` bytes, which opens its peer's send window. */
+  wasRead(reader: SimSocket, count: number): void;
   /** Reports that a sender is blocked until its peer reads. */
   backedUp(): void;
   /** `socket` was closed locally. `isAbrupt`: the peer receives a reset. */
@@ -62,7 +65,7 @@ export class SimSocket implements ByteStream {
   readonly #received = new ByteQueue();
   #isPaused = false;
   #isReading = false;
-  #readIsDue = false;
+  #isReadScheduled = false;
   #isEndReceived = false;
   #isEndEmitted = false;
 
@@ -223,10 +226,10 @@ export class SimSocket implements ByteStream {
   }
 
   #readSoon(): void {
-    if (this.#readIsDue || !this.#canRead()) return;
-    this.#readIsDue = true;
+    if (this.#isReadScheduled || !this.#canRead()) return;
+    this.#isReadScheduled = true;
     this.#network.schedule(this, this.#network.readDelayUs(this), () => {
-      this.#readIsDue = false;
+      this.#isReadScheduled = false;
       if (this.#canRead()) this.#read();
     });
   }

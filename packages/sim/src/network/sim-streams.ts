@@ -47,7 +47,10 @@ interface Pipe {
   lastArrivalUs: number;
   /** Segments in flight, in order. Null is the end of the stream. */
   readonly inFlight: (Uint8Array | null)[];
-  /** Segments that a partition has held up. They are retransmitted when it heals. */
+  /**
+   * The number of segments that are due for delivery but were blocked by a partition. They are
+   * delivered when it heals.
+   */
   overdue: number;
   /** Bytes that the peer has read, but whose acknowledgement was blocked. */
   readUnacked: number;
@@ -205,17 +208,18 @@ export class SimStreams implements SocketNetwork {
    */
   hold(name: string): HeldConnection[] {
     return [...this.#host(name).sockets].flatMap((socket) => {
-      const out = this.#pipes.get(socket);
-      const back = out === undefined ? undefined : this.#pipes.get(out.peer);
-      if (out === undefined || back === undefined || out.isHeld) return [];
-      out.isHeld = back.isHeld = true;
+      const outgoing = this.#pipes.get(socket);
+      const reverse = outgoing === undefined ? undefined : this.#pipes.get(outgoing.peer);
+      if (outgoing === undefined || reverse === undefined || outgoing.isHeld) return [];
+      outgoing.isHeld = reverse.isHeld = true;
       const release = (): void => {
-        back.isHeld = false;
-        this.#resume(out.peer, back);
-        // Data for a dead peer causes a reset, which must not overtake the backlog.
+        reverse.isHeld = false;
+        this.#resume(outgoing.peer, reverse);
+        // Release the outgoing direction later. If the peer is dead, sending to it resets the
+        // connection, and the incoming backlog must arrive before that.
         this.#scheduler.schedule(RESEND_MAX_US, () => {
-          out.isHeld = false;
-          this.#resume(socket, out);
+          outgoing.isHeld = false;
+          this.#resume(socket, outgoing);
         });
       };
       return [{ release, reset: () => this.#break(socket) }];
@@ -236,8 +240,8 @@ export class SimStreams implements SocketNetwork {
     this.#trace.record("half open", socket.name, pipe.to.name);
     this.#coverage.add("halfOpenLinks");
     pipe.isDead = true;
-    const back = this.#pipes.get(pipe.peer);
-    if (back !== undefined) back.isDead = true;
+    const reverse = this.#pipes.get(pipe.peer);
+    if (reverse !== undefined) reverse.isDead = true;
     // One side may get a reset. The other never does.
     if (this.#random.chance(0.5)) socket.broken("ECONNRESET");
     return true;
@@ -272,12 +276,12 @@ export class SimStreams implements SocketNetwork {
     });
   }
 
-  wasRead(by: SimSocket, count: number): void {
-    const own = this.#pipes.get(by);
-    const pipe = own === undefined ? undefined : this.#pipes.get(own.peer);
-    if (own === undefined || pipe === undefined || own.isDead) return;
-    if (this.#isBlocked(own)) pipe.readUnacked += count;
-    else own.peer.windowOpened(count);
+  wasRead(reader: SimSocket, count: number): void {
+    const readerPipe = this.#pipes.get(reader);
+    const pipe = readerPipe === undefined ? undefined : this.#pipes.get(readerPipe.peer);
+    if (readerPipe === undefined || pipe === undefined || readerPipe.isDead) return;
+    if (this.#isBlocked(readerPipe)) pipe.readUnacked += count;
+    else readerPipe.peer.windowOpened(count);
   }
 
   backedUp(): void {
@@ -346,18 +350,18 @@ export class SimStreams implements SocketNetwork {
       { host: local.name, port: 1 },
     );
     accepted.accepted();
-    for (const [one, other, from, to] of [
+    for (const [endpoint, peerEndpoint, from, to] of [
       [socket, accepted, local, remote],
       [accepted, socket, remote, local],
     ] as const) {
-      one.encrypted = from.certificate !== undefined && to.certificate !== undefined;
-      if (one.encrypted) one.remoteCertificate = to.certificate;
-      one.isSlow = this.#random.chance(this.faults.slowReaderChance);
-      if (one.isSlow) this.#coverage.add("slowReaders");
-      this.#pipes.set(one, {
+      endpoint.encrypted = from.certificate !== undefined && to.certificate !== undefined;
+      if (endpoint.encrypted) endpoint.remoteCertificate = to.certificate;
+      endpoint.isSlow = this.#random.chance(this.faults.slowReaderChance);
+      if (endpoint.isSlow) this.#coverage.add("slowReaders");
+      this.#pipes.set(endpoint, {
         from,
         to,
-        peer: other,
+        peer: peerEndpoint,
         lastArrivalUs: 0,
         inFlight: [],
         overdue: 0,

@@ -12,7 +12,10 @@ export function simCertificate(holder: Omit<Identity, "expiresAtMs">): RemoteCer
   return { identity: { ...holder, expiresAtMs: NEVER_MS }, chain: [] };
 }
 
-/** Who issues a cluster's certificates. */
+/**
+ * Who issues a cluster's certificates: Quorate itself, using the cluster key, or the operator's own
+ * certificate authority.
+ */
 export type Issuer = "clusterKey" | "ownCa";
 
 /** The TLS files of a simulated node. */

@@ -1,10 +1,14 @@
 /** How byte streams misbehave. Times are in microseconds. */
 export interface StreamFaults {
-  /** The minimum latency, and the mean of what is added to it. */
+  /**
+   * Each latency is `latencyMinUs` plus an exponentially distributed delay with the mean
+   * `latencyMeanUs`.
+   */
   readonly latencyMinUs: number;
   readonly latencyMeanUs: number;
   /**
-   * Latencies are rounded up to a multiple of this, so several segments come in one read. 1: off.
+   * Latencies are rounded up to a multiple of this, so that several segments arrive in one read. 1
+   * disables rounding.
    */
   readonly arrivalGridUs: number;
   readonly bytesPerMs: number;

@@ -3,12 +3,15 @@ import type { AccessChange, KeyRange, PermissionType, Principal } from "@quorate
 /** The keys that simulated clients use. Range bounds are also chosen only from these. */
 export const KEYS: readonly string[] = ["a", "b", "c", "d", "e"];
 /**
- * Sample keys: each of `KEYS`, plus one in the gap after it. Permissions cover a range if they
- * cover every sample key in it.
+ * Each of `KEYS`, plus one key between it and the next. The model treats a range as permitted if
+ * all of these keys that fall within it are permitted.
  */
 const PROBES = KEYS.flatMap((key) => [key, `${key}~`]);
 
-/** One key (`to` is empty), a range, or all keys from `from` on (`to` is a zero byte). */
+/**
+ * A key range. If `to` is empty, it is the single key `from`. If `to` is a zero byte, it has no
+ * upper bound.
+ */
 export interface Span {
   readonly from: string;
   readonly to: string;
@@ -31,7 +34,7 @@ function contains({ from, to }: Span, key: string): boolean {
 
 interface AccessState {
   isEnabled: boolean;
-  /** The number of users that have ever had each name. */
+  /** How many times a user of each name has been created. */
   generations: Record<string, number>;
   users: string[];
   grants: { user: string; role: string }[];
@@ -68,7 +71,7 @@ export class AccessModel {
   /** The model after a list of changes that the store has accepted. */
   after(changes: readonly AccessChange[]): AccessModel {
     const state = structuredClone(this.#state);
-    for (const one of changes) applyChange(state, one);
+    for (const change of changes) applyChange(state, change);
     return new AccessModel(state);
   }
 
@@ -81,10 +84,12 @@ export class AccessModel {
     const { users, generations, certificates, revoked } = this.#state;
     const { name, credential } = principal;
     if (!users.includes(name) || credential.kind === "password") return null;
-    const isOwn = (one: AccessState["revoked"][number]): boolean =>
+    const matchesCredential = (one: AccessState["revoked"][number]): boolean =>
       one.user === name && one.serial === credential.serial;
     const isValid =
-      credential.kind === "certificate" ? certificates.some(isOwn) : !revoked.some(isOwn);
+      credential.kind === "certificate"
+        ? certificates.some(matchesCredential)
+        : !revoked.some(matchesCredential);
     return isValid ? `${name} ${generations[name]}` : null;
   }
 
@@ -114,48 +119,51 @@ function without<Row extends object>(rows: readonly Row[], pattern: Partial<Row>
   return rows.filter((row) => fields.some(([name, value]) => row[name] !== value));
 }
 
-function applyChange(state: AccessState, one: AccessChange): void {
-  switch (one.kind) {
+function applyChange(state: AccessState, change: AccessChange): void {
+  switch (change.kind) {
     case "addUser":
-      state.users.push(one.user);
-      state.generations[one.user] = (state.generations[one.user] ?? 0) + 1;
+      state.users.push(change.user);
+      state.generations[change.user] = (state.generations[change.user] ?? 0) + 1;
       break;
     case "deleteUser":
-      state.users = state.users.filter((name) => name !== one.user);
-      state.grants = without(state.grants, { user: one.user });
-      state.certificates = without(state.certificates, { user: one.user });
+      state.users = state.users.filter((name) => name !== change.user);
+      state.grants = without(state.grants, { user: change.user });
+      state.certificates = without(state.certificates, { user: change.user });
       break;
     case "grantRole":
-      state.grants.push({ user: one.user, role: one.role });
+      state.grants.push({ user: change.user, role: change.role });
       break;
     case "revokeRole":
-      state.grants = without(state.grants, { user: one.user, role: one.role });
+      state.grants = without(state.grants, { user: change.user, role: change.role });
       break;
     case "deleteRole":
-      state.grants = without(state.grants, { role: one.role });
-      state.permissions = without(state.permissions, { role: one.role });
+      state.grants = without(state.grants, { role: change.role });
+      state.permissions = without(state.permissions, { role: change.role });
       break;
     case "grantPermission": {
-      const scope = { role: one.role, ...toSpan(one.permission) };
+      const scope = { role: change.role, ...toSpan(change.permission) };
       state.permissions = without(state.permissions, scope);
-      state.permissions.push({ ...scope, type: one.permission.type });
+      state.permissions.push({ ...scope, type: change.permission.type });
       break;
     }
     case "revokePermission":
-      state.permissions = without(state.permissions, { role: one.role, ...toSpan(one.range) });
+      state.permissions = without(state.permissions, {
+        role: change.role,
+        ...toSpan(change.range),
+      });
       break;
     case "addCertificate":
-      state.certificates.push({ user: one.user, serial: one.certificate.serial });
+      state.certificates.push({ user: change.user, serial: change.certificate.serial });
       break;
     case "revokeCertificate": {
-      const certificate = { user: one.user, serial: one.serial };
+      const certificate = { user: change.user, serial: change.serial };
       state.certificates = without(state.certificates, certificate);
       state.revoked.push(certificate);
       break;
     }
     case "enableAuth":
     case "disableAuth":
-      state.isEnabled = one.kind === "enableAuth";
+      state.isEnabled = change.kind === "enableAuth";
       break;
     case "addRole":
     case "setPassword":

@@ -8,7 +8,7 @@ export interface Attempt {
   readonly sender: string;
   readonly principal: Principal;
   readonly access: RequiredAccess;
-  /** {@link AccessTimeline.now} when it was sent. */
+  /** The value of {@link AccessTimeline.now} when the request was sent. */
   readonly sentAt: number;
 }
 
@@ -34,7 +34,7 @@ export class AccessTimeline {
     return this.#current.model;
   }
 
-  /** The number of the newest state that any node has applied. */
+  /** The index of the current period: the newest permission state that any node has applied. */
   get now(): number {
     return this.#periods.length - 1;
   }
@@ -47,8 +47,8 @@ export class AccessTimeline {
   }
 
   /**
-   * A linearizable read must be permitted in the state that it read, which must be no older than
-   * the state when it was sent.
+   * Checks that a linearizable read was permitted at the revision that it read. Permission states
+   * that were superseded before the read was sent do not count.
    */
   readServed(attempt: Attempt, revision: number): void {
     const periods = this.#periods

@@ -21,7 +21,8 @@ const RENEWAL_MEAN_MS = 400;
 
 /**
  * Users write, read and watch while their permissions and certificates change, and while nodes and
- * connections fail. Then the faults end, every user is allowed everything, and must be served.
+ * connections fail. Then the faults end, every user is granted all permissions, and each user's
+ * requests must succeed.
  */
 export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("permissionRuns");
@@ -70,7 +71,10 @@ async function requireEventually(
   requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => what);
 }
 
-/** The admin, and a program for each user that is restarted some time after its certificate is replaced. */
+/**
+ * The admin client, and one client program per user. Some time after a user's certificate is
+ * replaced, that user's program restarts with the new one.
+ */
 class AccessClients {
   readonly admin: SimAccessAdmin;
   /** The client programs that are currently running. */
@@ -118,11 +122,12 @@ class AccessClients {
     const host = `${holder.kind === "user" ? holder.name : holder.kind}${++this.#starts}`;
     const random = testbed.random.fork(host);
     testbed.streams.certify(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
-    // A program that reaches only one node has its writes forwarded.
-    const [first, ...others] = random.shuffle(this.#cluster.hosts);
+    // Restrict some users to one node, so that a follower has to forward their writes to the
+    // leader.
+    const [entryHost, ...otherHosts] = random.shuffle(this.#cluster.hosts);
     const isConfined = holder.kind === "user" && random.chance(0.3);
-    if (isConfined) testbed.cut(host, others);
-    const endpoints = this.#cluster.endpoints.filter((one) => one.startsWith(`${first}:`));
+    if (isConfined) testbed.cut(host, otherHosts);
+    const endpoints = this.#cluster.endpoints.filter((one) => one.startsWith(`${entryHost}:`));
     const program = new SimProgram(host, testbed, random, {
       endpoints,
       sessions: random.chance(0.7),

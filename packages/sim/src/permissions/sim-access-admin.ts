@@ -140,9 +140,9 @@ export class SimAccessAdmin {
 
   #revoke(): AuthChange[] {
     const { random } = this.program;
-    const [one] = this.#granted.splice(random.below(this.#granted.length + 1), 1);
-    return one === undefined
+    const [grant] = this.#granted.splice(random.below(this.#granted.length + 1), 1);
+    return grant === undefined
       ? [{ kind: "requireTls" }]
-      : [{ kind: "revokePermission", role: one.role, keys: toKeys(one.span) }];
+      : [{ kind: "revokePermission", role: grant.role, keys: toKeys(grant.span) }];
   }
 }

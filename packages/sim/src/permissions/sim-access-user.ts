@@ -150,8 +150,8 @@ export class SimAccessUser {
     const { client, random, process, world } = this.program;
     const span = randomSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
-    // Such denials are counted but not checked: a lagging node may accept a watch, and then apply
-    // an old revocation that a later grant has already undone.
+    // Permission errors on an open watch are counted but not checked: a lagging node may accept a
+    // watch, and then apply an old revocation that a later grant has already undone.
     const onDisconnect = ({ code }: RequestError): void => {
       if (code === "permissionDenied") world.coverage.add("watchesRevoked");
     };
@@ -163,16 +163,17 @@ export class SimAccessUser {
         this.served.events += 1;
       }
     };
-    const ended = await resultOrError(follow());
+    const outcome = await resultOrError(follow());
     timer.cancel();
-    if (!(ended instanceof RequestError)) return;
+    if (!(outcome instanceof RequestError)) return;
     const wasOpen = !((await resultOrError(watch.opened)) instanceof RequestError);
-    if (!wasOpen) this.#failed(attempt, ended);
+    if (!wasOpen) this.#failed(attempt, outcome);
   }
 
   /**
-   * The permissions that these requests need depend on the log, so only the {@link VerdictChecker}
-   * checks them.
+   * Sends a random lease request, or tries an admin request. The reply is not checked here, because
+   * a lease's permissions depend on the keys attached to it when the request is applied. The
+   * {@link VerdictChecker} checks that from the log.
    */
   async #useLease(): Promise<void> {
     const { client, random } = this.program;

@@ -76,14 +76,14 @@ export class VerdictChecker {
     const isAllowed = this.#allows(command);
     const isDenied = result.kind === "refusal" && DENIALS.has(result.refusal.code);
     const isServed = result.revision > this.#revision || result.kind === "txnAnswer";
-    const isFresh = this.#needsNewVerdict(command, result);
+    const needsAuthorization = this.#needsAuthorization(command, result);
     requireInvariant(
-      isAllowed || !(isServed || (isFresh && !isDenied)),
+      isAllowed || !(isServed || (needsAuthorization && !isDenied)),
       "Permissions Hold",
       () => `the ${describe()} is not allowed, but its result is ${result.kind}`,
     );
     requireInvariant(
-      !(isAllowed && isFresh && isDenied),
+      !(isAllowed && needsAuthorization && isDenied),
       "Permitted Is Served",
       () => `the ${describe()} is allowed, but was denied`,
     );
@@ -91,7 +91,7 @@ export class VerdictChecker {
     this.#checkSender(command, describe);
     if (!isDenied) this.#checkSession(command, result, describe);
     if (command.kind === "leaseKeepAlive") this.#checkRenewals(command, result, describe);
-    if (isFresh) this.#updateModel(command, result);
+    if (needsAuthorization) this.#updateModel(command, result);
     this.#applyEvents(result.revision);
   }
 
@@ -99,7 +99,7 @@ export class VerdictChecker {
    * Whether the store must authorize the command now. A retry gets the cached result of its first
    * attempt, and a command in an expired session is not executed.
    */
-  #needsNewVerdict({ session }: LoggedCommand, { kind }: KvResult): boolean {
+  #needsAuthorization({ session }: LoggedCommand, { kind }: KvResult): boolean {
     const serial = session === null ? null : `${session.sessionId}/${session.serial}`;
     const isRepeat = serial !== null && this.#seenSerials.has(serial);
     if (serial !== null) this.#seenSerials.add(serial);
@@ -120,8 +120,13 @@ export class VerdictChecker {
     const keys = [...this.#leaseOfKey].filter(([, lease]) => lease === id);
     const writes = keys.map(([from]) => ({ from, to: "" }));
     const owner = this.#leaseOwners.get(id) ?? null;
-    const isForeign = keys.length === 0 && owner !== null && owner !== model.identify(principal);
-    return model.allows(principal, { reads: [], writes, ...(isForeign ? { role: "root" } : {}) });
+    const isOtherUsersEmptyLease =
+      keys.length === 0 && owner !== null && owner !== model.identify(principal);
+    return model.allows(principal, {
+      reads: [],
+      writes,
+      ...(isOtherUsersEmptyLease ? { role: "root" } : {}),
+    });
   }
 
   /**
@@ -151,10 +156,11 @@ export class VerdictChecker {
     if (session === null) return;
     const { model } = this.history;
     const owner = this.#sessionOwners.get(session.sessionId);
-    const isOwn = owner !== undefined && (!model.isEnabled || owner === model.identify(principal));
+    const isOwner =
+      owner !== undefined && (!model.isEnabled || owner === model.identify(principal));
     requireInvariant(
-      isOwn === (result.kind !== "sessionExpired"),
-      isOwn ? "Permitted Is Served" : "Permissions Hold",
+      isOwner === (result.kind !== "sessionExpired"),
+      isOwner ? "Permitted Is Served" : "Permissions Hold",
       () => `the ${describe()} uses a session of ${owner}, and its result is ${result.kind}`,
     );
   }
@@ -167,8 +173,8 @@ export class VerdictChecker {
     if (result.kind !== "leasesKept") return;
     const senderId = this.history.model.identify(principal);
     for (const id of [...result.ttls.keys(), ...(result.refusals?.keys() ?? [])]) {
-      const isOwn = senderId !== null && this.#leaseOwners.get(id) === senderId;
-      const isAllowed = isOwn || this.#mayUseLease(principal, id);
+      const isOwner = senderId !== null && this.#leaseOwners.get(id) === senderId;
+      const isAllowed = isOwner || this.#mayUseLease(principal, id);
       requireInvariant(
         isAllowed === result.ttls.has(id),
         isAllowed ? "Permitted Is Served" : "Permissions Hold",

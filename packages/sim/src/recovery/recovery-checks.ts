@@ -9,20 +9,23 @@ import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
  */
 const KEY = /key\/\d+\/\d+;/gu;
 
-/** The keys on a disk, found in its raw bytes: the checks share no code with the recovery. */
+/**
+ * The keys on a disk. They are found by scanning its raw bytes, so that this check is independent
+ * of the recovery code.
+ */
 function keysOn(data: MemberData): Set<string> {
   const bytes = [...snapshotPieces(data), ...data.disk.entries.map((entry) => entry.data)];
   return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
 }
 
 /**
- * Checks each lineage (new cluster history) that a recovery from quorum loss creates, against the
- * data that the surviving members had.
+ * A recovery from quorum loss creates a new cluster history, called a lineage. This class checks
+ * that each lineage starts with the data that the surviving members had.
  */
 export class RecoveryChecks {
   /**
-   * The number of recoveries that kept log entries beyond the commit index of the survivor with the
-   * most up-to-date log.
+   * The number of recoveries in which the most up-to-date survivor had entries beyond its commit
+   * index, which the recovery must keep.
    */
   keptTails = 0;
   /** How often the survivors' logs differed. */
@@ -33,9 +36,9 @@ export class RecoveryChecks {
    * the recovery.
    */
   readonly #survivors = new Map<Incarnation, MemberData>();
-  readonly #firstStates = new Map<OriginId, ReadonlySet<string>>();
+  readonly #initialKeysByOrigin = new Map<OriginId, ReadonlySet<string>>();
   /** For each survivor, the new lineage that it helped create, once that lineage has had a leader. */
-  readonly #founded = new Map<MemberData, OriginId>();
+  readonly #originBySurvivor = new Map<MemberData, OriginId>();
   readonly #checked = new WeakSet<MemberData>();
 
   acknowledged(key: string): void {
@@ -43,7 +46,7 @@ export class RecoveryChecks {
   }
 
   isRecovered(origin: OriginId): boolean {
-    return this.#firstStates.has(origin);
+    return this.#initialKeysByOrigin.has(origin);
   }
 
   /**
@@ -51,7 +54,7 @@ export class RecoveryChecks {
    * every acknowledged write.
    */
   expectedKeys(origin: OriginId): ReadonlySet<string> {
-    return this.#firstStates.get(origin) ?? this.#acknowledged;
+    return this.#initialKeysByOrigin.get(origin) ?? this.#acknowledged;
   }
 
   /** Call after each durable write of a node that is not currently a member. */
@@ -61,7 +64,7 @@ export class RecoveryChecks {
     if (member?.plan.restored === undefined || origin === undefined) return;
     if (this.#checked.has(member)) return;
     this.#checked.add(member);
-    this.#checkFirstState(origin, keysOn(member));
+    this.#checkInitialKeys(origin, keysOn(member));
   }
 
   /**
@@ -72,34 +75,36 @@ export class RecoveryChecks {
     for (const { incarnation } of founders) {
       const survivor = this.#survivors.get(incarnation);
       if (survivor === undefined) continue;
-      const other = this.#founded.get(survivor) ?? id;
+      const earlierOriginId = this.#originBySurvivor.get(survivor) ?? id;
       requireInvariant(
-        other === id,
+        earlierOriginId === id,
         "One History",
-        () => `${survivor.id} is in ${id} and ${other}`,
+        () => `${survivor.id} is in ${id} and ${earlierOriginId}`,
       );
-      this.#founded.set(survivor, id);
+      this.#originBySurvivor.set(survivor, id);
     }
   }
 
-  #checkFirstState({ id, founders }: Origin, initialKeys: ReadonlySet<string>): void {
+  #checkInitialKeys({ id, founders }: Origin, initialKeys: ReadonlySet<string>): void {
     const survivors = founders.flatMap(({ incarnation }) => this.#survivors.get(incarnation) ?? []);
     const lastTerm = Math.max(...survivors.map(({ disk }) => disk.lastTerm));
-    const best = survivors
+    const mostUpToDate = survivors
       .filter(({ disk }) => disk.lastTerm === lastTerm)
       .reduce((a, b) => (b.disk.lastIndex > a.disk.lastIndex ? b : a));
     const acknowledged = survivors.flatMap((data) =>
       [...keysOn(data)].filter((key) => this.#acknowledged.has(key)),
     );
-    const lost = [...keysOn(best), ...acknowledged].filter((key) => !initialKeys.has(key));
+    const lost = [...keysOn(mostUpToDate), ...acknowledged].filter((key) => !initialKeys.has(key));
     requireInvariant(
       survivors.length === founders.length && lost.length === 0,
       "Acknowledged Writes Survive",
       () => `lineage ${id} began without ${lost.join(" ")}, which a survivor had`,
     );
-    if (this.#firstStates.has(id)) return;
-    this.#firstStates.set(id, initialKeys);
-    if (best.disk.lastIndex > best.disk.hardState.commitIndex) this.keptTails += 1;
-    if (survivors.some(({ disk }) => disk.lastIndex !== best.disk.lastIndex)) this.unequalLogs += 1;
+    if (this.#initialKeysByOrigin.has(id)) return;
+    this.#initialKeysByOrigin.set(id, initialKeys);
+    if (mostUpToDate.disk.lastIndex > mostUpToDate.disk.hardState.commitIndex) this.keptTails += 1;
+    if (survivors.some(({ disk }) => disk.lastIndex !== mostUpToDate.disk.lastIndex)) {
+      this.unequalLogs += 1;
+    }
   }
 }

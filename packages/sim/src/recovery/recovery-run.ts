@@ -11,10 +11,12 @@ import { FaultPhase } from "../machine/testbed.ts";
 
 const FAULTS_MS = 20_000;
 
-/** What happened in a run, so that a test can tell that it was not trivial. */
+/** Statistics of a run, so that a test can check that the intended situations occurred. */
 export interface RecoveryReport {
   readonly digest: string;
+  /** Recoveries that kept log entries beyond the known commit index. */
   readonly keptTails: number;
+  /** Recoveries in which the survivors' logs differed. */
   readonly unequalLogs: number;
   /**
    * Crashes injected just after a durable write. `killedCommands` counts commands killed while
@@ -32,9 +34,10 @@ export interface RecoveryReport {
 }
 
 /**
- * One seeded run: a cluster loses its majority under load, and careless operators recover it while
- * commands and survivors crash and links fail. In every third run, the lost members come back in the
- * middle of that. It must end with every host a voter again.
+ * One seeded run: a cluster loses its majority under load, and several uncoordinated operators run
+ * `quorate recover`. Meanwhile their commands are killed, surviving members crash, and links fail.
+ * In every third run, the lost members return during the recovery. In the end, every host must be a
+ * voter again.
  *
  * @throws InvariantViolation
  */
@@ -62,7 +65,7 @@ export async function simulateRecovery(
     const keys = [...checks.expectedKeys(originOf(leader))];
     await site.requireKeys(site.program([leader]), keys);
     const isOldLineage = !checks.isRecovered(originOf(leader));
-    await replaceOthers(site, leader);
+    await replaceStaleHosts(site, leader);
     const { keptTails, unequalLogs } = checks;
     return {
       digest: testbed.trace.digest(),
@@ -92,8 +95,8 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
     heals.push(site.cut(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
-  // Power loss is kept rare: each status poll then waits for those machines to time out, which
-  // leaves less time for other faults.
+  // Usually kill only the processes. A machine without power makes each status poll wait for a
+  // timeout, which leaves less time for other faults.
   const hasPower = random.chance(0.8);
   for (const host of lost) host.crash(hasPower);
   for (const heal of heals) heal();
@@ -197,10 +200,10 @@ async function finishRecovery(site: RecoverySite): Promise<SimNode> {
  * Wipes every host whose data is not from the leader's cluster. Each must then rejoin
  * automatically.
  */
-async function replaceOthers(site: RecoverySite, leader: SimNode): Promise<void> {
-  const others = site.hosts.filter((host) => originOf(host) !== originOf(leader));
-  for (const host of others) host.swapDisk();
-  for (const host of others) host.start();
+async function replaceStaleHosts(site: RecoverySite, leader: SimNode): Promise<void> {
+  const staleHosts = site.hosts.filter((host) => originOf(host) !== originOf(leader));
+  for (const host of staleHosts) host.swapDisk();
+  for (const host of staleHosts) host.start();
   await site.until("every host is a voter", () =>
     site
       .leaders()

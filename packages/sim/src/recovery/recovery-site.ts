@@ -17,7 +17,10 @@ const COMMAND_TIMEOUT_MS = 6000;
 
 type RecoveryCommand = SimCommand<"ok" | RecoveryError>;
 
-/** Hosts with `auto-join`, writers, and operators who run the real `quorate recover`. */
+/**
+ * The setup of a recovery simulation: hosts that run with `auto-join`, clients that write keys, and
+ * operators who run the real `quorate recover`.
+ */
 export class RecoverySite extends HostGroup {
   readonly checks: RecoveryChecks = new RecoveryChecks();
   isWriting = true;
@@ -82,7 +85,7 @@ export class RecoverySite extends HostGroup {
     });
   }
 
-  /** The hosts among these that lead, and their statuses. */
+  /** Returns each of `hosts` that considers itself leader, with its status. */
   leaders(hosts: readonly SimNode[] = this.hosts): { host: SimNode; status: NodeStatus }[] {
     return hosts.flatMap((host) => {
       const status = host.status();

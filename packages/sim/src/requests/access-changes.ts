@@ -33,9 +33,9 @@ export function drawAccessChanges(fields: FieldGenerator): AccessChange[] {
   const { random } = fields;
   const names = { user: drawUser(random), role: drawRole(random) };
   const setUp = ["addUser", "addRole", "grantPermission", "grantRole", "requireTls"] as const;
-  const first = random.chance(0.3) ? setUp : [];
-  const rest = drawList(random, 2, () => pickWeighted(random, CHANGE_WEIGHTS));
-  return [...first, ...rest].map((kind) => drawChange(fields, kind, names));
+  const setupKinds = random.chance(0.3) ? setUp : [];
+  const randomKinds = drawList(random, 2, () => pickWeighted(random, CHANGE_WEIGHTS));
+  return [...setupKinds, ...randomKinds].map((kind) => drawChange(fields, kind, names));
 }
 
 export function drawPrincipal(random: SeededRandom): Principal | null {

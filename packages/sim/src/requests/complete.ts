@@ -1,4 +1,7 @@
-/* Types that make the compiler reject a generator that leaves out a field or a variant. */
+/*
+ * Helpers for the random request generators. The types cause a compile error if a generator omits a
+ * field or a variant.
+ */
 import type { ClientRequest } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 
@@ -18,16 +21,19 @@ export type Complete<T> = T extends Uint8Array
 export type FieldsOf<T extends RequestType> = Complete<Omit<RequestOf<T>, "type" | "requestId">>;
 
 /** Picks a random member of a string union. The type requires a weight for each member. */
-export function pickWeighted<Word extends string>(
+export function pickWeighted<Variant extends string>(
   random: SeededRandom,
-  weights: Readonly<Record<Word, number>>,
-): Word {
-  const variants = Object.keys(weights) as Word[];
-  let left = random.unit() * variants.reduce((sum, variant) => sum + weights[variant], 0);
-  return variants.find((variant) => (left -= weights[variant]) < 0) ?? random.pick(variants);
+  weights: Readonly<Record<Variant, number>>,
+): Variant {
+  const variants = Object.keys(weights) as Variant[];
+  let remainingWeight =
+    random.unit() * variants.reduce((sum, variant) => sum + weights[variant], 0);
+  return (
+    variants.find((variant) => (remainingWeight -= weights[variant]) < 0) ?? random.pick(variants)
+  );
 }
 
-/** Up to `max` items. */
+/** Generates a list of random length, from 0 to `max`, by calling `draw` for each item. */
 export function drawList<Item>(random: SeededRandom, max: number, draw: () => Item): Item[] {
   return Array.from({ length: random.below(max + 1) }, draw);
 }

@@ -1,8 +1,8 @@
 /*
- * Every request that is not a store request: those about a connection, a node, the membership
- * or the application's state.
- * They can disrupt a cluster, so a workload gets them only if it asks for them. Their addresses are
- * in the reserved domain `.invalid`, so a node that receives one can connect to nothing.
+ * Random generators for the requests that do not concern the store: those about a connection, a
+ * node, the membership or the application's state. These can disrupt a cluster, so a workload must
+ * opt in to them. Generated addresses are in the reserved domain `.invalid`, so a node cannot
+ * connect to them.
  */
 import type { AimedFault, DiskFault, Gate, LinkFault, MembersChange } from "@quorate/wire";
 import type { FoundRequest, RecoverRequest, RecoveryPlan, RestorePlan } from "@quorate/wire";
@@ -14,7 +14,7 @@ import { drawList, pickWeighted } from "./complete.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 
 /**
- * Any newly declared request type is included here, so the compiler demands a generator for it in
+ * Defined by exclusion, so that a new request type fails to compile until it has a generator in
  * `CONTROL_REQUESTS` or `STORE_REQUESTS`.
  */
 export type ControlRequestType = Exclude<RequestType, StoreRequestType>;

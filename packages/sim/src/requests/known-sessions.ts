@@ -7,17 +7,17 @@ import type { SeededRandom } from "@quorate/wire/random";
  */
 export class KnownSessions {
   readonly #random: SeededRandom;
-  /** The last serial of each session. */
+  /** The last serial number used, by session id. */
   readonly #serials = new Map<number, number>();
   /**
-   * How many replies are left unacknowledged. The largest choice exceeds a session's limit on such
-   * replies.
+   * How many of a session's latest replies the generated requests leave unacknowledged. Sometimes
+   * this deliberately exceeds the number that a session retains.
    */
-  readonly #lag: number;
+  readonly #ackLag: number;
 
   constructor(random: SeededRandom) {
     this.#random = random;
-    this.#lag = random.pick([0, 3, 10, 100]);
+    this.#ackLag = random.pick([0, 3, 10, 100]);
   }
 
   add(sessionId: number): void {
@@ -44,6 +44,6 @@ export class KnownSessions {
       return { sessionId, serial: random.below(last + 2), ackedBelow: random.below(3) };
     }
     if (this.#serials.has(sessionId)) this.#serials.set(sessionId, last + 1);
-    return { sessionId, serial: last + 1, ackedBelow: Math.max(1, last + 1 - this.#lag) };
+    return { sessionId, serial: last + 1, ackedBelow: Math.max(1, last + 1 - this.#ackLag) };
   }
 }

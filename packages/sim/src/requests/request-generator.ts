@@ -30,8 +30,9 @@ const CONTROL_TYPES = Object.keys(CONTROL_REQUESTS) as ControlRequestType[];
 const RETRIED_MAX = 16;
 
 /**
- * Generates every client request, with every option. The same random source, store and replies give
- * the same requests. All can be encoded, most are valid, and some are just beyond a limit.
+ * Generates random client requests, covering every request type and option. The output is
+ * deterministic, given the same random source, store and replies. All requests can be encoded, most
+ * are valid, and some just exceed a limit.
  */
 export class RequestGenerator {
   readonly #random: SeededRandom;
@@ -82,7 +83,10 @@ export class RequestGenerator {
     return this.#request(type, CONTROL_REQUESTS[type](this.#random));
   }
 
-  /** A sender: the admin, nobody, or one of the users that the requests add and delete. */
+  /**
+   * A random sender: the admin, null (unauthenticated), or one of the users that generated requests
+   * add and delete.
+   */
   principal(): Principal | null {
     return drawPrincipal(this.#random);
   }
@@ -93,7 +97,11 @@ export class RequestGenerator {
   }
 
   #request<T extends RequestType>(type: T, fields: object): RequestOf<T> {
-    const present = Object.entries(fields).filter(([, value]) => value !== undefined);
-    return { type, requestId: ++this.#requestId, ...Object.fromEntries(present) } as RequestOf<T>;
+    const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
+    return {
+      type,
+      requestId: ++this.#requestId,
+      ...Object.fromEntries(definedFields),
+    } as RequestOf<T>;
   }
 }

@@ -31,15 +31,21 @@ export const NODE_LIMITS: RequestLimits = {
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ZERO = Uint8Array.of(0);
-/** etcd's front end translates negative revisions and operands to this number. */
-const NEVER = Number.MAX_SAFE_INTEGER;
-/** Few, so that clients use each other's leases. etcd's clients can choose negative ids. */
+/**
+ * A revision that no store reaches. The etcd front end translates negative revisions and operands
+ * to it.
+ */
+const UNREACHABLE_REVISION = Number.MAX_SAFE_INTEGER;
+/**
+ * Lease ids, in hexadecimal. There are only a few, so that clients use each other's leases. The
+ * last is -1 as an int64, because etcd clients can choose negative ids.
+ */
 const LEASES: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
 /**
- * Value sizes at which the store or the log behaves differently, or that were the limit at an
- * earlier store level (data format version).
+ * Boundary sizes for values: thresholds at which the store or the log changes behaviour, and the
+ * size limits of older data formats.
  */
-const VALUE_STEPS_BYTES = [300, 1024, 16 * 1024, 64 * 1024, 1024 * 1024];
+const VALUE_BOUNDARY_BYTES = [300, 1024, 16 * 1024, 64 * 1024, 1024 * 1024];
 
 const toBytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 
@@ -63,19 +69,19 @@ export class FieldGenerator {
   /** Usually `key-N`, which the simulator's other clients also use. Rarely an invalid key. */
   key(): Uint8Array {
     const { random, limits } = this;
-    const usual = `key-${random.below(this.#keyCount)}`;
-    if (!random.chance(this.#edgeShare)) return toBytes(usual);
+    const ordinaryKey = `key-${random.below(this.#keyCount)}`;
+    if (!random.chance(this.#edgeShare)) return toBytes(ordinaryKey);
     if (random.chance(0.1)) return toBytes("k".repeat(random.pick([0, limits.keyBytes + 1])));
-    const longest = [usual.padEnd(limits.keyBytes, "\0"), "\u00FF".repeat(limits.keyBytes)];
-    return toBytes(random.pick(["\0", "\u00FF", "key-", `${usual}\0`, ...longest]));
+    const longest = [ordinaryKey.padEnd(limits.keyBytes, "\0"), "\u00FF".repeat(limits.keyBytes)];
+    return toBytes(random.pick(["\0", "\u00FF", "key-", `${ordinaryKey}\0`, ...longest]));
   }
 
   value(): Uint8Array {
     const { random, limits } = this;
     if (!random.chance(this.#edgeShare)) return toBytes(`v${random.below(1_000_000)}`);
     if (random.chance(0.5)) return NO_BYTES;
-    const steps = VALUE_STEPS_BYTES.filter((step) => step < limits.valueBytes);
-    const sizeBytes = random.pick([...steps, limits.valueBytes]) + random.below(2);
+    const boundaries = VALUE_BOUNDARY_BYTES.filter((step) => step < limits.valueBytes);
+    const sizeBytes = random.pick([...boundaries, limits.valueBytes]) + random.below(2);
     return new Uint8Array(sizeBytes).fill(random.below(256));
   }
 
@@ -102,7 +108,7 @@ export class FieldGenerator {
   revision(): number {
     const { random } = this;
     const { revision, compactRevision } = this.store;
-    if (random.chance(0.02)) return random.pick([0, NEVER]);
+    if (random.chance(0.02)) return random.pick([0, UNREACHABLE_REVISION]);
     const first = Math.max(1, compactRevision);
     if (first < revision && random.chance(0.5)) return random.between(first, revision);
     const edges = [first - 1, first, first + 1, revision - 1, revision, revision, revision + 1];

@@ -1,4 +1,4 @@
-/* The requests that read or change the replicated state. Workloads are made of these. */
+/* Random generators for the requests that read or change the replicated state. */
 import type { ReadConsistency } from "@quorate/wire";
 import { drawAccessChanges } from "./access-changes.ts";
 import type { FieldsOf, RequestType } from "./complete.ts";
@@ -16,7 +16,10 @@ export type StoreRequestType = Extract<
   | ("OpenSession" | "KeepSession" | "CloseSession" | "ChangeAccess" | "ReadAccess")
 >;
 
-/** How often each request is sent. Each generator varies these weights. */
+/**
+ * The relative frequency of each request type. Each `RequestGenerator` scales these by random
+ * factors.
+ */
 export const STORE_WEIGHTS: Readonly<Record<StoreRequestType, number>> = {
   Get: 3,
   Range: 6,

@@ -12,8 +12,9 @@ import { NO_BYTES } from "./request-parts.ts";
 const ATTEMPTS_MAX = 8;
 
 /**
- * Draws a transaction. Its steps are independent, so they overlap in every way that validation
- * allows: one key may be deleted, put, read and deleted again in one revision.
+ * Generates a random transaction. Its operations are chosen independently, so they can overlap in
+ * any way that validation allows: one key may be deleted, put, read and deleted again in one
+ * revision.
  */
 export function drawTransaction(fields: FieldGenerator): Transaction {
   const { random } = fields;
@@ -41,10 +42,15 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
     const drawn = drawOperation(fields, 1);
     return random.chance(0.8) ? { ...drawn, ...oneKey } : drawn;
   };
-  const count: Operation = { kind: "range", ...fields.selection(), ...oneKey, countOnly: true };
+  const countQuery: Operation = {
+    kind: "range",
+    ...fields.selection(),
+    ...oneKey,
+    countOnly: true,
+  };
   const branch = (): Operation[] => {
     if (random.chance(0.7)) return [step()];
-    return random.pick([[], [count, step()], [step(), step()]]);
+    return random.pick([[], [countQuery, step()], [step(), step()]]);
   };
   return { compare, success: branch(), failure: branch() };
 }
@@ -63,12 +69,17 @@ function drawGuardedWrite(fields: FieldGenerator): Transaction | null {
   );
 }
 
-/** Draws steps that all use one key. With many keys, independent steps would rarely overlap. */
+/**
+ * Generates a transaction whose operations all use one key. With many keys, independently chosen
+ * operations would rarely overlap.
+ */
 function drawOnOneKey(fields: FieldGenerator): Transaction {
   const { random } = fields;
   const key = fields.key();
-  const others = Array.from({ length: random.between(1, 4) }, () => drawOperation(fields, 1));
-  const success = random.shuffle([drawPut(fields), ...others]).map((step): Operation => {
+  const extraOperations = Array.from({ length: random.between(1, 4) }, () =>
+    drawOperation(fields, 1),
+  );
+  const success = random.shuffle([drawPut(fields), ...extraOperations]).map((step): Operation => {
     const keyedStep = { ...step, key };
     return random.chance(0.3)
       ? { kind: "txn", compare: [], success: [keyedStep], failure: [] }
@@ -86,6 +97,7 @@ function drawNested(fields: FieldGenerator, depth: number): Transaction {
   };
 }
 
+/** A transaction with the maximum number of operations, or one too many. */
 function drawWidest(fields: FieldGenerator): Transaction {
   const length = fields.limits.operations + fields.random.below(2);
   const keys = fields.random.shuffle(Array.from({ length }, (_, at) => `key-${at}`));
@@ -133,7 +145,10 @@ function drawPut(fields: FieldGenerator): PutOperation {
   };
 }
 
-/** The operand is usually what the key has now, so that conditions often hold. */
+/**
+ * Generates a comparison. Its operand is usually taken from the key's current record, so that it
+ * often holds.
+ */
 function drawCompare(fields: FieldGenerator): Compare {
   const { random } = fields;
   const range = random.chance(0.3) ? fields.range() : { key: fields.key(), rangeEnd: NO_BYTES };

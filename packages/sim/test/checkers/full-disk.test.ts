@@ -2,8 +2,8 @@ import { test } from "node:test";
 import type { EntryKind, LogEntry } from "@quorate/wire";
 import type { RaftView } from "@quorate/node/internal/raft/index";
 import { FullDiskChecker } from "../../src/checkers/full-disk.ts";
-import { assertViolates } from "../../../node/test/sim/checkers/violates.ts";
-import { viewOf } from "../../../node/test/sim/checkers/view-of.ts";
+import { assertViolates } from "../../../node/test/model/checkers/violates.ts";
+import { viewOf } from "../../../node/test/model/checkers/view-of.ts";
 
 function coreWith(parts: Partial<RaftView>, ...kinds: readonly EntryKind[]) {
   const log = kinds.map((kind, offset): LogEntry => ({

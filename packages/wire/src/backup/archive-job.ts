@@ -55,14 +55,14 @@ export interface ArchiveProblem {
   readonly what: string;
   /** The full backup's log index, or the index of the last entry replayed before the bad segment. */
   readonly index: LogIndex;
-  /** Nothing was lost from the archive: the archiver never got these entries. */
+  /** True if these entries were never archived, as opposed to lost or damaged afterwards. */
   readonly isGap?: boolean;
 }
 
 /**
- * The latest point that the archive has recorded after a backup. A restored cluster must start
- * above this revision, and supersede these lineages (cluster histories, each begun by an init,
- * restore or recovery).
+ * How far the cluster got after the backup being restored, according to the archive. The restored
+ * cluster must start above `revision`, and supersede the lineages in `origins`. A lineage is one
+ * history of a cluster, begun by an init, restore or recovery.
  */
 export interface LaterLineage extends ArchivePoint {
   /** The ids of the lineages that came after the backup's own, newest first. */
@@ -79,7 +79,10 @@ export interface RestoredArchive {
    * leader timestamps.
    */
   readonly isApproximate: boolean;
-  /** The parts that the restore had to skip. Each also describes the effect on the restored state. */
+  /**
+   * The missing or damaged objects that the restore skipped, each with its effect on the restored
+   * state.
+   */
   readonly bypassed: readonly ArchiveProblem[];
   readonly later: LaterLineage;
 }
@@ -95,7 +98,10 @@ export type ArchiveRefusal =
       readonly histories: readonly { readonly folder: string; readonly span: ArchiveSpan | null }[];
     }
   | {
-      /** A change with a timestamp after the requested time precedes one with a timestamp before it. */
+      /**
+       * The clock went backwards across the requested time, so that time matches several points in
+       * the log.
+       */
       readonly kind: "clockWentBack";
       readonly folder: string;
       /**

@@ -1,11 +1,12 @@
 /*
- * The objects of an archive (since 0.3; docs/reference/backup-file.md), below its target:
+ * The names of the objects in a backup archive (since 0.3; docs/reference/backup-file.md):
  *
- *   CLUSTER/LINEAGE/head                            how far the lineage is archived
- *   CLUSTER/LINEAGE/full/INDEX-REVISION-TIME.snap   a backup
- *   CLUSTER/LINEAGE/log/GROUP/FIRST-INDEX-REVISION-TIME.seg   the entries from FIRST to INDEX
+ * - `CLUSTER/LINEAGE/head`: how far the lineage is archived.
+ * - `CLUSTER/LINEAGE/full/INDEX-REVISION-TIME.snap`: a full backup.
+ * - `CLUSTER/LINEAGE/log/GROUP/FIRST-INDEX-REVISION-TIME.seg`: log entries FIRST to INDEX.
  *
- * Numbers have 16 digits, so names sort by index. GROUP is the FIRST of the group's first segment.
+ * A lineage is one history of a cluster. GROUP is a folder of log segments, named after the first
+ * log index in it. Numbers have 16 digits, so names sort by index.
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 
@@ -16,7 +17,7 @@ export const GROUP_SEGMENTS = 1000;
 export interface ArchivePosition {
   /** The last log entry that the object includes. */
   readonly index: LogIndex;
-  /** Exact for a full backup. Otherwise at least the store's revision after that entry. */
+  /** The store's revision after that entry: exact for a full backup, and otherwise an upper bound. */
   readonly revision: number;
   /** A node's wall clock after it had applied that entry, in whole ms since 1970. */
   readonly timeMs: number;

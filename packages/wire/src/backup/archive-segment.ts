@@ -1,12 +1,12 @@
 /*
- * A segment of an archive (since 0.3). Integers are big-endian.
+ * The format of a log segment in a backup archive (since 0.3). Integers are big-endian.
  *
- *   preamble  "QrteSegm" | u32 format version | u32 length of the header
- *   header    JSON in UTF-8: a SegmentHeader
- *   entries   consecutive log entries, encoded as between peers
- *   trailer   SHA-256 of all bytes before it
+ * - Preamble: "QrteSegm" | u32 format version | u32 length of the header.
+ * - Header: a SegmentHeader, as JSON in UTF-8.
+ * - Entries: consecutive log entries, encoded as in the peer protocol.
+ * - Trailer: the SHA-256 of all bytes before it.
  *
- * A lineage's head is a segment without entries.
+ * The `head` object, which records the archiver's progress, has the same format but no entries.
  */
 import { createHash } from "node:crypto";
 import { decodeEntries, encodeEntries } from "../protocol/codec/entries.ts";
@@ -35,16 +35,16 @@ const HEADER = t.map("segment header", {
   /** The ids of the earlier lineages that this one replaced through restores, newest first. */
   replaces: t.list(t.identifier),
   index: t.integer,
-  /** Of the entry at `index`. */
+  /** The term of the entry at `index`. */
   term: t.integer,
   revision: t.integer,
   timeMs: t.integer,
   /**
-   * The last index of the segments that were stored before this object, or 0. It distinguishes
-   * entries that were never archived from segments that were lost.
+   * The last log index that was archived before this object, or 0. It distinguishes entries that
+   * were never archived from segments that were lost.
    */
   previousIndex: t.integer,
-  // These two are absent if the archiver or the nodes ran 0.3.0.
+  // `groupStamps` and `isLeaderTime` are absent if the archiver or the nodes ran version 0.3.0.
   /**
    * In a segment: the range of command timestamps in its group (folder of segments), from the
    * group's first entry up to `index`.

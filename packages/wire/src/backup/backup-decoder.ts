@@ -7,7 +7,7 @@ import type { BackupSummary } from "./backup-format.ts";
 import {
   END_MAGIC,
   FORMAT_VERSION,
-  HASH_AT,
+  HASH_OFFSET,
   HEADER_MAX_BYTES,
   MAGIC,
   PADDING_MAX_BYTES,
@@ -25,8 +25,8 @@ export class BackupDecoder {
   readonly #onContent: (chunk: Uint8Array) => void;
   readonly #hash = createHash("sha256");
   /**
-   * The incomplete preamble and header. After those, the latest bytes, which may turn out to be
-   * padding or the trailer.
+   * Bytes that cannot be processed yet. At first these are the incomplete preamble and header.
+   * Later they are the last bytes received, which may turn out to be padding or the trailer.
    */
   #buffered: Buffer = Buffer.alloc(0);
   #header: BackupHeader | null = null;
@@ -78,15 +78,19 @@ export class BackupDecoder {
     }
     const contentBytes = Number(trailer.readBigUInt64BE(END_MAGIC.length));
     const tail = this.#buffered.subarray(0, -TRAILER_BYTES);
-    const restBytes = contentBytes - this.#contentBytes;
-    const padding = tail.subarray(restBytes);
-    const isPadding = paddingFor(this.#sizeBytes) === 0 && padding.every((byte) => byte === 0);
-    if (restBytes < 0 || restBytes > tail.length || (padding.length > 0 && !isPadding)) {
+    const remainingContentBytes = contentBytes - this.#contentBytes;
+    const padding = tail.subarray(remainingContentBytes);
+    const isValidPadding = paddingFor(this.#sizeBytes) === 0 && padding.every((byte) => byte === 0);
+    if (
+      remainingContentBytes < 0 ||
+      remainingContentBytes > tail.length ||
+      (padding.length > 0 && !isValidPadding)
+    ) {
       throw damaged("its size differs from the size in its trailer");
     }
-    this.#emitContent(tail.subarray(0, restBytes));
-    const hash = this.#hash.update(padding).update(trailer.subarray(0, HASH_AT)).digest();
-    if (!hash.equals(trailer.subarray(HASH_AT))) throw damaged("its SHA-256 does not match");
+    this.#emitContent(tail.subarray(0, remainingContentBytes));
+    const hash = this.#hash.update(padding).update(trailer.subarray(0, HASH_OFFSET)).digest();
+    if (!hash.equals(trailer.subarray(HASH_OFFSET))) throw damaged("its SHA-256 does not match");
     return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#sizeBytes };
   }
 

@@ -4,7 +4,7 @@ import type { BackupSummary } from "./backup-format.ts";
 import {
   END_MAGIC,
   FORMAT_VERSION,
-  HASH_AT,
+  HASH_OFFSET,
   MAGIC,
   PREAMBLE_BYTES,
   TRAILER_BYTES,
@@ -29,7 +29,7 @@ export class BackupEncoder {
     this.#hash.update(this.start);
   }
 
-  /** Accounts for the next chunk of the content, which the caller writes unchanged. */
+  /** Adds the next content chunk to the hash and the length. The caller writes the chunk itself. */
   add(chunk: Uint8Array): void {
     this.#hash.update(chunk);
     this.#contentBytes += chunk.length;
@@ -40,8 +40,8 @@ export class BackupEncoder {
     const trailer = Buffer.alloc(TRAILER_BYTES);
     trailer.set(END_MAGIC);
     trailer.writeBigUInt64BE(BigInt(contentBytes), END_MAGIC.length);
-    const hash = this.#hash.update(trailer.subarray(0, HASH_AT)).digest();
-    trailer.set(hash, HASH_AT);
+    const hash = this.#hash.update(trailer.subarray(0, HASH_OFFSET)).digest();
+    trailer.set(hash, HASH_OFFSET);
     const sizeBytes = this.start.length + contentBytes + TRAILER_BYTES;
     const id = hash.toString("hex");
     return { trailer, summary: { id, header: this.#header, contentBytes, sizeBytes } };

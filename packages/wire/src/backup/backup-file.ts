@@ -10,7 +10,10 @@ import type { BackupSummary } from "./backup-format.ts";
 import { syncFolderAsync } from "../files/index.ts";
 
 const READ_BYTES = 1024 * 1024;
-/** One large sync at the end would stall the log of a node that shares the disk. */
+/**
+ * Sync after this many bytes. One large sync at the end would stall the log writes of a node on the
+ * same disk.
+ */
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
 export interface ReadBackupOptions {

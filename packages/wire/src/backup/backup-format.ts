@@ -18,12 +18,12 @@ export const PREAMBLE_BYTES = 16;
 export const HEADER_MAX_BYTES: number = 64 * 1024;
 export const TRAILER_BYTES = 48;
 /** Offset of the hash in the trailer. */
-export const HASH_AT = 16;
+export const HASH_OFFSET = 16;
 export const PADDING_MAX_BYTES = 511;
 
 /**
- * The padding that a backup of this size needs for `etcdctl snapshot save`, which accepts only whole
- * sectors followed by a SHA-256.
+ * The number of padding bytes for a backup of this size. `etcdctl snapshot save` accepts only a
+ * size that is a multiple of 512, plus 32 bytes for a SHA-256.
  */
 export function paddingFor(sizeBytes: number): number {
   return (32 - sizeBytes) & PADDING_MAX_BYTES;

@@ -33,8 +33,9 @@ const HEADER = t.map("backup header", {
   /** If set, only nodes with a TLS certificate can restore this backup. */
   requiresTls: t.laxFlag,
   /**
-   * Set in the backup that a recovery takes from a surviving node, which may be far behind. Changes
-   * to users after this time may be missing.
+   * Users and permissions are known to be current only up to this time. Set when the backup is
+   * taken from a surviving node during recovery from quorum loss, because that node may be far
+   * behind.
    */
   accessKnownUntilMs: t.optional(t.integer),
 });

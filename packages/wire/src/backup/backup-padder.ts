@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { HASH_AT, paddingFor, TRAILER_BYTES } from "./backup-format.ts";
+import { HASH_OFFSET, paddingFor, TRAILER_BYTES } from "./backup-format.ts";
 
 /**
  * Pads a streamed backup to the size that `etcdctl snapshot save` accepts. The input must be
@@ -14,17 +14,17 @@ export class BackupPadder {
   /** Takes the next chunk, and returns the bytes to forward, which may be empty. */
   pass(chunk: Uint8Array): Uint8Array {
     const bytes = Buffer.concat([this.#buffered, chunk]);
-    const passed = bytes.subarray(0, Math.max(0, bytes.length - TRAILER_BYTES));
-    this.#buffered = bytes.subarray(passed.length);
+    const forwarded = bytes.subarray(0, Math.max(0, bytes.length - TRAILER_BYTES));
+    this.#buffered = bytes.subarray(forwarded.length);
     this.#sizeBytes += chunk.length;
-    this.#hash.update(passed);
-    return passed;
+    this.#hash.update(forwarded);
+    return forwarded;
   }
 
   /** Returns the last bytes: the padding, and the trailer with a hash that covers it. */
   finish(): Uint8Array {
     const padding = Buffer.alloc(paddingFor(this.#sizeBytes));
-    const hashed = Buffer.concat([padding, this.#buffered.subarray(0, HASH_AT)]);
-    return Buffer.concat([hashed, this.#hash.update(hashed).digest()]);
+    const bytesBeforeHash = Buffer.concat([padding, this.#buffered.subarray(0, HASH_OFFSET)]);
+    return Buffer.concat([bytesBeforeHash, this.#hash.update(bytesBeforeHash).digest()]);
   }
 }

@@ -1,6 +1,9 @@
 import { MAGIC } from "./backup-format.ts";
 
-/** The binary files that people confuse with a backup or an export. */
+/**
+ * Recognizable binary file types, used to explain the error when a user passes the wrong kind of
+ * file.
+ */
 export type FileKind = "backup" | "gzip" | "zstd" | "etcdSnapshot";
 
 const SIGNATURES: readonly (readonly [kind: FileKind, hex: string, offset: number])[] = [

@@ -7,7 +7,10 @@ import { Code, EtcdError } from "./status.ts";
 export interface CallOptions {
   /** For the whole call, including the time to connect. It is also sent to the server as a deadline. */
   readonly timeoutMs?: number;
-  /** The timeout restarts whenever part of a response is read, and the server gets no deadline. */
+  /**
+   * If true, the timeout restarts whenever part of a response is read, and the server gets no
+   * deadline.
+   */
   readonly isIdleTimeout?: boolean;
   readonly signal?: AbortSignal;
   /** More headers, such as `{ hasleader: "true" }`. */
@@ -32,7 +35,7 @@ export class ClientCall<Request, Response> {
   /** The server's status, or why the call was given up. Null while it is open. */
   #status: EtcdError | "ok" | null = null;
 
-  /** Use `client.stream`. */
+  /** Do not construct directly: use `EtcdClient.stream`. */
   constructor(
     session: ClientHttp2Session,
     method: Method<Request, Response, MethodKind>,
@@ -133,9 +136,9 @@ export class ClientCall<Request, Response> {
       parts.push(value);
       size += value.length;
     }
-    const all = parts.length === 1 ? this.#unread : Buffer.concat(parts);
-    this.#unread = all.subarray(byteCount);
-    return all.subarray(0, byteCount);
+    const buffered = parts.length === 1 ? this.#unread : Buffer.concat(parts);
+    this.#unread = buffered.subarray(byteCount);
+    return buffered.subarray(0, byteCount);
   }
 
   #readStatus(headers: IncomingHttpHeaders, httpStatus = 200): void {
@@ -157,15 +160,15 @@ export class ClientCall<Request, Response> {
   }
 
   #fail(code: number, text: string, cause?: unknown): EtcdError {
-    const Kind = this.#stream.pending ? NotSentError : EtcdError;
-    const error = new Kind(code, text, { cause });
+    const ErrorClass = this.#stream.pending ? NotSentError : EtcdError;
+    const error = new ErrorClass(code, text, { cause });
     if (!(this.#status instanceof EtcdError)) this.#status = error;
     this.#reset.abort();
     return error;
   }
 }
 
-/** gRPC's status texts are percent-encoded. An invalid one is still worth showing. */
+/** Decodes a percent-encoded gRPC status message. If the encoding is invalid, returns the raw text. */
 function decodeText(text: string | string[]): string {
   try {
     return decodeURIComponent(String(text));

@@ -15,7 +15,7 @@ export interface EtcdClientOptions {
     readonly cert?: string | undefined;
     readonly key?: string | undefined;
   };
-  /** From `Authenticate`. */
+  /** An auth token, as returned by etcd's `Authenticate` call. */
   readonly token?: string;
   /** A larger response fails with `resourceExhausted` before it is buffered. Default: 256 MiB. */
   readonly responseMaxBytes?: number;
@@ -23,7 +23,10 @@ export interface EtcdClientOptions {
 
 const RESPONSE_MAX_BYTES = 256 * 1024 * 1024;
 const CALL_TIMEOUT_MS = 30_000;
-/** With HTTP/2's default of 64 KiB, a large response would take a round trip for each part. */
+/**
+ * The HTTP/2 flow-control window. With the default of 64 KiB, a large response would need a round
+ * trip per 64 KiB.
+ */
 const WINDOW_BYTES = 1024 * 1024;
 
 /**
@@ -36,7 +39,10 @@ export class EtcdClient {
   /** Sent with every later call. */
   token: string | null;
   readonly #options: EtcdClientOptions;
-  /** More than one while a server that is shutting down finishes its calls. */
+  /**
+   * The open HTTP/2 sessions. An old one can remain beside the current one while its server shuts
+   * down and finishes its calls.
+   */
   readonly #sessions = new Set<ClientHttp2Session>();
   #current: ClientHttp2Session | null = null;
 
@@ -57,7 +63,7 @@ export class EtcdClient {
     const call = this.stream(name, { timeoutMs: CALL_TIMEOUT_MS, ...options });
     call.end(request);
     const response = await call.next();
-    // The status follows the response.
+    // Read once more, because the gRPC status arrives after the response and may be an error.
     if (response !== null && (await call.next()) === null) return response;
     call.cancel();
     throw new EtcdError(Code.internal, `${name} did not return exactly one response`);
@@ -97,7 +103,7 @@ export class EtcdClient {
     if (current !== null && !current.closed && !current.destroyed) return current;
     const settings = { initialWindowSize: WINDOW_BYTES };
     const session = connect(this.url, { ...this.#options.tls, settings, maxSessionMemory: 1024 });
-    // Each open call gets the error too.
+    // Ignored here, because each open call also receives the error and reports it.
     session.on("error", () => undefined);
     session.once("connect", () => {
       if (!session.destroyed) session.setLocalWindowSize(4 * WINDOW_BYTES);

@@ -24,6 +24,7 @@ export const WireType = {
 
 /** A cursor in an encoded message. Its methods throw an `Error` for malformed bytes. */
 export class FieldReader {
+  /** The offset of the next byte to read. */
   at = 0;
   /** The end of the innermost message. */
   end: number;
@@ -40,17 +41,20 @@ export class FieldReader {
     this.end = bytes.length;
   }
 
-  /** Reads a tag of `type`. Returns its field, or undefined for an unknown one. */
+  /**
+   * Reads the next tag, and returns the field of the message `type` that it names, or undefined if
+   * that field is unknown.
+   */
   field<Field extends WireField>(type: WireMessage<Field>): Field | undefined {
     const tag = this.int32();
     const id = (tag >>> 3) | (this.#high << 29);
     const field = type.fieldsById[id];
     this.wireType = tag & 7;
-    if (field?.wireType !== this.wireType) this.#checkUnusual(type.name, field, id, tag);
+    if (field?.wireType !== this.wireType) this.#checkUnexpectedTag(type.name, field, id, tag);
     return field;
   }
 
-  #checkUnusual(type: string, field: WireField | undefined, id: number, tag: number): void {
+  #checkUnexpectedTag(type: string, field: WireField | undefined, id: number, tag: number): void {
     const { wireType } = this;
     if (wireType === WireType.groupEnd) {
       throw new Error(`proto: ${type}: wiretype end group for non-group`);
@@ -142,7 +146,7 @@ export class FieldReader {
     return `${(this.#high >>> 0).toString(16)}${low.toString(16).padStart(8, "0")}`;
   }
 
-  /** A view of the input. */
+  /** Reads a length-delimited value. The result shares memory with the input. */
   bytes(): Buffer {
     const end = this.delimitedEnd();
     const start = this.at;

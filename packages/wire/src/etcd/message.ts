@@ -4,7 +4,10 @@ import { FieldReader, type WireField, WireType } from "./field-reader.ts";
 /** A 64-bit id in hexadecimal, the format of etcdctl and of `LeaseId`. Null represents the id 0. */
 export type HexId = string | null;
 
-/** Any signed 64-bit integer. It is a bigint only beyond the safe integers, so equal ids are identical. */
+/**
+ * A signed 64-bit integer: a number if it is a safe integer, and otherwise a bigint. Each id thus
+ * has one representation, and can be compared with `===`.
+ */
 export type WatchId = number | bigint;
 
 /**
@@ -20,7 +23,10 @@ export interface EnumType {
 
 export type ValueType = ScalarType | EnumType | Message<unknown>;
 
-/** A function refers to a message that is defined later. */
+/**
+ * A field's declared type. The function form is a lazy reference to a message that is defined
+ * later.
+ */
 type DeclaredType = ValueType | (() => Message<unknown>) | { readonly repeated: ValueType };
 
 /**
@@ -96,14 +102,15 @@ const ZERO: Readonly<Record<ScalarType, unknown>> = {
   watchId: 0,
 };
 
-// A nested transaction takes two levels, so the default of 100 is too low for one that is legal.
-// The JSON gateway admits 512 levels, and a reply is only a few deeper than its request.
+// Maximum protobuf nesting depth. Each nested transaction adds two levels, so protobufjs's default
+// of 100 would reject valid transactions. The JSON gateway accepts 512 levels, and a reply is only
+// a few levels deeper than its request.
 const DEPTH_MAX = 520;
 protobuf.util.recursionLimit = DEPTH_MAX;
 
 /*
- * The generated encoders call these overrides, which write ids directly. That saves converting each
- * message before encoding it.
+ * Overrides the methods that protobufjs's generated encoders call, so that they accept a HexId or
+ * WatchId as it is. This avoids converting each message before encoding it.
  */
 class Writer extends protobuf.BufferWriter {
   override uint64(id: string): protobuf.Writer {
@@ -192,10 +199,10 @@ export class Message<T> {
    * If a field occurs more than once, the last scalar or `oneof` member wins, lists are appended
    * to, and nested messages are merged.
    */
-  #read(reader: FieldReader, earlier: unknown, depth: number): unknown {
+  #read(reader: FieldReader, mergeTarget: unknown, depth: number): unknown {
     if (depth > DEPTH_MAX) throw new Error("the message is nested too deeply");
-    const message = (earlier ?? this.#create()) as Record<string, unknown>;
-    let member: Field | null = null;
+    const message = (mergeTarget ?? this.#create()) as Record<string, unknown>;
+    let lastOneOfField: Field | null = null;
     while (reader.at < reader.end) {
       const field = reader.field(this);
       if (field === undefined) {
@@ -205,8 +212,8 @@ export class Message<T> {
         Message.#readItems(reader, field, message[field.name] as unknown[], depth);
       } else {
         if (field.isInOneOf) {
-          if (member !== null) message[member.name] = zeroValue(member);
-          member = field;
+          if (lastOneOfField !== null) message[lastOneOfField.name] = zeroValue(lastOneOfField);
+          lastOneOfField = field;
         }
         const { name, type } = field;
         message[name] =
@@ -227,14 +234,14 @@ export class Message<T> {
   static #readValue(
     reader: FieldReader,
     type: ValueType,
-    earlier: unknown,
+    mergeTarget: unknown,
     depth: number,
   ): unknown {
     if (typeof type === "string") return readScalar(reader, type);
     if (!(type instanceof Message)) return reader.int32();
     const outerEnd = reader.end;
     reader.end = reader.delimitedEnd();
-    const message = type.#read(reader, earlier, depth + 1);
+    const message = type.#read(reader, mergeTarget, depth + 1);
     reader.end = outerEnd;
     return message;
   }

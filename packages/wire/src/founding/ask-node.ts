@@ -91,7 +91,7 @@ export async function askNode<Q extends NodeRequest>(
   timer.cancel();
   connection.close();
   if (reply instanceof ConnectionError) return reply;
-  // The handler lets only this request's replies through.
+  // The cast is safe, because `onMessage` accepts only this request's reply types and `ErrorReply`.
   return { hello, reply: reply as unknown as ReplyTo<Q["type"]> };
 }
 

@@ -10,19 +10,20 @@ import type { InitFailure } from "./init-plan.ts";
 import { describeFailure, pause } from "./init-steps.ts";
 
 /**
- * Each chunk uses a new connection. This size amortizes that cost without blocking the node's event
- * loop.
+ * The upload's chunk size: large enough to amortize opening a new connection per chunk, and small
+ * enough not to block the node's event loop.
  */
 const CHUNK_BYTES = 1024 * 1024;
-/** Lets a chunk reach each of three nodes over a link of 1 Mbit/s. */
+/** Long enough to send one chunk to each of three nodes over a shared link of 1 Mbit/s. */
 const CHUNK_TIMEOUT_MS = 30_000;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /**
-   * For a backup built from an archive: how far the cluster got after it. Kept outside the file,
-   * whose id must not change as the archive grows.
+   * For a backup built from an archive: the latest revision and cluster histories that the archive
+   * recorded after the backup's state. This is not stored in the backup file, because the file's
+   * hash is its id and must not change as the archive grows.
    */
   readonly later?: LaterLineage;
   /**
@@ -45,6 +46,10 @@ export interface UploadProgress extends Omit<UploadReply, "type" | "requestId"> 
 export interface UploadOptions {
   readonly caller: NodeCaller;
   readonly backup: UploadSource;
+  /**
+   * The number of this attempt to create the cluster, which distinguishes it from competing
+   * attempts.
+   */
   readonly ballot: number;
   /** Called after each reply. The upload ends if it returns false. */
   readonly onReply: (progress: UploadProgress) => boolean;
@@ -79,13 +84,15 @@ export async function uploadToAll(
   if (why.length > 0) {
     return { code: "unreachable", what: "the backup did not reach every node", why };
   }
-  const prepared = outcomes.filter((outcome) => typeof outcome !== "string");
-  const [stateHash = "", ...others] = new Set(prepared.map((one) => one.stateHash ?? ""));
-  if (others.length === 0) return stateHash;
+  const finishedUploads = outcomes.filter((outcome) => typeof outcome !== "string");
+  const [stateHash = "", ...differingHashes] = new Set(
+    finishedUploads.map((one) => one.stateHash ?? ""),
+  );
+  if (differingHashes.length === 0) return stateHash;
   throw new InitError({
     code: "unusable",
     what: "the nodes derived different states from the backup, so no cluster was created",
-    why: prepared.map((one) => `${one.node} has the state hash ${one.stateHash}`),
+    why: finishedUploads.map((one) => `${one.node} has the state hash ${one.stateHash}`),
   });
 }
 

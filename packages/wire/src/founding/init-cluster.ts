@@ -17,7 +17,10 @@ import {
 export interface InitOptions extends Omit<NodeCaller, "timeoutMs">, NodeAddresses {
   /** For the whole call. */
   readonly timeoutMs: number;
-  /** Extra time to add to the timeout, once the nodes have turned out to be slow. */
+  /**
+   * Returns extra time to add to `timeoutMs`. It is called at each deadline check, so the caller
+   * can extend the deadline if the nodes are slow.
+   */
   readonly extraMs?: (() => number) | undefined;
 }
 
@@ -31,8 +34,8 @@ export interface InitResult {
 
 /**
  * Creates a cluster from blank nodes unless one exists, and waits until it can serve
- * (docs/internals/decisions/0029-founding-is-an-act.md). The caller keeps no state, so it may be
- * interrupted at any point, and several may run at once.
+ * (docs/internals/decisions/0029-founding-is-an-act.md). All progress is stored on the nodes, so a
+ * call may be interrupted at any point, and several calls may run at once.
  *
  * @throws InitError
  */
@@ -52,8 +55,8 @@ export async function initCluster(options: InitOptions): Promise<InitResult> {
       if (failure === null) return { isNew, leader: step.leader.status, waiting };
     } else if (step.kind === "found") {
       failure = await sendStep(caller, survey, "reserve", step.reservation);
-      // Failures are ignored: if one node creates its data directory, the others do the same when
-      // they see the new cluster's origin id on that node.
+      // Failures of the "create" step are ignored. It only needs to succeed on one node: the others
+      // then see the new cluster's id on that node, and create their own data directories.
       if (failure === null) await sendStep(caller, survey, "create", step.reservation);
       isNew = true;
     } else {

@@ -7,6 +7,7 @@ import type { InitFailure } from "./init-plan.ts";
 export class InitError extends QuorateError {
   override readonly name = "InitError";
   override readonly code: InitFailure["code"];
+  /** The causes in detail, one line each. */
   readonly why: readonly string[];
 
   /** `cause` is the node's refusal of the caller's credentials, if that ended the call. */

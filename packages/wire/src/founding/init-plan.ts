@@ -16,13 +16,15 @@ export interface Survey {
 }
 
 /**
+ * Why `init` or a restore did not finish. `what` is the summary, and `why` lists the causes.
  * - `unreachable`: nodes do not reply.
  * - `noLeader`: the cluster exists, but cannot serve.
  * - `refused`: a node cannot be a founder.
  * - `denied`: a node does not accept the caller.
  * - `mismatch`: the nodes do not belong together.
- * - `restoring`: a restore has begun on the nodes, and this call is not that restore.
+ * - `restoring`: the nodes are reserved for a different restore.
  * - `hasData`: a backup cannot be restored, because the cluster has data.
+ * - `hasHistory`: the running cluster is already the newest one in the archive.
  * - `unusable`: a node cannot restore this backup.
  */
 export interface InitFailure {
@@ -40,6 +42,7 @@ export interface InitFailure {
   readonly why: readonly string[];
 }
 
+/** The next action of `init`. `found` means to found (create) the cluster with this reservation. */
 export type InitStep =
   | { readonly kind: "done"; readonly leader: SurveyedNode }
   | { readonly kind: "found"; readonly reservation: Reservation }
@@ -79,17 +82,17 @@ export function findFounders(
   mustMatchConfig = true,
 ): ReadyFounders | Exclude<InitStep, { kind: "found" }> {
   const { members, nodes, unreachable } = survey;
-  const mixed = checkSameCluster(nodes);
-  if (mixed !== null) return { kind: "fail", code: "mismatch", ...mixed };
+  const clusterMismatch = checkSameCluster(nodes);
+  if (clusterMismatch !== null) return { kind: "fail", code: "mismatch", ...clusterMismatch };
   const nodesWithData = nodes.filter((node) => waitingStatus(node) === null);
   if (nodesWithData.length > 0) return stepForExistingCluster(nodesWithData, survey);
-  const differing =
+  const configMismatches =
     members === null || !mustMatchConfig
       ? []
       : nodes.flatMap((node) => describeConfigMismatch(node, members));
-  if (differing.length > 0) {
+  if (configMismatches.length > 0) {
     const what = "the nodes are not configured alike, so nothing was initialized";
-    return { kind: "fail", code: "mismatch", what, why: differing };
+    return { kind: "fail", code: "mismatch", what, why: configMismatches };
   }
   const joiningNodes = nodes.filter((node) => waitingStatus(node)?.reason !== "init");
   if (joiningNodes.length > 0) {
@@ -166,11 +169,11 @@ function checkSameCluster(nodes: readonly SurveyedNode[]): Omit<InitFailure, "co
     const why = nodes.map(({ address, status }) => `${address} belongs to ${status.clusterId}`);
     return { what: "the nodes have different cluster ids, so nothing was changed", why };
   }
-  const founded = nodes.filter(({ hello }) => hello.origin !== undefined);
-  if (new Set(founded.map(({ hello }) => hello.origin)).size <= 1) return null;
+  const initializedNodes = nodes.filter(({ hello }) => hello.origin !== undefined);
+  if (new Set(initializedNodes.map(({ hello }) => hello.origin)).size <= 1) return null;
   return {
     what: "the nodes hold the data of separately created clusters, so nothing was changed",
-    why: founded.map(({ hello }) => `${hello.from} has the lineage ${hello.origin}`),
+    why: initializedNodes.map(({ hello }) => `${hello.from} has the lineage ${hello.origin}`),
   };
 }
 

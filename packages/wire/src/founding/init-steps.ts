@@ -38,9 +38,17 @@ export function pause({ stack }: NodeCaller): Promise<void> {
   return new Promise((resolve) => stack.after(RETRY_MS, resolve));
 }
 
-/** Once nodes may have created their directories, the error must not claim that nothing changed. */
-export function timeoutFailure(lastFailure: InitFailure | null, isNew: boolean): InitFailure {
-  if (lastFailure !== null && (!isNew || lastFailure.code === "refused")) return lastFailure;
+/**
+ * The failure to report when the call times out. If `hasBegunCreation`, nodes may have created
+ * their data directories, so the error must not claim that nothing changed.
+ */
+export function timeoutFailure(
+  lastFailure: InitFailure | null,
+  hasBegunCreation: boolean,
+): InitFailure {
+  if (lastFailure !== null && (!hasBegunCreation || lastFailure.code === "refused")) {
+    return lastFailure;
+  }
   const what = "the initialization has begun, but the cluster is not ready yet";
   return { code: "noLeader", what, why: lastFailure?.why ?? [] };
 }
@@ -70,10 +78,10 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
   const unreachable = new Map<string, string>();
   const queried = new Set<string>();
   const query = async (addresses: readonly string[]): Promise<void> => {
-    const fresh = [...new Set(addresses)].filter((address) => !queried.has(address));
-    for (const address of fresh) queried.add(address);
+    const newAddresses = [...new Set(addresses)].filter((address) => !queried.has(address));
+    for (const address of newAddresses) queried.add(address);
     const answers = await Promise.all(
-      fresh.map(async (address) => [address, await surveyNode(caller, address)] as const),
+      newAddresses.map(async (address) => [address, await surveyNode(caller, address)] as const),
     );
     for (const [address, answer] of answers) {
       if ("status" in answer) nodes.push(answer);
@@ -81,8 +89,11 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
     }
   };
   await query([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
-  const listed = nodes.map(waitingStatus).find((waiting) => waiting !== null)?.initialCluster;
-  const members = options.members?.toSorted((a, b) => (a.id < b.id ? -1 : 1)) ?? listed ?? null;
+  const configuredMembers = nodes
+    .map(waitingStatus)
+    .find((waiting) => waiting !== null)?.initialCluster;
+  const members =
+    options.members?.toSorted((a, b) => (a.id < b.id ? -1 : 1)) ?? configuredMembers ?? null;
   await query((members ?? []).map(({ address }) => address));
   if (nodes.every(({ status }) => status.role !== "leader")) {
     const leaders = nodes.flatMap(({ status }) =>
@@ -124,7 +135,10 @@ function deniedIfBlank(failure: ErrorReply | ConnectionError): ErrorReply | Conn
   return { ...failure, code: "permissionDenied", message: "only the admin may run quorate init" };
 }
 
-/** @throws InitError if the node does not accept the caller, which no retry can change. */
+/**
+ * Formats a node's failure as one line.
+ * @throws InitError if the node does not accept the caller, which no retry can change.
+ */
 export function describeFailure(address: string, failure: ErrorReply | ConnectionError): string {
   const text =
     failure instanceof ConnectionError ? failure.message : `${address}: ${failure.message}`;

@@ -1,16 +1,16 @@
 const MIB = 1024 * 1024;
 
 /*
- * The memory estimate of docs/guides/restore.md. The per-key overhead is small, because a backup's
- * size already covers most of a key's memory.
+ * Constants of the memory estimate in docs/guides/restore.md. The per-key overhead is small,
+ * because a backup's size already covers most of a key's memory.
  */
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const KEY_BYTES = 64;
 /**
- * The node's own memory while an application loads its state, when the saved bytes and the rebuilt
- * state exist at once. The node is idle then, and needs under 96 MiB. A larger margin would reject
- * states of about 100 MiB, which release 0.4 restores.
+ * Baseline memory of the node while an application loads its state, on top of the saved bytes and
+ * the rebuilt state. The node is idle then, and needs under 96 MiB. A larger margin would reject
+ * states of about 100 MiB, which release 0.4 can restore.
  */
 const IDLE_BYTES = 128 * MIB;
 

@@ -16,9 +16,10 @@ import { isRestoredFrom } from "./planned-origin.ts";
 import { refuseForMemory } from "./restore-memory.ts";
 
 /**
- * Ten minutes in revisions, since a restore's starting revision is the time in microseconds. A call
- * resumes an interrupted restore only if its starting revision is at most this far behind. An older
- * one could be below the revisions of a cluster that was restored in between.
+ * An interrupted restore is resumed only if its starting revision is at most this far behind that
+ * of the new call. This equals ten minutes, since a starting revision is the time in microseconds.
+ * An older starting revision could be below the revisions of a cluster that was restored in
+ * between.
  */
 const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
 
@@ -53,8 +54,8 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   );
   if (nodesWithData.length > 0) {
     const names = [...new Set(nodesWithData.map(({ status }) => status.nodeId))].join(", ");
-    const isSame = survey.nodes.every(({ hello }) => hello.origin === header.origin);
-    if (isNewest === true && isSame) {
+    const isBackupsCluster = survey.nodes.every(({ hello }) => hello.origin === header.origin);
+    if (isNewest === true && isBackupsCluster) {
       const what = "the cluster already runs the archive's newest lineage, so nothing was changed";
       return { kind: "fail", code: "hasHistory", what, why: [`that lineage is on ${names}`] };
     }
@@ -63,9 +64,11 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   }
   const step = findFounders(survey, goal.mustMatchConfig);
   if (step.kind !== "ready") return step;
-  const old = step.nodes.filter(({ hello }) => !hello.capabilities.includes(RESTORE_CAPABILITY));
-  if (old.length > 0) {
-    const why = old.map(({ hello }) => `${hello.from} runs an older version: upgrade it`);
+  const outdatedNodes = step.nodes.filter(
+    ({ hello }) => !hello.capabilities.includes(RESTORE_CAPABILITY),
+  );
+  if (outdatedNodes.length > 0) {
+    const why = outdatedNodes.map(({ hello }) => `${hello.from} runs an older version: upgrade it`);
     return { kind: "fail", code: "unusable", what: "not every node can restore a backup", why };
   }
   const size = { sizeBytes: goal.backup.sizeBytes, keys: goal.backup.header.keys };
@@ -91,25 +94,29 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
 
 function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): Reservation {
   const { id, header, sizeBytes, later } = goal.backup;
-  const lowest = Math.max(goal.revision - RESUME_WINDOW_REVISIONS, (later?.revision ?? 0) + 1);
+  const minRevision = Math.max(goal.revision - RESUME_WINDOW_REVISIONS, (later?.revision ?? 0) + 1);
   const resumableRevisions = nodes.flatMap((node) => {
     const { founders = [], restore } = currentReservation(node) ?? {};
-    const isSame = restore?.backupId === id && sameFounders(founders, toFounders(nodes));
-    return isSame && restore.revision >= lowest ? [restore.revision] : [];
+    const isSameRestore = restore?.backupId === id && sameFounders(founders, toFounders(nodes));
+    return isSameRestore && restore.revision >= minRevision ? [restore.revision] : [];
   });
   // A restore under another cluster id creates an independent clone, which must not supersede the
   // original cluster.
   const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
-  // Send `unrecordedSinceMs` only if every founder supports it (0.2 does not), because all must
+  // `unrecordedSinceMs` is the time after which changes to users and permissions may be missing
+  // from the backup. Send it only if every founder supports it (0.2 does not), because all must
   // derive the same initial state.
   const isSupported = nodes.every((node) => waitingStatus(node)?.acceptsUnrecorded === true);
   const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
-  const replaced = new Set([...(later?.origins ?? []), ...(replacing(header).replaces ?? [])]);
+  const supersededOriginIds = new Set([
+    ...(later?.origins ?? []),
+    ...(replacing(header).replaces ?? []),
+  ]);
   return reservationFor(nodes, {
     backupId: id,
     sizeBytes,
     revision: resumableRevisions.length === 0 ? goal.revision : Math.max(...resumableRevisions),
-    replaces: isSuccessor ? [...replaced].slice(0, REPLACES_MAX) : [],
+    replaces: isSuccessor ? [...supersededOriginIds].slice(0, REPLACES_MAX) : [],
     addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
     ...(isSuccessor && isSupported && header.users > 0 ? { unrecordedSinceMs } : {}),
   });

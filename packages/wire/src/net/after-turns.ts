@@ -1,6 +1,9 @@
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
-/** A handshake takes about five turns of the event loop. */
+/**
+ * A timeout is split into this many consecutive timers, more than the five or so event loop turns
+ * that a handshake takes.
+ */
 const STEPS = 8;
 
 /**

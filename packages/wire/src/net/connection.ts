@@ -23,8 +23,8 @@ export type { ConnectionHandlers };
 const UNSOLICITED_PONG_MS = 500;
 
 /**
- * Pings are numbered from 1, so this Pong replies to none. It means that the sender has paused
- * reading.
+ * Signals that the sender has paused reading. Pings are numbered from 1, so nonce 0 cannot be
+ * mistaken for a reply.
  */
 const UNSOLICITED_PONG = { type: "Pong", nonce: 0 } as const;
 
@@ -297,10 +297,10 @@ export class Connection {
    * Fault injection: drops outgoing or incoming messages, including Pings and Pongs, until the next
    * call. A closure is still reported. When the loss ends, both sides' keep-alives recover at once.
    */
-  lose(lost: { readonly sending: boolean; readonly receiving: boolean }): void {
+  lose(directions: { readonly sending: boolean; readonly receiving: boolean }): void {
     const wasCut = this.#isCut();
-    this.#dropping = { ...lost };
-    if (lost.sending) this.discardBacklog();
+    this.#dropping = { ...directions };
+    if (directions.sending) this.discardBacklog();
     if (!wasCut || this.#isCut()) return;
     // Send the dropped Pong now, as TCP would retransmit it. The other side sends no further Ping
     // until it has the reply.

@@ -32,7 +32,10 @@ export interface DialOptions {
   readonly queueMaxBytes?: number;
   /** Enables TLS with Node's own options. No identity is verified or reported. */
   readonly tls?: ConnectionOptions;
-  /** Instead of `tls`: enables TLS 1.3, and verifies that the server is the node that it says it is. */
+  /**
+   * Alternative to `tls`: enables TLS 1.3, and verifies the server's node identity against its
+   * certificate.
+   */
   readonly security?: TlsSetup | undefined;
   /** Called with the connection before `connected` is fulfilled. */
   readonly onConnected?: ((connection: Connection) => void) | undefined;
@@ -225,8 +228,8 @@ function readHello(
 }
 
 /**
- * While `reply` is null, any node of the cluster is accepted, so that a wrong node can still
- * identify itself in its reply.
+ * Checks the server's certificate. Before its hello arrives (`reply` is null), any node of the
+ * cluster is accepted, so that a wrong node can still identify itself in its reply.
  */
 function checkServer(
   certificate: RemoteCertificate | undefined,
@@ -240,8 +243,8 @@ function checkServer(
 }
 
 /**
- * Verifies the server's protocol version, cluster and node id. The server checks these too, but
- * counting a vote from the wrong node would be unsafe.
+ * Verifies the server's protocol version, cluster and node id. The dialing side repeats the
+ * server's own checks, because counting a vote from the wrong node would be unsafe.
  */
 function checkHelloReply(reply: Hello, sent: Hello): string | null {
   if (reply.protocolVersion !== PROTOCOL_VERSION) {

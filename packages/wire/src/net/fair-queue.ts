@@ -16,7 +16,10 @@ export class FairQueue<Job extends object> {
   #size = 0;
   #isScheduled = false;
 
-  /** @param round Takes some jobs, and schedules another round if it needs one. */
+  /**
+   * @param round Runs one round: it calls `take` to get jobs, and `schedule` if another round is
+   * needed.
+   */
   constructor(clock: { soon(fn: () => void): unknown }, round: () => void) {
     this.#clock = clock;
     this.#round = () => {

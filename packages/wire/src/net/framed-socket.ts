@@ -17,8 +17,8 @@ export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 const CHUNK_BYTES: number = 256 * 1024;
 
 /**
- * Lockstep is a strict alternation of reads and writes. After this many such writes in a row,
- * frames are flushed at once instead of batched.
+ * A connection is in lockstep when reads and writes strictly alternate. After this many writes in
+ * lockstep, frames are flushed at once instead of batched.
  */
 const LOCKSTEP_FRAMES = 32;
 
@@ -31,10 +31,10 @@ const BATCH_FRAMES_MAX = 64;
 /**
  * Each pending socket write costs hundreds of bytes of overhead, however small it is. Once this
  * many are pending, further frames are coalesced until those writes complete or the frames reach
- * {@link COLLECTED_BYTES}.
+ * {@link COALESCED_BYTES}.
  */
 const WAITING_WRITES_MAX = 16;
-const COLLECTED_BYTES: number = 8 * 1024;
+const COALESCED_BYTES: number = 8 * 1024;
 
 /** How long a half-closed socket waits for the other side to close. */
 const LINGER_MS = 1000;
@@ -78,15 +78,16 @@ export class FramedSocket {
   #error: ConnectionError | null | undefined;
   #state: "open" | "ending" | "closed" = "open";
   #isFull = false;
-  /** Whether data arrived since the last write. `#lockstepFrames` counts such writes in a row. */
+  /** Whether data has arrived since the last write. */
   #wasRead = false;
+  /** The number of consecutive writes that each followed a read. */
   #lockstepFrames = 0;
   #batchedFrames = 0;
   /** Writes that were made while the socket had unsent bytes. */
   #waitingWrites = 0;
-  #isCollecting = false;
-  readonly #endCollecting = (): void => {
-    this.#isCollecting = false;
+  #isCoalescing = false;
+  readonly #endCoalescing = (): void => {
+    this.#isCoalescing = false;
     this.#waitingWrites = 0;
     this.flush();
   };
@@ -159,8 +160,8 @@ export class FramedSocket {
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
     this.#add(bytes, start, end);
-    const isInStep = this.#wasRead && this.#batchedFrames === 0;
-    this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
+    const isLockstep = this.#wasRead && this.#batchedFrames === 0;
+    this.#lockstepFrames = isLockstep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
     this.#batchedFrames += 1;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) {
@@ -169,22 +170,22 @@ export class FramedSocket {
     } else if (this.#batchedFrames >= BATCH_FRAMES_MAX) {
       this.flush();
     }
-    this.#queued();
+    this.#afterEnqueue();
   }
 
   /** Like {@link write}, for a Ping or Pong, which must not disturb the detection of lockstep. */
   writeControl(frame: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#add(frame, 0, frame.length);
-    this.#queued();
+    this.#afterEnqueue();
   }
 
   #add(bytes: Uint8Array, start: number, end: number): void {
-    if (this.#isFull || this.#isCollecting) this.#outgoing.addWaiting(bytes, start, end);
+    if (this.#isFull || this.#isCoalescing) this.#outgoing.addWaiting(bytes, start, end);
     else this.#outgoing.add(bytes, start, end);
   }
 
-  #queued(): void {
+  #afterEnqueue(): void {
     if (this.#overflows()) {
       const message = `the other side reads too slowly: ${this.queuedBytes} bytes are queued for it`;
       this.destroy(new ConnectionError("overflow", this.address, { message }));
@@ -208,21 +209,22 @@ export class FramedSocket {
     this.#flushTimer = null;
     this.#batchedFrames = 0;
     if (this.#state !== "open") return;
-    if (this.#isCollecting && this.#outgoing.sizeBytes < COLLECTED_BYTES) return;
+    if (this.#isCoalescing && this.#outgoing.sizeBytes < COALESCED_BYTES) return;
     while (!this.#isFull && this.#outgoing.sizeBytes > 0) this.#writeChunk(CHUNK_BYTES);
   }
 
   /**
-   * Only the result of `write` shows whether a drain event will follow. None does if the operating
-   * system accepted everything at once, however large.
+   * Writes up to `maxBytes` of the queue. `#isFull` follows the result of `socket.write`, which
+   * alone shows whether a drain event will come. None comes if the operating system accepted
+   * everything at once, however large.
    */
   #writeChunk(maxBytes: number): void {
     const chunks = this.#outgoing.take(maxBytes);
-    const isBehind = this.#socket.writableLength > 0;
-    if (!isBehind) this.#waitingWrites = 0;
+    const hasUnsentData = this.#socket.writableLength > 0;
+    if (!hasUnsentData) this.#waitingWrites = 0;
     if (chunks.length > 1) this.#socket.cork();
     for (const chunk of chunks) {
-      const canWriteMore = isBehind ? this.#writeBehind(chunk) : this.#socket.write(chunk);
+      const canWriteMore = hasUnsentData ? this.#writeBehind(chunk) : this.#socket.write(chunk);
       if (canWriteMore === false) this.#isFull = true;
     }
     if (chunks.length > 1) this.#socket.uncork();
@@ -234,15 +236,18 @@ export class FramedSocket {
    */
   #writeBehind(chunk: Uint8Array): unknown {
     this.#waitingWrites += 1;
-    const startsCollecting = !this.#isCollecting && this.#waitingWrites >= WAITING_WRITES_MAX;
-    if (startsCollecting) this.#isCollecting = true;
+    const startsCoalescing = !this.#isCoalescing && this.#waitingWrites >= WAITING_WRITES_MAX;
+    if (startsCoalescing) this.#isCoalescing = true;
     return this.#socket.write(
       ownedFrame(chunk),
-      startsCollecting ? this.#endCollecting : undefined,
+      startsCoalescing ? this.#endCoalescing : undefined,
     );
   }
 
-  /** A closing socket keeps reading, to see the other side close. */
+  /**
+   * Pauses reading, unless the socket is closing: then it must keep reading to see the other side
+   * close.
+   */
   pause(): void {
     if (this.#state === "open") this.#socket.pause();
   }

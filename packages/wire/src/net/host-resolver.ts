@@ -5,7 +5,10 @@ import type { StackTimer } from "./stack-timer.ts";
 /** A result is reused for this long: a client that waits for a node dials it many times a second. */
 const FRESH_MS = 500;
 
-/** A lookup that takes longer is not waited for if the name has resolved before. */
+/**
+ * How long to wait for a lookup before falling back to the name's previous addresses, if it has
+ * any.
+ */
 const SLOW_MS = 200;
 
 /** Long enough for the system's resolver to skip two dead name servers, at 5 s each. */

@@ -19,7 +19,10 @@ export interface KeeperReply {
   readonly folder?: string;
 }
 
-/** The argument of the keeper's method `start`: these options of `startCluster`. */
+/**
+ * The argument of the keeper's method `start`. The fields are the `startCluster` options of the
+ * same names.
+ */
 export interface ClusterPlan {
   readonly size: number;
   readonly secure?: boolean | undefined;

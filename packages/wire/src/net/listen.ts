@@ -19,8 +19,8 @@ import {
 } from "./unauthenticated-sockets.ts";
 
 /**
- * Sockets beyond the limit that may be open at once to receive a refusal. Further ones are closed
- * silently.
+ * This many sockets beyond `connectionsMax` may be open at once, so that they can be sent a
+ * refusal. Further ones are closed silently.
  */
 const REFUSED_MAX = 32;
 
@@ -41,9 +41,12 @@ export interface ListenerSecurity extends TlsSetup {
    * handshakes.
    */
   isMemberHost?(ip: string): boolean;
-  /** Whether a client no longer counts against `limits`. Default: once its hello is accepted. */
+  /**
+   * Whether a client has authenticated, and so no longer counts against `limits`. Default: true
+   * once its hello is accepted.
+   */
   isAuthenticated?(connection: Connection): boolean;
-  /** Default: 1,024 in total, and 256 per address. */
+  /** Limits on unauthenticated sockets. Default: 1,024 in total, and 256 per address. */
   readonly limits?: UnauthenticatedLimits;
 }
 
@@ -56,7 +59,10 @@ const USER_LIMIT_REACHED: HelloRefused = {
 
 /** Hooks for a server that divides its connection limit among users, and evicts connections itself. */
 export interface ClientRules {
-  /** For sockets that have not authenticated, or on a port without TLS have not sent their hello. */
+  /**
+   * Limits on unauthenticated sockets. On a port without TLS, these are the sockets that have not
+   * sent their hello.
+   */
   readonly limits: UnauthenticatedLimits;
   /** Decides whether to accept a client's hello, replacing the `connectionsMax` check. */
   admits(
@@ -331,11 +337,11 @@ class ListeningPort implements Listener {
 
   #connect(socket: ByteStream, framed: FramedSocket, hello: Hello): Connection {
     const connection = new Connection(framed, hello, this.#settings);
-    const peers = hello.role === "peer" ? 1 : 0;
+    const peerIncrement = hello.role === "peer" ? 1 : 0;
     this.connections.add(connection);
-    this.#peerCount += peers;
+    this.#peerCount += peerIncrement;
     socket.once("close", () => {
-      this.#peerCount -= peers;
+      this.#peerCount -= peerIncrement;
       this.connections.delete(connection);
       if (this.#closing !== null) this.#destroyRest();
     });

@@ -5,8 +5,8 @@ import type { HostResolver, Resolution } from "./host-resolver.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
 /**
- * If an address has not accepted the connection by then, the next is tried in parallel (RFC 8305
- * §5).
+ * If an address has not accepted the connection within this time, the next address is tried in
+ * parallel (RFC 8305 §5).
  */
 const STAGGER_MS = 250;
 
@@ -134,11 +134,14 @@ export class NamedDial {
     this.#outcome.resolve(connection);
   }
 
-  /** The canceled addresses are tried again if the kept one fails. */
-  #cancelAttempts(kept: string | null): void {
+  /**
+   * Cancels every attempt except the one to `keptIp`. The canceled addresses are tried again if
+   * that attempt fails.
+   */
+  #cancelAttempts(keptIp: string | null): void {
     this.#stagger?.cancel();
     for (const [ip, attempt] of this.#attempts) {
-      if (ip === kept) continue;
+      if (ip === keptIp) continue;
       this.#attempts.delete(ip);
       this.#untried.push(ip);
       attempt.cancel();

@@ -65,14 +65,14 @@ export interface ServerOptions {
   readonly security?: TlsSetup | undefined;
 }
 
-/** The TLS of an outgoing stream. */
+/** The TLS settings of an outgoing stream. */
 export interface SecureDial {
   readonly material: TlsMaterial;
   /** `host:port` as dialed, for errors. */
   readonly address: string;
   /** The TLS server name (SNI), for proxies that route by name. It is not verified. */
   readonly hostName: string;
-  /** Nothing is sent to a server for whose certificate this returns an error. */
+  /** Checks the server's certificate. If it returns an error, nothing is sent to the server. */
   verify(certificate: RemoteCertificate | undefined): ConnectionError | null;
   /** Receives a detailed TLS error, before other listeners get the stream's `error` event. */
   onFailed(error: ConnectionError): void;
@@ -111,7 +111,10 @@ export interface NetworkStack {
   createServer(options: ServerOptions, events: ServerEvents): StreamServer;
   /** Monotonic time in fractional milliseconds, from an arbitrary origin. */
   nowMs(): number;
-  /** Total time in which the event loop did not wait for I/O, in ms. Absent: its turns take no time. */
+  /**
+   * Total time that the event loop has been busy (not waiting for I/O), in ms. If absent, the busy
+   * time is taken to be 0.
+   */
   busyMs?(): number;
   /** Calls `fn` once, no sooner than `delayMs` from now. */
   after(delayMs: number, fn: () => void): StackTimer;

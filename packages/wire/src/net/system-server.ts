@@ -10,10 +10,13 @@ const BACKLOG = 511;
 /** The first byte of a TLS handshake. A plaintext connection's first byte is 0. */
 const TLS_HANDSHAKE = 0x16;
 
-/** Reading pauses once a socket that waits for its TLS handshake has sent a whole record. */
+/**
+ * The size of one TLS record. While a socket waits for its TLS handshake to start, reading pauses
+ * once more than this is buffered.
+ */
 const WAITING_MAX_BYTES: number = 16 * 1024;
 
-/** A port of the operating system. */
+/** A listening TCP port on the operating system's network stack. */
 export class SystemServer implements StreamServer {
   readonly #server: Server;
   readonly #events: ServerEvents;
@@ -54,7 +57,10 @@ export class SystemServer implements StreamServer {
     return promise;
   }
 
-  /** Tells TLS from plaintext by the first byte. A waiting socket is still read, to notice that it closes. */
+  /**
+   * Detects TLS or plaintext from the first byte. While a socket waits for its TLS handshake to
+   * start, reading continues, so that a close is noticed.
+   */
   #sniff(socket: Socket, acceptor: TlsAcceptor): void {
     const chunks: Buffer[] = [];
     let sizeBytes = 0;
@@ -85,7 +91,10 @@ export class SystemServer implements StreamServer {
   }
 }
 
-/** The accepted socket that a stream runs on. Node.js links a TLS socket to it only by this field. */
+/**
+ * The accepted TCP socket under a stream. For a TLS socket, Node.js exposes it only in the private
+ * field `_parent`.
+ */
 function underlyingSocket(stream: Socket): Socket {
   return (stream as { _parent?: Socket | null })._parent ?? stream;
 }

@@ -40,6 +40,7 @@ interface PendingSocket {
   tls: QueuedHandshake | null;
   /** Set once its hello was accepted. */
   isAuthenticated: (() => boolean) | null;
+  /** Whether the socket's login is being checked. If so, the socket does not count as idle. */
   isServed?: (() => boolean) | undefined;
 }
 

@@ -7,9 +7,15 @@ import { LIFETIME_DAYS, resolveValidity } from "./validity.ts";
 
 /** A new key and its certificate. `ca`, `cert` and `key` are options of `tls.connect`, in PEM. */
 export interface IssuedCertificate {
-  /** The CA that signed it. That is all a client needs to trust, also after `key retire`. */
+  /**
+   * The certificate of the signing CA. It is the only one that a client must trust, even after
+   * `quorate key retire` removes the previous CA.
+   */
   readonly ca: string;
-  /** The certificate, followed during a rotation by the cross certificate. */
+  /**
+   * The certificate. During a key rotation it is followed by the cross certificate, in which the
+   * old CA certifies the new one.
+   */
   readonly cert: string;
   readonly key: string;
   /** What the cluster records about a user's certificate. */

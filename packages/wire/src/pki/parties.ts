@@ -11,7 +11,10 @@ export function newPrivateKey(): string {
   }).privateKey;
 }
 
-/** The CA that has this key. Its name contains its id, so that two CAs never share a name. */
+/**
+ * The identity of the CA that owns `privateKey`, as a certificate's subject or issuer. Its name
+ * contains its id, so that two CAs never share a name.
+ */
 export function authorityParty(clusterId: string, privateKey: string): Party {
   const id = authorityId(createPublicKey(privateKey).export({ type: "spki", format: "der" }));
   return { clusterId, commonName: `Quorate CA ${id}`, privateKey };

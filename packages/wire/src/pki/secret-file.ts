@@ -36,7 +36,7 @@ function moveUnlessExists(temporary: string, target: string): void {
   try {
     fs.linkSync(temporary, target);
   } catch (error) {
-    // Some file systems, such as a USB stick's, have no hard links.
+    // Fall back to a rename on file systems without hard links, such as a USB stick's.
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!["EPERM", "ENOTSUP"].includes(code) || fs.existsSync(target)) throw error;
     fs.renameSync(temporary, target);

@@ -8,7 +8,7 @@ import { plainSerial } from "./identity.ts";
  */
 const OWN_SERIAL_DIGITS = 32;
 
-/** The role that holds the permissions which were given to `quorate user add`. */
+/** The name of a user's personal role, which holds the permissions passed to `quorate user add`. */
 export function ownRoleOf(user: string): string {
   return `user@${user}`;
 }
@@ -29,16 +29,17 @@ export function userDeletion(
 }
 
 /**
- * Whether the built-in CA has issued `serial` to this user. `recorded`: it has. `possible`: there
- * is no record, but a restore from an older backup may have lost it. `unknown`: it has not, so
- * revoking the serial treats it as an external CA's.
+ * Whether the built-in CA has issued `serial` to this user.
+ * - `recorded`: yes.
+ * - `possible`: there is no record, but a restore from an older backup may have lost it.
+ * - `unknown`: no. A revocation then assumes that an external CA issued the certificate.
  */
 export function certificateStanding(
   { certificates }: UserInfo,
   serial: string,
 ): "recorded" | "possible" | "unknown" {
-  const plain = plainSerial(serial) ?? serial;
-  if (certificates.some((one) => one.serial === plain)) return "recorded";
+  const normalizedSerial = plainSerial(serial) ?? serial;
+  if (certificates.some((one) => one.serial === normalizedSerial)) return "recorded";
   const isRestored = certificates.some((one) => periodOfRecord(one) !== null);
-  return isRestored && plain.length === OWN_SERIAL_DIGITS ? "possible" : "unknown";
+  return isRestored && normalizedSerial.length === OWN_SERIAL_DIGITS ? "possible" : "unknown";
 }

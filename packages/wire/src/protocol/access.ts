@@ -88,8 +88,9 @@ function asPrincipal(value: unknown, field: string): Principal {
 }
 
 /**
- * The record of a certificate that was issued to a user. One with the serial `ffffffff` stands for all
- * that were issued between a backup and its restore, and has the issuer `restore:FROM_MS-UNTIL_MS`.
+ * The record of a certificate that was issued to a user. A record with the serial `ffffffff` is a
+ * placeholder for all certificates issued between a backup and its restore. Its issuer is
+ * `restore:FROM_MS-UNTIL_MS`.
  */
 export interface UserCertificate extends t.Of<typeof CERTIFICATE> {}
 const CERTIFICATE = t.tuple("certificate", {
@@ -144,7 +145,7 @@ export const ACCESS_CHANGE: t.Field<AccessChange> = t.variants(
     enableAuth: {},
     disableAuth: {},
   } satisfies Record<AccessChange["kind"], t.Schema>,
-  (whole, key, at) => `${whole}.${at === 1 ? "name" : key}`,
+  (parentName, key, at) => `${parentName}.${at === 1 ? "name" : key}`,
 );
 
 export interface UserInfo extends t.Of<typeof USER> {}
@@ -208,18 +209,19 @@ export const PASSWORD_MAX_BYTES = passwordBytes.value as 1024;
  */
 export const UNRECORDED_SERIAL = "ffffffff";
 
-/** In ms since 1970. It includes its start, but not its end. */
+/** A period in which certificates were issued: [`fromMs`, `untilMs`), in ms since 1970. */
 export interface IssuePeriod {
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
+/** Creates the placeholder record for all certificates issued in this period. */
 export function recordOfPeriod({ fromMs, untilMs }: IssuePeriod): UserCertificate {
   const issuer = `restore:${fromMs}-${untilMs}`;
   return { serial: UNRECORDED_SERIAL, expiresAtMs: Number.MAX_SAFE_INTEGER, issuer };
 }
 
-/** Null for the record of a single certificate. */
+/** The period that a placeholder record covers. Null for the record of a single certificate. */
 export function periodOfRecord({ serial, issuer }: UserCertificate): IssuePeriod | null {
   const match = serial === UNRECORDED_SERIAL ? /^restore:(\d+)-(\d+)$/u.exec(issuer) : null;
   return match === null ? null : { fromMs: Number(match[1]), untilMs: Number(match[2]) };

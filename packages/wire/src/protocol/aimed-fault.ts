@@ -2,8 +2,8 @@ import type { Check } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
 /**
- * Client messages that a gate (an injected fault that intercepts messages) can delay or crash on.
- * They cannot be dropped, because TCP loses none.
+ * A gate is an injected fault that intercepts messages. For these client messages, it can delay the
+ * message or crash the node. It cannot drop them, because TCP does not lose messages.
  */
 export const GATED_CLIENT_MESSAGES = ["Put", "PutReply", "ChangeMembers"] as const;
 

@@ -15,7 +15,7 @@ export function unclearedBytes(sizeBytes: number): Uint8Array<ArrayBuffer> {
  * and ten times slower. No other thread may write to either during the copy.
  */
 export function copyShared(source: Uint8Array, target: Uint8Array, at: number): void {
-  const isSlow = source.length >= SMALL_BYTES && at + source.length <= target.length;
-  if (isSlow) (Buffer.prototype as Buffer).copy.call(source, target, at);
+  const usesBufferCopy = source.length >= SMALL_BYTES && at + source.length <= target.length;
+  if (usesBufferCopy) (Buffer.prototype as Buffer).copy.call(source, target, at);
   else target.set(source, at);
 }

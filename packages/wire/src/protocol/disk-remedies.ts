@@ -6,7 +6,7 @@
  */
 export const NO_SNAPSHOT_ROOM = "the disk is full, with no room for the next snapshot";
 
-/** How to make the next snapshot smaller, for a store at `revision`. */
+/** Advice on how to make the next snapshot smaller, for a store at `revision`. */
 export function shrinkRemedy(revision: number, hasHistory = true): string {
   if (!hasHistory) return "delete keys, then compact at the new revision";
   return `discard the history with your client's compact, or with: quorate compact ${revision} (if the keys are too large, delete some, then compact at the new revision; a node that stays full needs more space)`;

@@ -11,10 +11,10 @@ export interface StatusAt {
  * left out. A node whose cluster cannot be identified yet joins the first compatible group.
  */
 export function distinctClusters<Node extends StatusAt>(nodes: readonly Node[]): Node[][] {
-  const replaced = new Set(nodes.flatMap(({ status }) => status.replaces ?? []));
+  const supersededOriginIds = new Set(nodes.flatMap(({ status }) => status.replaces ?? []));
   const groups: Node[][] = [];
   for (const node of nodes) {
-    if (replaced.has(node.status.origin ?? "")) continue;
+    if (supersededOriginIds.has(node.status.origin ?? "")) continue;
     const match = groups.find(
       (group) => !group.some(({ status }) => areDifferentClusters(status, node.status)),
     );
@@ -33,10 +33,10 @@ function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
     return true;
   }
   if (!isWorkingMember(a) || !isWorkingMember(b)) return false;
-  const shared = a.members.filter((one) =>
+  const sharedMembers = a.members.filter((one) =>
     b.members.some(({ address }) => address === one.address),
   );
-  return 2 * shared.length <= Math.min(a.members.length, b.members.length);
+  return 2 * sharedMembers.length <= Math.min(a.members.length, b.members.length);
 }
 
 /**
@@ -52,8 +52,8 @@ function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
 }
 
 /**
- * Whether `node` is in a new cluster at the addresses of `old`'s peers. It must have a leader,
- * which rules out a single wiped node.
+ * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `old`. `node`
+ * must have a leader, which rules out a single wiped node.
  */
 function isRebuilt(node: NodeStatus, old: NodeStatus): boolean {
   if (typeof old.origin !== "string" || !isWorkingMember(node)) return false;
@@ -87,10 +87,13 @@ export function describeWorkingPredecessor(nodes: readonly StatusAt[]): string |
   return null;
 }
 
-/** Names the groups of {@link distinctClusters} by their addresses, since all else may be equal. */
+/**
+ * Formats the error message for the groups from {@link distinctClusters}. It lists their addresses,
+ * because different clusters may have the same cluster id and node names.
+ */
 export function describeClusters(groups: readonly (readonly StatusAt[])[]): string {
-  const sides = groups.map(
+  const descriptions = groups.map(
     (group) => `${group[0]?.status.clusterId} at ${group.map(({ address }) => address).join(", ")}`,
   );
-  return `the addresses lead to different clusters (${sides.join(" versus ")})`;
+  return `the addresses lead to different clusters (${descriptions.join(" versus ")})`;
 }

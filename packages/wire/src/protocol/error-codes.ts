@@ -1,8 +1,10 @@
 interface ErrorRow {
   /**
-   * - `never`: every node would return it again.
-   * - `later`: it clears with time or at another node, and is reported if the request times out.
-   * - `elsewhere`: the client looks for the leader again.
+   * Whether the client retries after this error.
+   * - `never`: no, because every node would return the same error.
+   * - `later`: yes, because it may clear with time or at another node. The caller sees it if the
+   * request times out.
+   * - `elsewhere`: yes, after looking for the leader again.
    */
   readonly retry: "never" | "later" | "elsewhere";
   /** The message, unless the node has a more specific one. */
@@ -67,7 +69,8 @@ const ROWS = {
     retry: "elsewhere",
     text: "fault injection is disabled: this node was not started with --allow-faults",
   },
-  // Sent only in reply to requests of `STORE_CAPABILITY`, because older clients do not know them.
+  // Older clients do not know the following codes, so they are sent only in reply to requests that
+  // need `STORE_CAPABILITY`.
   compacted: { retry: "never", text: "the revision is compacted, and can no longer be read" },
   futureRevision: { retry: "never", text: "the store has not reached the revision yet" },
   keyNotFound: { retry: "never", text: "there is no such key" },

@@ -4,7 +4,7 @@ import type { NodeEvent, NodeEventKind } from "./node-event.ts";
  * Maps each newer event to the older event kind under which it is sent. Released clients reject
  * unknown kinds, so the real name is sent in `details.eventName`.
  */
-const CARRIERS = {
+const LEGACY_KIND_BY_NAME = {
   storeNearlyFull: "persistSlow",
   storeFull: "persistSlow",
   storeHasSpace: "persistSlow",
@@ -23,21 +23,21 @@ const CARRIERS = {
   crashInjected: "peerDisconnected",
 } as const satisfies Record<string, NodeEventKind>;
 
-export type EventName = NodeEventKind | keyof typeof CARRIERS;
+export type EventName = NodeEventKind | keyof typeof LEGACY_KIND_BY_NAME;
 
 type KindAndDetails = Pick<NodeEvent, "kind" | "details">;
 
-function isCarried(name: unknown): name is keyof typeof CARRIERS {
-  return typeof name === "string" && Object.hasOwn(CARRIERS, name);
+function isNewerEventName(name: unknown): name is keyof typeof LEGACY_KIND_BY_NAME {
+  return typeof name === "string" && Object.hasOwn(LEGACY_KIND_BY_NAME, name);
 }
 
 /** The kind and details with which an event is sent and logged. */
 export function encodeEventName(name: EventName, details: NodeEvent["details"]): KindAndDetails {
-  if (!isCarried(name)) return { kind: name, details };
-  return { kind: CARRIERS[name], details: { eventName: name, ...details } };
+  if (!isNewerEventName(name)) return { kind: name, details };
+  return { kind: LEGACY_KIND_BY_NAME[name], details: { eventName: name, ...details } };
 }
 
 /** An event's own name, or its kind if it has no name that this version knows. */
 export function decodeEventName({ kind, details: { eventName } }: KindAndDetails): EventName {
-  return isCarried(eventName) ? eventName : kind;
+  return isNewerEventName(eventName) ? eventName : kind;
 }

@@ -1,7 +1,7 @@
 import { asIdentifier } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 import { ADDRESS_MAPS, type Founder, FOUNDER_MAPS, REPLACES_MAX } from "./log-entry.ts";
-import { needsOperatorBeside } from "./older-texts.ts";
+import { needsOperatorField } from "./older-texts.ts";
 
 /** Capability of a node that supports the requests Found (create a cluster) and Join. */
 export const FOUNDING_CAPABILITY = "founding";
@@ -37,8 +37,8 @@ const RESTORE = t.map("restore", {
 });
 
 /**
- * The promise of a blank node (one without data) to create a cluster whose founders have exactly
- * these data directories.
+ * The first phase of creating a cluster. A blank node (one without data) promises to create it only
+ * with these founders, each identified by its node id and the id of its data directory.
  */
 export interface Reservation extends t.ObjectOf<typeof RESERVATION> {}
 export const RESERVATION = {
@@ -84,7 +84,7 @@ export const WAITING_STATUS = t.map("waiting status", {
   /** The latest reservation that it has accepted, or null. */
   reservation: t.nullable<Reservation>(t.map("reservation", RESERVATION)),
   /** With `admission`: the leader will not add it until an operator acts. Absent means false. */
-  needsOperator: needsOperatorBeside("text"),
+  needsOperator: needsOperatorField("text"),
   /**
    * Present if `quorate recover` has sealed this node: taken it out of its old cluster, and set its
    * data aside.

@@ -4,8 +4,8 @@ import * as t from "./codec/schema.ts";
 export const FRAGMENTS_CAPABILITY = "fragments";
 
 /**
- * A chunk of a large frame, including its length prefix. Other frames may be sent between
- * fragments, so a heartbeat or a Ping never waits behind a whole large message.
+ * One chunk of a large frame. Other frames may be sent between fragments, so a heartbeat or a Ping
+ * never waits behind a whole large message.
  */
 export type Fragment = t.Of<typeof FRAGMENT>;
 export const FRAGMENT = t.message("Fragment", 0x05, {
@@ -16,6 +16,6 @@ export const FRAGMENT = t.message("Fragment", 0x05, {
    * load.
    */
   roundTripMs: t.integer,
-  /** The next bytes of the frame, including its length prefix. */
+  /** The next bytes of the frame. The first fragment begins with the frame's length prefix. */
   data: t.bytes,
 });

@@ -9,7 +9,8 @@ import { FRAME_PREFIX_BYTES } from "./limits.ts";
  */
 const FIRST_BUFFER_BYTES = 4 * 1024;
 /**
- * A large value arrives in 64 KiB chunks; this factor allocates its whole buffer at the first one.
+ * Once `LARGE_BYTES` of a body have arrived, the buffer grows to this multiple of the received
+ * size. A large value arrives in 64 KiB chunks, so its buffer is usually allocated only once.
  */
 const LARGE_GROWTH_FACTOR = 32;
 const LARGE_BYTES = 32 * 1024;

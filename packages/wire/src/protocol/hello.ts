@@ -60,8 +60,8 @@ export const BACKUP_CAPABILITY = "backup";
 export const TLS_CAPABILITY = "tls";
 
 /**
- * Released decoders reject longer lists, and nodes already send 15. Announce new features with
- * `newestLevel` or `requestLevel` instead.
+ * The most capabilities in a hello. Released decoders reject longer lists, and nodes already send
+ * 15. Announce new features with `newestLevel` or `requestLevel` instead.
  */
 const CAPABILITIES_MAX = 16;
 
@@ -131,8 +131,9 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   isEmpty: t.optional(t.boolean, false),
   /**
-   * While a cluster is forming: the nodes whose incarnations the sender knows, including itself,
-   * sorted by id. Later: some members that it has admitted. Absent from a client.
+   * Node ids with their incarnations (data directory ids). While a cluster is forming: all that the
+   * sender knows, including its own, sorted by id. Afterwards: those of some members that the
+   * sender has admitted. Absent from a client.
    */
   acquaintances: t.optional(FOUNDERS, null),
   /**
@@ -154,7 +155,7 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
     t.tuple("acknowledged", ACKNOWLEDGED, t.PARENT_NAME),
     null,
   ),
-  /** Between peers: the revision of the sender's store, in the last of its `epochs`. */
+  /** Between peers: the revision of the sender's store. It belongs to the last epoch in `epochs`. */
   revision: t.optional(t.integer, null),
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
   hasLeader: t.optional(t.boolean, false),
@@ -163,11 +164,17 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    * show it. Levels above 7 have no capability.
    */
   newestLevel: t.optional(t.integer, null),
-  /** Between peers: only an operator may raise the store to this level. Absent means none. */
+  /**
+   * Between peers: a store level to which the cluster must not upgrade automatically, but only when
+   * an operator requests it. Absent means none.
+   */
   heldLevel: t.optional(t.integer, null),
   /** Only 0.3.0 sends and uses it: the memory that a peer has for keys and their history. */
   versionsMaxBytes: t.optional(t.integer, null),
-  /** From a node: it knows all requests up to this level. Those of 0.3.0 and earlier have level 0. */
+  /**
+   * From a node: the version of the request set that it supports. The requests of 0.3.0 and earlier
+   * are level 0.
+   */
   requestLevel: t.orNil(t.optional(t.integer, 0)),
   /** From a node: it has the setting `slow`, so a client should wait ten times as long for it. */
   isSlow: t.orNil(t.flag),

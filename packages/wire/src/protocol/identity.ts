@@ -49,9 +49,10 @@ export function nameOfMember(id: NodeId): string {
 }
 
 /**
- * Whether `id` replaced a member of the same name, and no operator has confirmed that. This status
- * never expires, because the replacement may be a host that booted without its data volume. Such a
- * host can run on its root disk until its next reboot, however far off that is.
+ * Whether the member `id` is provisional: it replaced a member of the same name, and no operator
+ * has confirmed that. This status never expires, because the replacement may be a host that booted
+ * without its data volume and stores its data on the root disk. That mistake may show only at its
+ * next reboot, however much later.
  */
 export function isProvisional(id: NodeId, configuration: Configuration): boolean {
   const name = nameOfMember(id);
@@ -66,8 +67,9 @@ export function isProvisional(id: NodeId, configuration: Configuration): boolean
 export const BACKDATED_MS = 3_600_000;
 
 /**
- * A serial number that holds its time of issue, because X.509 dates have only whole seconds. The first
- * digit keeps it positive, and tells it from the wholly random serials of 0.2, which start with 4.
+ * Builds a serial number that contains the time of issue in ms, because X.509 dates have only whole
+ * seconds. The leading 5 keeps the number positive, and distinguishes it from the random serials of
+ * release 0.2, which start with 4.
  */
 export function timedSerial(issuedAtMs: number, randomHex: string): string {
   return `5${Math.floor(issuedAtMs).toString(16).padStart(12, "0")}${randomHex.slice(0, 19)}`;
@@ -87,8 +89,8 @@ export function plainSerial(text: string): string | null {
 }
 
 /**
- * When the cluster key issued a certificate, or null if that cannot be derived from either
- * argument.
+ * The time at which the cluster's built-in CA issued a certificate. It is read from the serial, or
+ * else derived from `validFromMs`. Null if neither gives it.
  */
 export function issueTimeOf(serial: string, validFromMs?: number): number | null {
   const digits = /^5([\da-f]{12})[\da-f]{19}$/u.exec(serial)?.[1];

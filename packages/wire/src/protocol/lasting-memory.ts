@@ -4,7 +4,7 @@
  */
 import { unclearedBytes } from "./bytes.ts";
 
-/** Smaller values are always copied. */
+/** The smallest value that may share its buffer. Smaller values are always copied. */
 export const LASTING_MIN_BYTES: number = 64 * 1024;
 /** A view keeps its whole buffer alive, so it must cover at least this fraction of it. */
 const VIEW_MIN_FRACTION = 0.9;

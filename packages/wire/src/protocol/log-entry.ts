@@ -24,7 +24,7 @@ export interface LogEntry extends EntryId {
 
 /**
  * The earliest and latest leader timestamps (wall clock) in a group of commands. A command without
- * a timestamp may be from any time.
+ * a timestamp could have been written at any time.
  */
 export interface StampRange extends t.Of<typeof STAMP_RANGE> {}
 export const STAMP_RANGE = t.map("stamps", { earliestMs: t.integer, latestMs: t.integer });
@@ -90,9 +90,9 @@ const ORIGIN = t.tuple(
   {
     id: t.identifier,
     /**
-     * The members when the origin was created that are still members, sorted by id. Only they can
-     * have entries without knowing the origin: a server that was added later started with an empty
-     * log.
+     * The current members that were already members when the origin was created, sorted by id. Only
+     * they can have entries without knowing the origin: a server that was added later started with
+     * an empty log.
      */
     founders: FOUNDERS,
     /**
@@ -119,8 +119,8 @@ export function replacing(previous: {
   readonly replaces?: readonly OriginId[];
 }): Pick<Origin, "replaces"> {
   const { origin = null, replaces = [] } = previous;
-  const all = origin === null ? replaces : [origin, ...replaces];
-  return all.length === 0 ? {} : { replaces: all.slice(0, REPLACES_MAX) };
+  const replacedIds = origin === null ? replaces : [origin, ...replaces];
+  return replacedIds.length === 0 ? {} : { replaces: replacedIds.slice(0, REPLACES_MAX) };
 }
 
 const IDS = sorted(t.identifier, (id) => id);
@@ -129,8 +129,8 @@ const IDS = sorted(t.identifier, (id) => id);
  * and `voters` holds C_new. Otherwise `votersOutgoing` is empty. Each list is sorted and free of
  * duplicates, and no learner is a voter.
  */
-export interface Configuration extends t.Of<typeof LISTS> {}
-const LISTS = t.tuple(
+export interface Configuration extends t.Of<typeof UNCHECKED_CONFIGURATION> {}
+const UNCHECKED_CONFIGURATION = t.tuple(
   "configuration",
   {
     /** Empty only on a server that is waiting to be added, and never in an entry. */
@@ -147,9 +147,10 @@ const LISTS = t.tuple(
     /** Absent until the lineage has an origin. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**
-     * The members with a suffixed id that are not provisional (automatic replacements that await an
-     * operator's approval): an operator has named them in a change, or they were the first member
-     * with their name. Absent if there are none. An older release drops the list, which only makes
+     * A node that joins automatically gets a suffixed id. If it replaces a member of the same name,
+     * it is provisional until an operator approves it. This lists the suffixed ids that are not
+     * provisional: an operator has named them in a change, or they were the first member with their
+     * name. Absent if there are none. An older release drops the list, which only makes
      * replacements provisional again.
      */
     confirmed: unlessEmpty(IDS),
@@ -157,19 +158,24 @@ const LISTS = t.tuple(
   (_, key) => `Configuration.${key}`,
 );
 
-export const CONFIGURATION: t.Field<Configuration> = t.decodedBy(LISTS, (value, name) => {
-  const configuration = LISTS.decode(value, name);
-  const { voters, votersOutgoing, learners, staging, retired } = configuration;
-  const isVoter = (id: NodeId): boolean => voters.includes(id) || votersOutgoing.includes(id);
-  if (learners.some(isVoter)) throw badField("Configuration.learners", "disjoint from the voters");
-  if (!staging.every((id) => learners.includes(id))) {
-    throw badField("Configuration.staging", "a subset of the learners");
-  }
-  if (retired.some((id) => isVoter(id) || learners.includes(id))) {
-    throw badField("Configuration.retired", "disjoint from the members");
-  }
-  return configuration;
-});
+export const CONFIGURATION: t.Field<Configuration> = t.decodedBy(
+  UNCHECKED_CONFIGURATION,
+  (value, name) => {
+    const configuration = UNCHECKED_CONFIGURATION.decode(value, name);
+    const { voters, votersOutgoing, learners, staging, retired } = configuration;
+    const isVoter = (id: NodeId): boolean => voters.includes(id) || votersOutgoing.includes(id);
+    if (learners.some(isVoter)) {
+      throw badField("Configuration.learners", "disjoint from the voters");
+    }
+    if (!staging.every((id) => learners.includes(id))) {
+      throw badField("Configuration.staging", "a subset of the learners");
+    }
+    if (retired.some((id) => isVoter(id) || learners.includes(id))) {
+      throw badField("Configuration.retired", "disjoint from the members");
+    }
+    return configuration;
+  },
+);
 
 /** Encodes `configuration` as an entry's data. The caller owns the bytes. */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {

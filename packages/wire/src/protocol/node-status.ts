@@ -96,7 +96,10 @@ const SECURITY = t.map("security", {
   certificateExpiresAtMs: t.nullable(t.integer),
   /** The peers that are connected without TLS, in either direction. Empty in mode `plaintext`. */
   plaintextPeers: t.list(t.identifier),
-  /** The first 16 of `plaintextClientCount`. Empty and 0 in mode `plaintext`. */
+  /**
+   * Up to 16 of the clients that are connected without TLS; `plaintextClientCount` is their total.
+   * Empty and 0 in mode `plaintext`.
+   */
   plaintextClients: t.list<PlaintextClient>(PLAINTEXT_CLIENT),
   plaintextClientCount: t.integer,
 });
@@ -116,8 +119,8 @@ const STATUS = t.map("status", {
   softwareVersion: t.shortName,
   /**
    * The current data format version of the node's store. While an upgrade waits for an operator,
-   * that of its data directory. Null or absent from 0.2.0 and earlier, and from a node without
-   * data.
+   * the data directory's format version is reported instead. Null or absent from 0.2.0 and earlier,
+   * and from a node without data.
    */
   format: t.defaulted(t.nullable(t.integer), null),
   /** The newest data format that its version supports. Null or absent whenever `format` is. */
@@ -227,8 +230,9 @@ const STATUS = t.map("status", {
    */
   historyBytes: t.defaulted(t.nullable(t.integer), null),
   /**
-   * The limit that made this node, as leader, compact revisions that `history-ms` would still keep:
-   * `quota`, `history-bytes` or (0.3.0) `memory`. Otherwise null.
+   * Set if this node, as leader, had to compact revisions sooner than the `history-ms` setting
+   * asks. It names the limit that forced this: `quota`, `history-bytes` or (0.3.0) `memory`.
+   * Otherwise null.
    */
   historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
   /** Number of open leases. */
@@ -264,7 +268,10 @@ const STATUS = t.map("status", {
   storageLoss: t.defaulted(t.nullable(t.text), null),
   /** With the setting `slow`: how long each Raft message takes to reach this node. */
   messageDelayMs: t.optional(t.integer, 0),
-  /** The application's `hashVersion`, if `applicationHash` is null only because the node has not computed it. */
+  /**
+   * Set if the application has a hash, but the node has not computed it, so that `applicationHash`
+   * is null. The value is the application's `hashVersion`.
+   */
   skippedHashVersion: t.defaulted(t.nullable(t.integer), null),
 });
 export const NODE_STATUS: t.Field<NodeStatus> = STATUS;

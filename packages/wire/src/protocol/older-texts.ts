@@ -19,7 +19,9 @@ export function inferErrorFields(
   code: string,
   message: string,
 ): { reason?: ErrorReason; user?: string } {
-  const reason = REASONS.find(([own, text]) => own === code && text.test(message))?.[2];
+  const reason = REASONS.find(
+    ([errorCode, pattern]) => errorCode === code && pattern.test(message),
+  )?.[2];
   const user = /^user ([\w.@-]+) (?:has no|does not have) /u.exec(message)?.[1];
   return {
     ...(reason === undefined ? {} : { reason }),
@@ -31,7 +33,7 @@ export function inferErrorFields(
  * The field `needsOperator`. If an older node omits it, it is inferred from the text in the
  * preceding field `textField`.
  */
-export function needsOperatorBeside(textField: string): t.Optional<boolean> {
+export function needsOperatorField(textField: string): t.Optional<boolean> {
   return t.decodedBy(t.optional(t.boolean), (value, _, earlier) => {
     if (typeof value === "boolean") return value;
     return String(earlier[textField]).includes("quorate member ") ? true : undefined;

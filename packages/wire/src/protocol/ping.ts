@@ -5,14 +5,15 @@ export type Ping = t.Of<typeof PING>;
 export const PING = t.message("Ping", 0x03, { nonce: t.integer });
 
 /** An integer field that decode errors report as `name`, without the message type as a prefix. */
-const called = (name: string) => t.decodedBy(t.integer, (value) => t.integer.decode(value, name));
+const namedInteger = (name: string) =>
+  t.decodedBy(t.integer, (value) => t.integer.decode(value, name));
 
 export type Pong = t.Of<typeof PONG>;
 export const PONG = t.message("Pong", 0x04, {
-  nonce: called("nonce"),
+  nonce: namedInteger("nonce"),
   /**
    * How long the sender was busy since the previous Ping, in ms. This delay is not due to the
    * network. Absent means 0.
    */
-  busyMs: t.optional(called("busyMs"), 0),
+  busyMs: t.optional(namedInteger("busyMs"), 0),
 });

@@ -75,8 +75,17 @@ export const RAFT_CODECS = t.byType(
     {
       toFields: (m, code) => {
         const { term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round } = m;
-        const run = ENTRIES.encode(m.entries);
-        const fields = [code, term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, run];
+        const records = ENTRIES.encode(m.entries);
+        const fields = [
+          code,
+          term,
+          leaderId,
+          prevLogIndex,
+          prevLogTerm,
+          leaderCommit,
+          round,
+          records,
+        ];
         if (m.durableIndex !== undefined) fields.push(m.durableIndex);
         return fields;
       },
@@ -204,8 +213,8 @@ export const RAFT_CODECS = t.byType(
   t.message("InstallSnapshotReply", 0x1a, {
     term: t.integer,
     /**
-     * Copied from the chunk that this replies to. 0 if that had a stale term: only `term` is then
-     * meaningful.
+     * Copied from the InstallSnapshot request. It is 0 if that request had a stale term; only
+     * `term` is then meaningful.
      */
     lastIncludedIndex: t.integer,
     snapshotId: t.identifier,

@@ -50,10 +50,13 @@ const LOG = t.map("survivor log", {
   members: ADDRESS_MAPS,
 });
 
-/** What every survivor agrees to when it is sealed. */
+/**
+ * The recovery plan that every surviving node accepts when it is sealed. `lost` lists the members
+ * that did not survive.
+ */
 export interface RecoveryPlan extends t.Of<typeof RECOVERY_PLAN> {}
 export const RECOVERY_PLAN = t.map("plan", {
-  /** A hash of the other fields, and of the survivor whose log is kept. */
+  /** The plan's id: a hash that covers the other fields and the choice of whose log is kept. */
   id: t.identifier,
   /** Sorted by name. */
   survivors: t.list<PlannedSurvivor>(t.map("survivor", SURVIVOR)),

@@ -2,9 +2,10 @@ const SLOTS_MIN = 4;
 
 /**
  * A map for integer keys that are mostly sequential and short-lived, such as request ids and log
- * indexes. Used this way, a `Map` keeps reallocating its table, and each old table refers to its
- * values and to the next table. Once one table is in the old generation, every value survives minor
- * collections, which cost a busy client a third of its time.
+ * indexes. With such keys, a built-in `Map` keeps reallocating its hash table, and each discarded
+ * table refers to its values and to the next table. Once one table reaches V8's old generation,
+ * that chain keeps every value alive through minor garbage collections. Those collections took a
+ * third of a busy client's time.
  */
 export class SequenceMap<Value extends object> {
   /** A ring buffer, indexed by the key's low bits. */

@@ -6,20 +6,20 @@ import { RunningHash } from "./running-hash.ts";
  * sequence for a seed must never change.
  */
 export class SeededRandom {
-  readonly #origin: string;
+  readonly #seed: string;
   #a: number;
   #b: number;
   #c: number;
   #d: number;
 
-  /** The same `origin` (a seed and a purpose) gives the same sequence. */
-  constructor(origin: string) {
-    this.#origin = origin;
+  /** The same `seed` gives the same sequence. */
+  constructor(seed: string) {
+    this.#seed = seed;
     const words: number[] = [];
     for (let salt = 0; salt < 2; salt++) {
       const hash = new RunningHash();
       hash.number(salt);
-      hash.text(origin);
+      hash.text(seed);
       const value = hash.value();
       words.push(value | 0, Math.floor(value / 2 ** 21) | 0);
     }
@@ -29,7 +29,7 @@ export class SeededRandom {
 
   /** A source for `purpose`, independent of how many numbers this one has produced. */
   fork(purpose: string): SeededRandom {
-    return new SeededRandom(`${this.#origin}/${purpose}`);
+    return new SeededRandom(`${this.#seed}/${purpose}`);
   }
 
   /** A number in [0, 1). */

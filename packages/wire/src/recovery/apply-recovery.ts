@@ -35,7 +35,10 @@ export interface ApplyOptions extends RecoveryTarget {
   readonly lost: readonly NodeId[];
   /** The time of day in ms since 1970, from which the first revision is derived. */
   readonly wallMs: () => number;
-  /** Receives a backup of the log that is kept, while the recovery can still be cancelled. */
+  /**
+   * Called with a backup of the surviving log that the recovery has chosen. At that point the
+   * recovery can still be cancelled.
+   */
   readonly save?: ((copy: BackupSource) => Promise<unknown>) | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
 }
@@ -94,13 +97,15 @@ class Recovery {
 
   async #attempt(): Promise<RecoveryResult> {
     const { endpoints, planId } = this.#options;
-    const known = this.#plan?.survivors.map(({ address }) => address) ?? [];
-    const survey = await surveyNodes(this.#caller, [...endpoints, ...known]);
-    const founded = survey.nodes.filter((node) => !isSealed(node) && node.plan?.id === planId);
-    const plan = founded[0]?.plan ?? null;
+    const survivorAddresses = this.#plan?.survivors.map(({ address }) => address) ?? [];
+    const survey = await surveyNodes(this.#caller, [...endpoints, ...survivorAddresses]);
+    const recoveredNodes = survey.nodes.filter(
+      (node) => !isSealed(node) && node.plan?.id === planId,
+    );
+    const plan = recoveredNodes[0]?.plan ?? null;
     if (plan !== null) {
-      const via = founded.find(({ phase }) => phase === "leader")?.via;
-      return { plan, leader: await this.#servingLeader(via, survey), copy: this.#copy };
+      const leaderAddress = recoveredNodes.find(({ phase }) => phase === "leader")?.via;
+      return { plan, leader: await this.#servingLeader(leaderAddress, survey), copy: this.#copy };
     }
     const assessment = this.#validatePlan(survey);
     this.#plan = assessment.plan;

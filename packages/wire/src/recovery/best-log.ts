@@ -2,14 +2,15 @@ import type { LogIndex, Term } from "../protocol/ids.ts";
 import type { SurvivorLog } from "../protocol/recovery.ts";
 
 /**
- * The log that a recovery keeps: the most up to date (Raft §5.4.1) of those that hold every entry
- * that any survivor knows to be committed. Among fewer than a quorum, the most up-to-date log may
- * lack such an entry (Raft Figure 8). Ties go to the earlier of `logs`, which must not be empty.
+ * Chooses the log that a recovery keeps. Candidates must contain every entry that any survivor
+ * knows to be committed, and the most up-to-date candidate wins (Raft §5.4.1). The first condition
+ * is needed because, among fewer nodes than a quorum, the most up-to-date log may lack a committed
+ * entry (Raft Figure 8). Ties go to the earlier of `logs`, which must not be empty.
  */
 export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
-  const furthest = logs.reduce((a, b) => (b.commitIndex > a.commitIndex ? b : a));
+  const highestCommitLog = logs.reduce((a, b) => (b.commitIndex > a.commitIndex ? b : a));
   return logs
-    .filter((log) => holdsCommitted(log, furthest))
+    .filter((log) => holdsCommitted(log, highestCommitLog))
     .reduce((a, b) => (isAhead(b, a) ? b : a));
 }
 
@@ -18,13 +19,13 @@ export function divergentEntries(log: SurvivorLog, best: SurvivorLog): number {
   // `best` has a commit from a later term, whose leader had every entry committed earlier (Raft
   // §5.4.3). So `log` has no committed entry that `best` lacks.
   if (log.lastLogTerm < best.commitTerm) return 0;
-  const kept = termSpans(best);
-  const shared = termSpans(log).map(({ term, last }) =>
-    Math.min(last, kept.find((span) => span.term === term)?.last ?? 0),
+  const bestSpans = termSpans(best);
+  const matchIndexes = termSpans(log).map(({ term, last }) =>
+    Math.min(last, bestSpans.find((span) => span.term === term)?.last ?? 0),
   );
-  const compacted =
+  const committedMatchIndex =
     log.lastLogTerm === best.commitTerm ? Math.min(log.lastLogIndex, best.commitIndex) : 0;
-  return log.lastLogIndex - Math.max(log.commitIndex, compacted, ...shared);
+  return log.lastLogIndex - Math.max(log.commitIndex, committedMatchIndex, ...matchIndexes);
 }
 
 function isAhead(a: SurvivorLog, b: SurvivorLog): boolean {

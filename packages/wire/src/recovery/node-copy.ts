@@ -76,14 +76,16 @@ export class NodeCopy {
     sizeBytes: number,
     onProgress: (bytes: number) => void,
   ): AsyncIterable<Uint8Array> {
-    const pieces: Uint8Array[] = [];
-    const decoder = new BackupDecoder((piece) => pieces.push(new Uint8Array(piece)));
+    const snapshotChunks: Uint8Array[] = [];
+    const decoder = new BackupDecoder((snapshotChunk) =>
+      snapshotChunks.push(new Uint8Array(snapshotChunk)),
+    );
     for await (const chunk of this.#chunks(sizeBytes, onProgress)) {
       decoder.write(chunk);
-      yield* pieces.splice(0);
+      yield* snapshotChunks.splice(0);
     }
     decoder.finish();
-    yield* pieces;
+    yield* snapshotChunks;
   }
 
   async *#chunks(

@@ -9,9 +9,9 @@ import { assess, isSealed, checkSameCluster } from "./recovery-plan.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
- * How long each error is retried, because it can be transient just after a failure. A leader has
- * not stepped down yet, and a machine that has lost power looks connected until its peers miss its
- * pings.
+ * How long to retry each of these errors, which can be transient just after a failure. For example,
+ * the leader may not have stepped down yet, or a machine that has lost power may look connected
+ * until its peers miss its pings.
  */
 const SETTLE_MS: Partial<Record<RecoveryErrorCode, number>> = {
   quorum: 2000,
@@ -50,9 +50,8 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
 }
 
 /**
- * Returns every reachable sealed node (one that an unfinished recovery took out of service) to its
- * old cluster, and waits until it is a member again. Returns their ids.
- *
+ * Cancels an unfinished recovery. Each reachable sealed node (one that the recovery took out of
+ * service) rejoins its old cluster. Waits until they are members again, and returns their ids.
  * @throws RecoveryError `reserved` once a node has promised to bootstrap the new cluster, or
  * `mismatch`.
  */

@@ -7,7 +7,10 @@ import { RecoveryError } from "./recovery-error.ts";
 import type { ReachedNode, Survey } from "./survey.ts";
 
 export interface Survivor extends ReachedNode {
-  /** Entries at the end of its log that the recovery drops, although they may have been committed. */
+  /**
+   * The number of entries at the end of this node's log that the recovery drops, although they may
+   * have been committed.
+   */
   readonly divergentEntries: number;
 }
 
@@ -99,10 +102,11 @@ function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | n
  * recovery has superseded.
  */
 function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
-  const listed = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
-  const replaced = new Set<string | null>(nodes.flatMap(({ log }) => log.replaces));
+  const memberIds = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
+  const supersededOriginIds = new Set<string | null>(nodes.flatMap(({ log }) => log.replaces));
   return nodes.filter(
-    ({ phase, log }) => phase !== "retired" && listed.has(log.id) && !replaced.has(log.origin),
+    ({ phase, log }) =>
+      phase !== "retired" && memberIds.has(log.id) && !supersededOriginIds.has(log.origin),
   );
 }
 
@@ -138,7 +142,10 @@ function checkQuorumLost(nodes: readonly ReachedNode[], best: SurvivorLog): Reco
   ]);
 }
 
-/** The log of a cloned or reverted disk may have diverged. It is used only if no other data is left. */
+/**
+ * Returns an error if some nodes, but not all, run on a cloned or rolled-back disk. Such a log may
+ * have diverged, so a recovery uses it only if no other data is left.
+ */
 function checkExcluded(nodes: readonly ReachedNode[]): RecoveryError | null {
   const excluded = nodes.filter(({ isExcluded }) => isExcluded === true);
   if (excluded.length === 0 || excluded.length === nodes.length) return null;
@@ -150,8 +157,8 @@ function checkExcluded(nodes: readonly ReachedNode[]): RecoveryError | null {
 }
 
 function isQuorum({ voters, votersOutgoing }: SurvivorLog, ids: readonly NodeId[]): boolean {
-  const isMajority = (half: readonly NodeId[]): boolean =>
-    2 * half.filter((id) => ids.includes(id)).length > half.length;
+  const isMajority = (voterSet: readonly NodeId[]): boolean =>
+    2 * voterSet.filter((id) => ids.includes(id)).length > voterSet.length;
   return isMajority(voters) && (votersOutgoing.length === 0 || isMajority(votersOutgoing));
 }
 
@@ -179,9 +186,9 @@ function checkAddressesAndNames(survivors: readonly Survivor[]): RecoveryError |
       return new RecoveryError("hidden", message, []);
     }
     // A member and its replacement can have the same name.
-    const same = survivors.filter((other) => other.log.name === log.name);
-    if (same.length === 1) continue;
-    const why = same.map(
+    const sameNameSurvivors = survivors.filter((other) => other.log.name === log.name);
+    if (sameNameSurvivors.length === 1) continue;
+    const why = sameNameSurvivors.map(
       (one) => `${one.log.id} at ${one.via} has ${one.log.lastLogIndex} entries`,
     );
     return new RecoveryError("mismatch", `two survivors are named ${log.name}`, why);

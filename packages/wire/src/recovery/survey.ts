@@ -76,10 +76,9 @@ export async function sendRecoverStep(
 }
 
 /**
- * Describes a failure that may be transient. A node that replies with a rejection must never count
- * as lost.
- *
- * @throws RecoveryError for any other failure.
+ * Returns a description of a failure that may be transient. Any other failure is thrown, because a
+ * node that rejects the request is alive, and must not be counted as lost.
+ * @throws RecoveryError if the failure is not transient.
  */
 export function describeTransientFailure(
   address: string,

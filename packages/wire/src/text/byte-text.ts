@@ -1,11 +1,14 @@
 import { isUtf8 } from "node:buffer";
 
-/** Marks bytes that were replaced before they reached this program, and cannot be recovered. */
+/**
+ * Stands for invalid bytes that were already turned into a replacement character before this
+ * program received the text. Their values cannot be recovered.
+ */
 export const LOST_CHARACTER = "\udc00";
 
 /**
- * A lone surrogate, which UTF-8 cannot encode, represents a byte of 0x80 or above (Python's PEP
- * 383).
+ * An invalid byte (0x80 or above) is represented by the code unit at this base plus the byte, as in
+ * Python's PEP 383. That is a lone surrogate, which valid UTF-8 never produces.
  */
 const ESCAPED_BYTE_BASE = 0xdc00;
 

@@ -46,7 +46,7 @@ export async function* decodeLines(
   lineMax: number = Infinity,
 ): AsyncGenerator<string> {
   const decoder = new ChunkDecoder();
-  let rest = "";
+  let partialLine = "";
   let endsInReturn = false;
   for await (const chunk of chunks) {
     let text = decoder.decode(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
@@ -56,16 +56,16 @@ export async function* decodeLines(
     endsInReturn = text.endsWith("\r");
     // Split only when a line ends, or a line that spans many chunks would be copied once per chunk.
     if (!/[\r\n]/u.test(text)) {
-      rest += text;
-      if (rest.length > lineMax) throw decoder.tooLongError(lineMax);
+      partialLine += text;
+      if (partialLine.length > lineMax) throw decoder.tooLongError(lineMax);
       continue;
     }
-    const lines = (rest + text).split(LINE_END);
-    rest = lines.pop() ?? "";
+    const lines = (partialLine + text).split(LINE_END);
+    partialLine = lines.pop() ?? "";
     yield* lines;
   }
-  rest += decoder.end();
-  if (rest !== "") yield rest;
+  partialLine += decoder.end();
+  if (partialLine !== "") yield partialLine;
 }
 
 /** Decodes a file chunk by chunk, and counts its lines. */

@@ -1,8 +1,8 @@
 import { parseShallowJson } from "./shallow-json.ts";
 
 /**
- * Matches a JSON string, or a trailing comma in an array or object. An unterminated string matches too,
- * or it would be scanned again from each escaped quote in it.
+ * Matches a JSON string, or a trailing comma in an array or object. The closing quote is optional,
+ * because an unterminated string would otherwise be rescanned from each escaped quote in it.
  */
 const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/gsu;
 

@@ -43,9 +43,9 @@ export function rowsOf(cells: Cells): Row[] {
 }
 
 /**
- * All that the core can observe of an entry's content: a command's length, -1 minus a no-op's
- * length, or a configuration in base64. The core never reads a command, so a trace contains no keys
- * or values.
+ * Reduces an entry's content to what the core can observe. A command becomes its length, a no-op
+ * becomes `-1 - length` (negative, to distinguish it), and a configuration becomes base64. The core
+ * never reads a command, so a trace contains no keys or values.
  */
 export function contentOf({ kind, data }: LogEntry): number | string {
   if (kind === "configuration") return Buffer.from(data).toString("base64");
@@ -54,8 +54,8 @@ export function contentOf({ kind, data }: LogEntry): number | string {
 
 let zeros = new Uint8Array(0);
 /**
- * A cache by length. A typed-array view takes more memory than the entry that holds it, so short
- * ones are shared.
+ * Zero-filled placeholder arrays, cached by length. Short ones are shared, because each typed-array
+ * view takes more memory than the log entry that holds it.
  */
 const blanks = Array.from<Uint8Array | undefined>({ length: 4096 });
 

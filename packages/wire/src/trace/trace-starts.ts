@@ -1,13 +1,13 @@
 import type { TracePage } from "../protocol/requests/lab.ts";
 
 /*
- * Special cursors that a trace reader can send instead of the previous page's cursor. They use boot
- * ids that no process has, so a node that does not support them starts at its oldest page.
+ * Special cursors that a trace reader can send instead of the previous page's cursor. Their
+ * `bootId` matches no real process, so a node that does not support them starts at its oldest page.
  */
 type TraceCursor = Pick<TracePage, "bootId" | "position">;
 
-/** Shortly before the node last entered a term or became the leader. */
+/** Starts reading shortly before the node last entered a term or became the leader. */
 export const FROM_ELECTION: TraceCursor = { bootId: "election", position: 0 };
 
-/** Shortly before the end of the trace. */
+/** Starts reading shortly before the end of the trace. */
 export const FROM_LATEST: TraceCursor = { bootId: "latest", position: 0 };

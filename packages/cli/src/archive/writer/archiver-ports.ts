@@ -14,7 +14,7 @@ export interface ArchiveSource {
   ): Promise<T>;
 }
 
-/** A monotonic clock. An archiver never reads its own wall clock. */
+/** A monotonic clock. The archiver does not use its host's wall clock. */
 export interface ArchiverClock {
   nowMs(): number;
   /** Rejects with the signal's reason. */
@@ -24,7 +24,7 @@ export interface ArchiverClock {
 /** Identifies a process to other archivers. */
 export interface WriterProcess {
   readonly host: string;
-  /** Processes with the same value can see each other's pids. */
+  /** Identifies the PID namespace. Processes with the same value can see each other's pids. */
   readonly pidSpace: string;
   readonly pid: number;
   readonly startTime: string;
@@ -48,8 +48,8 @@ export interface ArchiveProgress {
 }
 
 /**
- * The reported lag starts at one day, so that restarting the archiver cannot make an outdated
- * archive look current.
+ * The progress at startup. It reports the archive as one day behind, so that restarting the
+ * archiver cannot make an outdated archive look current.
  */
 export function initialProgress(nowMs: number): ArchiveProgress {
   return {

@@ -21,25 +21,34 @@ const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Archives the cluster continuously. After a restore, a recovery or a loss of archived entries, it
- * continues in a new lineage: a separate sequence of backups and log segments. Rejects with the
- * reason of `signals.stop`, or with a fatal error.
+ * Archives the cluster continuously. An archive consists of lineages, each a separate sequence of
+ * backups and log segments, named by the cluster's origin ID and a fork number. A restore or
+ * recovery gives the cluster a new origin ID, and so starts a new lineage. If the cluster loses
+ * entries that were already archived, a new lineage starts with the next fork number. Rejects with
+ * the reason of `signals.stop`, or with a fatal error.
  */
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;
-  let forked: { readonly origin: OriginId; readonly fork: number } | null = null;
+  let divergedLineage: { readonly origin: OriginId; readonly fork: number } | null = null;
   for (let isFirst = true; ; isFirst = false) {
-    const [first, origin] = await readOrigin(ports, isFirst, signal);
+    const [firstReply, origin] = await readOrigin(ports, isFirst, signal);
     const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
-    const stored = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
-      lastFork(ports.target, first.clusterId, origin),
+    const lastStoredFork = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
+      lastFork(ports.target, firstReply.clusterId, origin),
     );
-    const fork: number = Math.max(stored, forked?.origin === origin ? forked.fork + 1 : 0);
-    const last = await writeLineage(ports, { first, name: lineageName(origin, fork) }, signals);
-    requireNoApplication(last);
-    forked = last.origin === origin ? { origin, fork } : null;
+    const fork: number = Math.max(
+      lastStoredFork,
+      divergedLineage?.origin === origin ? divergedLineage.fork + 1 : 0,
+    );
+    const lastReply = await writeLineage(
+      ports,
+      { first: firstReply, name: lineageName(origin, fork) },
+      signals,
+    );
+    requireNoApplication(lastReply);
+    divergedLineage = lastReply.origin === origin ? { origin, fork } : null;
     const why =
-      forked === null
+      divergedLineage === null
         ? "the cluster was restored, recovered or replaced"
         : "the cluster has lost archived changes, as if its disks were reverted";
     ports.log("warning", `${why}; a new lineage begins, and the old one stays in the archive`);

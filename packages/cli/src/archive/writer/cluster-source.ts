@@ -15,11 +15,14 @@ import { makeScratchFolder } from "../../process/scratch-folder.ts";
 import type { ArchiveSource } from "./archiver-ports.ts";
 
 /**
- * Short, so that an unresponsive node does not delay reads from the others, which keep compacting
- * their logs.
+ * The timeout for a request to one particular node. It is short, because while we wait for an
+ * unresponsive node, the others may compact away the entries that we need.
  */
 const OTHER_NODE_TIMEOUT_MS = 1000;
-/** After a timeout, and while replies are large, a read gets this much longer: the link may be slow. */
+/**
+ * Added to the read timeout after a read has timed out, because the link may be slow. It applies
+ * until a reply is smaller than `SMALL_REPLY_BYTES`.
+ */
 const SLOW_LINK_MS = 30_000;
 const SMALL_REPLY_BYTES = 65_536;
 const LEADER_SEARCH_PAUSE_MS = 5000;
@@ -56,11 +59,13 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       // Members compact their logs at different times, so another may still have the entries.
       for (const endpoint of client.endpoints) {
         const options = { endpoint, signal, timeoutMs: OTHER_NODE_TIMEOUT_MS };
-        const other = await readEntries(client, after, options).catch((error: unknown) => {
+        const otherNodeReply = await readEntries(client, after, options).catch((error: unknown) => {
           if (error instanceof RequestError) return reply;
           throw error;
         });
-        if (other.origin === reply.origin && other.records.length > 0) return other;
+        if (otherNodeReply.origin === reply.origin && otherNodeReply.records.length > 0) {
+          return otherNodeReply;
+        }
       }
       return reply;
     },
@@ -94,9 +99,9 @@ function leaderReader(
   client: QuorateClient,
 ): (...request: Parameters<ArchiveSource["read"]>) => Promise<ReadEntriesReply | null> {
   let leader: string | null = null;
-  let searchAtMs = 0;
+  let nextSearchAtMs = 0;
   return async (after, signal) => {
-    if (performance.now() < searchAtMs) return null;
+    if (performance.now() < nextSearchAtMs) return null;
     const replies = (leader === null ? client.endpoints : [leader]).map(async (endpoint) => {
       const reply = await readEntries(client, after, {
         endpoint,
@@ -107,7 +112,9 @@ function leaderReader(
       return { endpoint, reply };
     });
     const found = await Promise.any(replies).catch(() => null);
-    if (found === null && leader === null) searchAtMs = performance.now() + LEADER_SEARCH_PAUSE_MS;
+    if (found === null && leader === null) {
+      nextSearchAtMs = performance.now() + LEADER_SEARCH_PAUSE_MS;
+    }
     leader = found?.endpoint ?? null;
     return found?.reply ?? null;
   };

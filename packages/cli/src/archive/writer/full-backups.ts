@@ -10,11 +10,14 @@ import { retry } from "./retry.ts";
 import type { WriterClaim } from "./writer-claim.ts";
 
 /**
- * Changes below this size never trigger a full backup, however small the store: a restore replays
- * them in seconds.
+ * A new full backup is due when the log archived since the last backup is larger than both that
+ * backup and this minimum. A restore replays this much in seconds.
  */
 const CHANGES_MIN_BYTES = 64 * 1024 * 1024;
-/** The most segments between full backups, since a restore needs one request for each. */
+/**
+ * A full backup is taken after this many log segments, because a restore needs one request per
+ * segment.
+ */
 const SEGMENTS_MAX = 10_000;
 const AGE_MAX_MS = 86_400_000;
 const CHECK_EVERY_MS = 100;
@@ -29,16 +32,18 @@ export class FullBackups {
   readonly #folder: string;
   #newest: ArchivePart | null;
   /**
-   * When the newest backup was taken, by the archiver's clock, because the nodes' clocks may
+   * When the newest backup was taken. This uses the archiver's clock, because the nodes' clocks may
    * disagree permanently.
    */
   #newestAtMs: number;
+  /** The archived log has no gaps after this index. */
   #chainStart: LogIndex;
   #changes: LineageListing["changes"];
   #lastSegmentIndex: LogIndex;
   /**
-   * The value of `progress.suspectedLosses` at the last check of the archive. Null until the newest
-   * backup left by a previous archiver has been verified.
+   * `progress.suspectedLosses` counts the events after which archived objects may be missing. This
+   * is its value when the archive was last checked. Null until the previous archiver's newest
+   * backup has been verified.
    */
   #checkedLosses: number | null = null;
 
@@ -65,7 +70,10 @@ export class FullBackups {
     return this.#checkedLosses === this.#ports.progress.suspectedLosses ? this.listedBase : null;
   }
 
-  /** Requires a full backup that includes `index`, because some entries up to it are not archived. */
+  /**
+   * Records that some entries up to `index` are not archived, so that a full backup at or after
+   * `index` is needed.
+   */
   requireThrough(index: LogIndex): void {
     this.#chainStart = Math.max(this.#chainStart, index);
   }
@@ -80,9 +88,11 @@ export class FullBackups {
   /** Lists the archive again, to detect deleted objects and a truncated full backup. */
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
-    const [full, written] = [this.#newest, this.#lastSegmentIndex];
+    const [full, lastWrittenIndex] = [this.#newest, this.#lastSegmentIndex];
     const { fulls, chainStart, lastSegment } = await listLineage(target, this.#folder, verify);
-    this.requireThrough((lastSegment?.index ?? 0) < written ? written : chainStart);
+    this.requireThrough(
+      (lastSegment?.index ?? 0) < lastWrittenIndex ? lastWrittenIndex : chainStart,
+    );
     const listed = fulls.find(({ name }) => name === full?.name);
     if (full === null || listed?.sizeBytes === full.sizeBytes) return;
     log("warning", `${target.location}/${full.name} is missing or damaged`);
@@ -157,10 +167,10 @@ export class FullBackups {
   ): Promise<void> {
     const { source, target, log, progress, clock } = this.#ports;
     const beganAtMs = clock.nowMs();
-    const before = { ...this.#changes };
+    const changesAtStart = { ...this.#changes };
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
-      // The backup's header has no epoch, which is needed to detect a diverged log. So ask the
-      // cluster whether the backup and the archived log belong to the same lineage.
+      // The backup's header alone cannot show whether the cluster's log has diverged from the
+      // archived log. So ask the cluster whether both belong to the same lineage.
       const { index, term, revision, timeMs, origin, keys, node } = header;
       const reply = await source.read({ ...follower.position, index, term }, signal);
       if (origin !== first.origin || !isSameLineage(reply, first)) {
@@ -180,7 +190,10 @@ export class FullBackups {
       this.#newest = { name, index, revision, timeMs, sizeBytes };
       this.#newestAtMs = beganAtMs;
       const { segments, bytes } = this.#changes;
-      this.#changes = { segments: segments - before.segments, bytes: bytes - before.bytes };
+      this.#changes = {
+        segments: segments - changesAtStart.segments,
+        bytes: bytes - changesAtStart.bytes,
+      };
       progress.fullBackups += 1;
       const size = formatBytes(sizeBytes, "binary");
       log(

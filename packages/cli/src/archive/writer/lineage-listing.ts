@@ -19,6 +19,7 @@ import type { ArchiverPorts } from "./archiver-ports.ts";
  * between restores or recoveries).
  */
 export interface LineageListing {
+  /** The full backups, oldest first. */
   readonly fulls: readonly ArchivePart[];
   readonly lastSegment: ArchivePart | null;
   /**
@@ -31,8 +32,9 @@ export interface LineageListing {
 }
 
 /**
- * Lists the full backups, and only those groups (folders) of segments that may follow the newest
- * backup. `verify` is called for the segments after that backup.
+ * Lists the full backups and the recent log segments. Segments are stored in folders called groups,
+ * and only the groups that may contain segments after the newest backup are listed. `verify` is
+ * called for those segments.
  */
 export async function listLineage(
   target: ArchiveTarget,
@@ -42,17 +44,17 @@ export async function listLineage(
   const fulls = await listFulls(target, folder);
   const fullIndex = fulls.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
-  // Start one group earlier: an archiver that had been superseded may have begun a group whose
-  // first index lies inside its successor's group.
+  // Start one group earlier, because groups can overlap: an archiver that had already been replaced
+  // may have started a group in the middle of the new archiver's group.
   const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
   const changes = { segments: 0, bytes: 0 };
   let lastSegment: ArchivePart | null = null;
   let chainStart = 0;
   for (const group of groups.slice(from)) {
     for (const segment of await listSegments(target, folder, group)) {
-      const reached: LogIndex = lastSegment?.index ?? 0;
-      if (segment.firstIndex > reached + 1) chainStart = segment.firstIndex - 1;
-      if (segment.index > reached) lastSegment = segment;
+      const lastIndex: LogIndex = lastSegment?.index ?? 0;
+      if (segment.firstIndex > lastIndex + 1) chainStart = segment.firstIndex - 1;
+      if (segment.index > lastIndex) lastSegment = segment;
       if (segment.index <= fullIndex) continue;
       if (segment.index > chainStart && (await verify?.(segment)) === false) {
         chainStart = segment.index;
@@ -107,8 +109,9 @@ export async function readHeader(
 }
 
 /**
- * The highest fork number among the archived lineages with this origin (the id that changes with
- * each restore or recovery). The number grows whenever the cluster's log diverges from the archive.
+ * The highest fork number in the archive for this origin. The origin is an ID that changes with
+ * each restore or recovery. Within an origin, a new fork starts whenever the cluster's log diverges
+ * from the archive.
  */
 export async function lastFork(
   target: ArchiveTarget,

@@ -32,7 +32,10 @@ export interface StopSignals {
   readonly abandon: AbortSignal;
 }
 
-/** Archives one lineage until the cluster replies from a different one, and returns that reply. */
+/**
+ * Archives one lineage. Ends when a reply shows that the cluster now has a different lineage, and
+ * returns that reply.
+ */
 export async function writeLineage(
   ports: ArchiverPorts,
   lineage: Lineage,
@@ -53,17 +56,24 @@ export async function writeLineage(
     WriterClaim.acquire(ports, folder, freeSpace, signal),
   );
   try {
-    // Without a heartbeat, a second archiver would take over while this one waits for the cluster.
+    // Start renewing the claim (this archiver's lock on the archive) right away. Otherwise a second
+    // archiver could take over while this one waits for the cluster.
     return await withBackgroundTasks(
       signal,
       [(ended) => runHeartbeat(ports, claim, ended)],
       async (stop) => {
-        const resumed = await retry(ports, { ...retryOptions, signal: stop }, () =>
+        const resumption = await retry(ports, { ...retryOptions, signal: stop }, () =>
           findResumption(ports, { first, folder, seen: claim.notes.seen }, stop),
         );
-        if ("otherHistory" in resumed) return resumed.otherHistory;
-        const claimed = { first: resumed.reply, name, folder, claim, resumed };
-        return await follow(ports, claimed, { ...signals, stop });
+        if ("otherHistory" in resumption) return resumption.otherHistory;
+        const claimedLineage = {
+          first: resumption.reply,
+          name,
+          folder,
+          claim,
+          resumed: resumption,
+        };
+        return await follow(ports, claimedLineage, { ...signals, stop });
       },
     );
   } finally {
@@ -74,12 +84,12 @@ export async function writeLineage(
 
 async function follow(
   ports: ArchiverPorts,
-  claimed: Lineage & { folder: string; claim: WriterClaim; resumed: Resumption },
+  claimedLineage: Lineage & { folder: string; claim: WriterClaim; resumed: Resumption },
   { stop, abandon }: StopSignals,
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
-  const { first, name, folder, claim } = claimed;
-  const { listing, head, end } = claimed.resumed;
+  const { first, name, folder, claim } = claimedLineage;
+  const { listing, head, end } = claimedLineage.resumed;
   const fulls = new FullBackups(ports, folder, listing, first.timeMs);
   if (end === null) fulls.requireThrough(first.applied.index);
   const from = end ?? { position: first.applied, followsGap: true };
@@ -110,13 +120,14 @@ async function follow(
       await clock.sleep(Math.min(RETENTION_EVERY_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
         await claim.confirm();
-        await requireLastFork(ports, claimed);
+        await requireLastFork(ports, claimedLineage);
         await fulls.recheck();
         const base = fulls.listedBase;
-        const retained = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
-        // Free space for the missing full backup, but keep replaced lineages until it is stored.
-        if (base === null) await deleteExpiredParts(ports, retained, signal);
-        else await deleteExpired(ports, { ...identity, ...retained, base }, signal);
+        const retentionContext = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
+        // If there is no usable full backup, delete only this lineage's expired data, to make room
+        // for one. Older lineages are kept until that backup is stored.
+        if (base === null) await deleteExpiredParts(ports, retentionContext, signal);
+        else await deleteExpired(ports, { ...identity, ...retentionContext, base }, signal);
       });
     }
   };
@@ -148,8 +159,8 @@ async function follow(
 }
 
 /**
- * Throws if the archive has a later fork of this lineage. Another archiver may have seen the log
- * diverge, in entries that this archiver never read, and started that fork.
+ * Throws if another archiver has started a newer fork of this lineage. It does so when it sees the
+ * cluster's log diverge from the archive, which this archiver may not have noticed.
  */
 async function requireLastFork(ports: ArchiverPorts, { first, name }: Lineage): Promise<void> {
   const { origin, fork } = parseLineageName(name);

@@ -7,8 +7,8 @@ import { retry } from "./retry.ts";
 
 const POLL_MS = 250;
 /**
- * The most that is buffered while the archive's storage is unreachable. At this limit, reading
- * pauses and falls behind the cluster.
+ * Up to this many bytes of entries are buffered while the archive's storage is unreachable. At the
+ * limit, reading pauses and falls behind the cluster.
  */
 const PENDING_MAX_BYTES = 32 * 1024 * 1024;
 /** The estimated memory overhead of an entry or a batch, in addition to its data. */
@@ -20,16 +20,20 @@ export interface Batch {
   readonly bytes: number;
   readonly followsGap: boolean;
   /**
-   * The index and term of the last entry read. The other fields are those of `applied`, the
-   * replying node's applied position.
+   * How far the log has been read. `index` and `term` are those of the last entry read. The other
+   * fields are copied from `applied`, the replying node's applied position.
    */
   readonly position: LineagePosition;
   readonly applied: LineagePosition;
   readonly timeMs: number;
-  /** A time that the leader's clock had reached, if the reply shows one. */
+  /** A lower bound on the leader's current clock, or null if the reply gives none. */
   readonly leaderTimeMs: number | null;
+  /** The earliest and latest timestamps that the leader gave the entries. */
   readonly stamps: StampRange | null;
-  /** Whether the batch changes nothing that a restore keeps, so that writing it can wait. */
+  /**
+   * True if the entries do not affect the state that a restore produces, so archiving them can be
+   * deferred.
+   */
   readonly isRoutine: boolean;
   /**
    * When the batch was requested, if it reaches the node's last applied entry. Null if the node had
@@ -48,19 +52,23 @@ export function isSameLineage(reply: ReadEntriesReply, first: ReadEntriesReply):
 
 /** Reads one lineage's log into a bounded queue. */
 export class LogFollower {
-  /** Oldest first. A batch without entries is replaced by the next. */
+  /**
+   * The batches not yet written, oldest first. An empty batch at the end is replaced when the next
+   * batch arrives.
+   */
   readonly pending: Batch[] = [];
   /** The cluster's wall clock in the latest reply. */
   timeMs: number;
   readonly #ports: ArchiverPorts;
-  readonly #first: ReadEntriesReply;
+  readonly #firstReply: ReadEntriesReply;
   readonly #onGap: (index: number) => void;
   #position: LineagePosition;
   #followsGap: boolean;
   /**
-   * Whether `#position.revision` is known to be the revision at exactly `#position.index`. It is
-   * higher while there are unread entries. It may also be higher just after a change, because a
-   * node reports the revisions of a lease expiry before it has finished applying that entry.
+   * Whether `#position.revision` is known to be the store's revision at `#position.index`. The
+   * revision comes from the node's latest state, so it can be too high while there are unread
+   * entries. It can also be too high just after it changed, because a node reports the revisions of
+   * a lease expiry before it has finished applying that entry.
    */
   #isRevisionExact = false;
 
@@ -75,7 +83,7 @@ export class LogFollower {
     onGap: (index: number) => void,
   ) {
     this.#ports = ports;
-    this.#first = first;
+    this.#firstReply = first;
     this.#onGap = onGap;
     this.timeMs = first.timeMs;
     this.#position = from.position;
@@ -104,12 +112,12 @@ export class LogFollower {
           return source.read(this.#position, signal);
         },
       );
-      if (!isSameLineage(reply, this.#first) || reply.hasApplication) return reply;
+      if (!isSameLineage(reply, this.#firstReply) || reply.hasApplication) return reply;
       if (this.#add(reply, requestedAtMs)) await clock.sleep(POLL_MS, signal);
     }
   }
 
-  /** Returns whether the follower has caught up. */
+  /** Queues the reply's entries as a batch. Returns whether reading has caught up with the node. */
   #add(reply: ReadEntriesReply, requestedAtMs: number): boolean {
     const { applied, timeMs, records, isCompacted, summary } = reply;
     const entries = decodeEntries(records);

@@ -39,10 +39,10 @@ export async function findResumption(
   const head = await readHeader(target, headName(folder));
   const { lastSegment } = listing;
   const full = listing.fulls.at(-1);
-  const parts = lastSegment === null ? [] : [lastSegment];
-  if (full !== undefined && full.index > (lastSegment?.index ?? 0)) parts.push(full);
+  const resumeCandidates = lastSegment === null ? [] : [lastSegment];
+  if (full !== undefined && full.index > (lastSegment?.index ?? 0)) resumeCandidates.push(full);
   let reply = await source.read(seen, signal);
-  for (const part of parts) {
+  for (const part of resumeCandidates) {
     if (!isSameLineage(reply, first)) break;
     const header = await (part === full ? readBackupHeader : readHeader)(target, part.name);
     if (header === null) {
@@ -61,9 +61,11 @@ export async function findResumption(
 }
 
 /**
- * Combines the end of the archive with the newest known epoch, by which the cluster detects a diverged
- * log. That is usually the one in `seen`. But an upload of the claim that timed out can arrive late and
- * overwrite a newer one, so segments record their epoch too.
+ * The position from which to resume reading: the end of the archive, plus the newest known epoch (a
+ * marker by which the cluster detects a diverged log). The epoch normally comes from `seen`, which
+ * the previous archiver saved in its lock object. That object can be stale, because a timed-out
+ * upload may arrive late and overwrite a newer one. So the last segment's epoch is used if it is
+ * newer.
  */
 function resumePosition(
   end: SegmentHeader | BackupHeader,

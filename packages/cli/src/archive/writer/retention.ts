@@ -1,7 +1,8 @@
 /**
- * Deletes expired parts of the archive. The age of a lineage (a cluster's data between restores or
- * recoveries) grows only while its archive is kept up to date, and is measured on monotonic clocks.
- * So neither a wrong wall clock nor an outage can make anything expire.
+ * Deletes expired parts of the archive. Expiry is based on the age of a lineage (a cluster's data
+ * between restores or recoveries). That age counts only the time during which the archive was kept
+ * up to date, measured on monotonic clocks. So neither a wrong wall clock nor an outage can make
+ * anything expire.
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
@@ -18,8 +19,8 @@ import { readHeader } from "./lineage-listing.ts";
 import { claimName, listClaims, type WriterState } from "./writer-claim.ts";
 
 /**
- * How often the archived index is recorded per retention period. Data is kept for up to one such
- * interval longer than required.
+ * A mark records which log index had been archived at a given age. This many marks are recorded per
+ * retention period, so data may outlive the period by one interval between marks.
  */
 const MARKS_PER_RETENTION = 50;
 
@@ -28,16 +29,16 @@ const MARKS_PER_RETENTION = 50;
  * `index`. All backups below that index were taken before the mark.
  */
 export function recordAge(
-  notes: WriterState,
+  writerState: WriterState,
   retentionMs: number,
   elapsedMs: number,
   index: LogIndex,
 ): void {
-  notes.ageMs += Math.floor(elapsedMs);
-  const [markedMs = -Infinity] = notes.marks.at(-1) ?? [];
-  if (notes.ageMs - markedMs < retentionMs / MARKS_PER_RETENTION) return;
-  const needed = Math.max(0, lastExpiredMark(notes, retentionMs));
-  notes.marks = [...notes.marks.slice(needed), [notes.ageMs, index]];
+  writerState.ageMs += Math.floor(elapsedMs);
+  const [markedMs = -Infinity] = writerState.marks.at(-1) ?? [];
+  if (writerState.ageMs - markedMs < retentionMs / MARKS_PER_RETENTION) return;
+  const firstNeededMark = Math.max(0, lastExpiredMark(writerState, retentionMs));
+  writerState.marks = [...writerState.marks.slice(firstNeededMark), [writerState.ageMs, index]];
 }
 
 function lastExpiredMark({ ageMs, marks }: WriterState, retentionMs: number): number {
@@ -52,9 +53,10 @@ interface RetentionContext {
 
 export interface RetainedLineage extends RetentionContext {
   readonly clusterId: string;
+  /** The lineage's name. */
   readonly history: string;
   readonly replaces: readonly OriginId[];
-  /** Its newest full backup. */
+  /** The lineage's newest full backup. */
   readonly base: ArchivePart;
   /** The cluster's wall clock. */
   readonly timeMs: number;
@@ -69,8 +71,8 @@ export async function deleteExpired(
   current: RetainedLineage,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clusterId, notes } = current;
-  if (lastExpiredMark(notes, ports.retentionMs) === -1) return;
+  const { clusterId, notes: writerState } = current;
+  if (lastExpiredMark(writerState, ports.retentionMs) === -1) return;
   await deleteExpiredParts(ports, current, signal);
   for await (const { name, isFolder } of ports.target.list(clusterId)) {
     if (isFolder && isPredecessor(name, current)) {
@@ -85,11 +87,11 @@ export async function deleteExpired(
  */
 export async function deleteExpiredParts(
   ports: ArchiverPorts,
-  { folder, notes, verify }: RetentionContext,
+  { folder, notes: writerState, verify }: RetentionContext,
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;
-  const [, oldestIndex = 0] = notes.marks[lastExpiredMark(notes, retentionMs)] ?? [];
+  const [, oldestIndex = 0] = writerState.marks[lastExpiredMark(writerState, retentionMs)] ?? [];
   const expired = (await listFulls(target, folder)).filter(({ index }) => index < oldestIndex);
   for (const base of expired.toReversed()) {
     // Skip verifying the oldest backup: the segments before it cannot be restored anyway.
@@ -107,8 +109,8 @@ function isPredecessor(name: string, { history: lineage, replaces }: RetainedLin
 }
 
 /**
- * Deletes a superseded lineage, unless it was written to within the retention period. Its cluster
- * may still be running, if the successor came from a trial restore.
+ * Deletes a superseded lineage, unless it was written to within the retention period. Recent writes
+ * are possible: after a test restore, the original cluster keeps running.
  */
 async function deleteIfEnded(
   ports: ArchiverPorts,
@@ -122,18 +124,18 @@ async function deleteIfEnded(
   if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
   const hasFulls = parts.length > 1;
   if (hasFulls && !(await successor.verify(successor.base))) return;
-  const fulls = await deleteBefore(ports, folder, null, signal);
+  const deletedBackupCount = await deleteBefore(ports, folder, null, signal);
   await target.delete(headName(folder));
   for (const claim of await listClaims(target, folder)) {
     await target.delete(claimName(folder, claim));
   }
-  if (fulls > 0) log("info", `deleted ${folder}, which was replaced and has expired`);
+  if (deletedBackupCount > 0) log("info", `deleted ${folder}, which was replaced and has expired`);
 }
 
 /**
  * Deletes the backups and segments before `base`, or all of them if `base` is null. Returns the
- * number of deleted backups. Backups are deleted first, so that a crash leaves none without the
- * segments that followed it.
+ * number of deleted backups. Backups are deleted before segments, so that after a crash every
+ * remaining backup still has the segments that follow it.
  */
 async function deleteBefore(
   { target }: ArchiverPorts,

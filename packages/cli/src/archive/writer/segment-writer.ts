@@ -17,13 +17,16 @@ import { recordAge } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 
-/** A segment is written this long after the previous one, or as soon as it is this large. */
+/**
+ * A segment is written `SEGMENT_EVERY_MS` after the previous one, or sooner once `SEGMENT_BYTES`
+ * are pending.
+ */
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_BYTES = 8 * 1024 * 1024;
 /**
- * Writing routine entries, which change nothing that a restore keeps, is deferred within these
- * limits. The limits are low enough that the nodes' logs still have the entries if the archiver is
- * killed.
+ * Routine entries are those that do not affect the state that a restore produces. Writing them is
+ * deferred, up to this time and this count. The limits are low enough that the nodes' logs still
+ * have the entries if the archiver is killed.
  */
 const ROUTINE_EVERY_MS = 180_000;
 const ROUTINE_ENTRIES_MAX = 2000;
@@ -51,32 +54,39 @@ export interface SegmentWriterContext {
 export class SegmentWriter {
   readonly #ports: ArchiverPorts;
   readonly #context: SegmentWriterContext;
+  /**
+   * The folder that segments are currently written to: its name, its segment count, and the range
+   * of its entries' timestamps.
+   */
   #group = { name: 0 as LogIndex, segments: GROUP_SEGMENTS, stamps: null as StampRange | null };
-  #segmentAtMs = -Infinity;
-  #head = { atMs: -Infinity, isRestorable: false };
+  #lastSegmentAtMs = -Infinity;
+  #lastHeadWrite = { atMs: -Infinity, isRestorable: false };
   #previousIndex: LogIndex;
   /** Where the pending batches begin. */
   #position: LineagePosition | null = null;
-  #complete: { readonly timeMs: number; readonly isLeaderTime: boolean };
-  #completeAtMs: number | null = null;
+  #caughtUpClusterTime: { readonly timeMs: number; readonly isLeaderTime: boolean };
+  #caughtUpAtMs: number | null = null;
 
   constructor(ports: ArchiverPorts, context: SegmentWriterContext) {
     this.#ports = ports;
     this.#context = context;
     const { timeMs = 0, isLeaderTime = false } = context.head ?? {};
-    this.#complete = { timeMs, isLeaderTime };
+    this.#caughtUpClusterTime = { timeMs, isLeaderTime };
     this.#previousIndex = context.previousIndex;
   }
 
-  /** Once `isEnding`, writes what is pending and returns. */
+  /**
+   * Writes batches as they become due. Once `isEnding` returns true, writes the remaining batches
+   * and returns.
+   */
   async run(isEnding: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.#ports;
     const { follower } = this.#context;
     while (!isEnding() || follower.pending.length > 0) {
       const { pending } = follower;
-      const isRoutine = this.#mayWait(pending);
+      const isRoutine = this.#canDefer(pending);
       const waitMs = isRoutine ? ROUTINE_EVERY_MS : SEGMENT_EVERY_MS;
-      const isDue = isEnding() || clock.nowMs() - this.#segmentAtMs >= waitMs;
+      const isDue = isEnding() || clock.nowMs() - this.#lastSegmentAtMs >= waitMs;
       if (pending.length > 0 && (isDue || follower.pendingBytes >= SEGMENT_BYTES)) {
         await this.#write(takeBatches(pending), isEnding(), signal);
       } else if (isRoutine && this.#isHeadDue) await this.#writeHead(pending.slice(-1), signal);
@@ -84,7 +94,7 @@ export class SegmentWriter {
     }
   }
 
-  #mayWait(pending: readonly Batch[]): boolean {
+  #canDefer(pending: readonly Batch[]): boolean {
     const last = pending.at(-1);
     if (last === undefined || this.#position === null) return false;
     const { index } = this.#position;
@@ -98,7 +108,7 @@ export class SegmentWriter {
   }
 
   get #isHeadDue(): boolean {
-    const { atMs, isRestorable } = this.#head;
+    const { atMs, isRestorable } = this.#lastHeadWrite;
     return (
       this.#ports.clock.nowMs() - atMs >= HEARTBEAT_MS ||
       isRestorable !== (this.#context.fulls.base !== null)
@@ -110,25 +120,25 @@ export class SegmentWriter {
     const [first, last] = [batches[0], batches.at(-1)];
     assert(first !== undefined && last !== undefined, "there is no batch to write");
     const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
-    const written = batches.findLast(({ entries }) => entries.length > 0);
-    if (written !== undefined) {
+    const lastNonEmptyBatch = batches.findLast(({ entries }) => entries.length > 0);
+    if (lastNonEmptyBatch !== undefined) {
       const { epochNumber: seenEpochNumber, epochId: seenEpochId } = last.applied;
       await this.#writeSegment(
-        { ...header, timeMs: written.timeMs, seenEpochNumber, seenEpochId },
+        { ...header, timeMs: lastNonEmptyBatch.timeMs, seenEpochNumber, seenEpochId },
         batches,
         signal,
       );
     }
     this.#position = last.position;
-    // After a gap in the log, a position that is in no segment counts as archived only once there
-    // is a full backup at that index.
+    // If entries were skipped and no segment has been written since, the head may move to this
+    // position only once a full backup exists at the same index.
     const isArchived = !first.followsGap || fulls.base?.index === header.index;
-    if (written !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
+    if (lastNonEmptyBatch !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
       await this.#writeHead(batches, signal);
     }
   }
 
-  /** Updates the head. Each batch must be archived already, or change nothing that a restore keeps. */
+  /** Writes the head object. Each batch must already be archived, or contain only routine entries. */
   async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
     const {
       fulls: { base },
@@ -137,20 +147,25 @@ export class SegmentWriter {
     } = this.#context;
     const position = this.#position;
     assert(position !== null, "a head is written before the first batch");
-    const complete = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
-    if (complete !== undefined) {
-      const { leaderTimeMs, timeMs } = complete;
-      this.#complete = { timeMs: leaderTimeMs ?? timeMs, isLeaderTime: leaderTimeMs !== null };
+    const caughtUpBatch = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
+    if (caughtUpBatch !== undefined) {
+      const { leaderTimeMs, timeMs } = caughtUpBatch;
+      this.#caughtUpClusterTime = {
+        timeMs: leaderTimeMs ?? timeMs,
+        isLeaderTime: leaderTimeMs !== null,
+      };
     }
-    this.#head = { atMs: this.#ports.clock.nowMs(), isRestorable: base !== null };
+    this.#lastHeadWrite = { atMs: this.#ports.clock.nowMs(), isRestorable: base !== null };
     const head = {
       ...identity,
       ...position,
-      ...this.#complete,
+      ...this.#caughtUpClusterTime,
       previousIndex: this.#previousIndex,
     };
     await this.#put(headName(folder), encodeSegment(head), batches.at(-1), signal);
-    if (base !== null && complete !== undefined) this.#recordProgress(complete, base.index);
+    if (base !== null && caughtUpBatch !== undefined) {
+      this.#recordProgress(caughtUpBatch, base.index);
+    }
   }
 
   async #writeSegment(
@@ -164,7 +179,7 @@ export class SegmentWriter {
       this.#group = { name: firstIndex, segments: 0, stamps: null };
     }
     this.#group.segments += 1;
-    this.#segmentAtMs = this.#ports.clock.nowMs();
+    this.#lastSegmentAtMs = this.#ports.clock.nowMs();
     const name = segmentName(this.#context.folder, this.#group.name, { ...header, firstIndex });
     const groupStamps = batches.map(({ stamps }) => stamps).reduce(joinStamps, this.#group.stamps);
     this.#group.stamps = groupStamps;
@@ -187,20 +202,24 @@ export class SegmentWriter {
   #recordProgress({ completeAtMs, position }: Batch, baseIndex: LogIndex): void {
     const { progress, retentionMs } = this.#ports;
     assert(completeAtMs !== null, "the batch does not reach the end of the log");
-    const elapsedMs = completeAtMs - (this.#completeAtMs ?? completeAtMs);
-    // A longer interval means an outage, which must not count towards the retention period.
-    const currentMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
+    const elapsedMs = completeAtMs - (this.#caughtUpAtMs ?? completeAtMs);
+    // Cap the elapsed time: a long interval means an outage, which must not count towards the
+    // retention period.
+    const upToDateMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
     // Retention treats backups below this index as taken before now. An idle cluster stays at the
     // index of its last full backup, so add one to include that backup.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
-    recordAge(this.#context.claim.notes, retentionMs, currentMs, index);
-    this.#completeAtMs = completeAtMs;
+    recordAge(this.#context.claim.notes, retentionMs, upToDateMs, index);
+    this.#caughtUpAtMs = completeAtMs;
     progress.currentAtMs = completeAtMs;
     progress.revision = position.revision;
   }
 }
 
-/** Removes the batches of one segment: they are contiguous, and end once they are large enough. */
+/**
+ * Removes and returns the batches for the next segment. Stops at a gap in the log, or once the
+ * segment is large enough.
+ */
 function takeBatches(pending: Batch[]): Batch[] {
   let bytes = 0;
   const end = pending.findIndex((batch, at) => {

@@ -1,8 +1,9 @@
 /**
  * A claim is an advisory lock on the archive of one lineage (a cluster's data between restores or
  * recoveries). It is held by the archiver that created the highest `writer/GENERATION` object,
- * which it rewrites as a heartbeat. The claim only avoids duplicate work: an archiver that has lost
- * it unknowingly can add only committed entries and backups, and delete only expired data.
+ * which it rewrites as a heartbeat. The claim avoids duplicate work, and safety does not depend on
+ * it: even an archiver that has lost it without noticing adds only committed entries and backups,
+ * and deletes only expired data.
  */
 import type { LineagePosition } from "@quorate/wire";
 
@@ -15,11 +16,12 @@ export const HEARTBEAT_MS = 5000;
 const TAKEOVER_MS = 15_000;
 const POLL_MS = 1000;
 
-/** What one writer of a lineage passes on to the next. */
+/** The state that an archiver saves in its claim, for the next archiver to continue from. */
 export interface WriterState {
   /**
-   * The last recorded position of the cluster, with which the next archiver detects a diverged log.
-   * Its epoch is at least as new as that of any archived data.
+   * The cluster's last recorded log position. The next archiver sends it to the cluster, which uses
+   * its epoch (a marker of the log's history) to detect divergence. That epoch is at least as new
+   * as the epoch of any archived data.
    */
   seen: LineagePosition | null;
   /**
@@ -45,9 +47,9 @@ export class WriterClaim {
   readonly #folder: string;
   readonly #generation: number;
   #heartbeatCount = 0;
-  #stored: Buffer | null = null;
+  #lastWrittenRecord: Buffer | null = null;
   #renewal: Promise<unknown> = Promise.resolve();
-  #renewed = { atMs: -Infinity, epochNumber: 0 };
+  #lastRenewal = { atMs: -Infinity, epochNumber: 0 };
 
   private constructor(
     ports: ArchiverPorts,
@@ -73,25 +75,27 @@ export class WriterClaim {
     signal: AbortSignal,
   ): Promise<WriterClaim> {
     const { target } = ports;
-    const older = await listClaims(target, folder);
-    const last = older.at(-1) ?? 0;
-    const name = claimName(folder, last);
-    const first = last === 0 ? null : await getIfExists(target, name);
-    if (first !== null) await waitForHolderExit(ports, folder, { name, bytes: first }, signal);
-    const claim = new WriterClaim(ports, folder, last + 1, parseWriterState(first));
+    const olderGenerations = await listClaims(target, folder);
+    const lastGeneration = olderGenerations.at(-1) ?? 0;
+    const name = claimName(folder, lastGeneration);
+    const oldClaim = lastGeneration === 0 ? null : await getIfExists(target, name);
+    if (oldClaim !== null) {
+      await waitForHolderExit(ports, folder, { name, bytes: oldClaim }, signal);
+    }
+    const claim = new WriterClaim(ports, folder, lastGeneration + 1, parseWriterState(oldClaim));
     await target
-      .create(claimName(folder, last + 1), claim.#nextRecord(false))
+      .create(claimName(folder, lastGeneration + 1), claim.#nextRecord(false))
       .catch(async (error: unknown) => {
         if (isTargetFailure(error, "unreachable")) await freeSpace(claim.notes);
         throw isTargetFailure(error, "exists") ? claimConflictError(ports, folder, null) : error;
       });
     // Read the old claim again: its holder may have resumed just before our takeover, and archived
     // a later epoch.
-    const final = first === null ? null : await getIfExists(target, name);
-    if (final !== null) Object.assign(claim.notes, parseWriterState(final));
+    const rereadOldClaim = oldClaim === null ? null : await getIfExists(target, name);
+    if (rereadOldClaim !== null) Object.assign(claim.notes, parseWriterState(rereadOldClaim));
     await claim.renew();
-    // Old claims are harmless, so a target that forbids deletions still works.
-    for (const generation of older) {
+    // Ignore failed deletions: old claims are harmless, and the target may forbid deleting.
+    for (const generation of olderGenerations) {
       await target.delete(claimName(folder, generation)).catch(() => undefined);
     }
     return claim;
@@ -103,21 +107,25 @@ export class WriterClaim {
     const name = claimName(this.#folder, this.#generation);
     const renewal = this.#renewal.then(async () => {
       const attempt = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
-      if (this.#stored !== null && !isReleased) {
+      if (this.#lastWrittenRecord !== null && !isReleased) {
         // The stored claim differs from our last write if the archive's storage was emptied,
         // replaced or reverted.
-        const found = await target.get(name).catch(() => null);
-        if (found === null || !this.#stored.equals(found)) progress.suspectedLosses += 1;
+        const storedRecord = await target.get(name).catch(() => null);
+        if (storedRecord === null || !this.#lastWrittenRecord.equals(storedRecord)) {
+          progress.suspectedLosses += 1;
+        }
       }
       const record = this.#nextRecord(isReleased);
       await target.put(name, record);
-      this.#stored = record;
-      const last = (await listClaims(target, this.#folder)).at(-1) ?? 0;
-      if (last > this.#generation) {
-        const other = parse(await getIfExists(target, claimName(this.#folder, last)));
-        throw claimConflictError(this.#ports, this.#folder, other);
+      this.#lastWrittenRecord = record;
+      const lastGeneration = (await listClaims(target, this.#folder)).at(-1) ?? 0;
+      if (lastGeneration > this.#generation) {
+        const newerClaim = parse(
+          await getIfExists(target, claimName(this.#folder, lastGeneration)),
+        );
+        throw claimConflictError(this.#ports, this.#folder, newerClaim);
       }
-      this.#renewed = attempt;
+      this.#lastRenewal = attempt;
     });
     this.#renewal = renewal.catch(() => undefined);
     return renewal;
@@ -131,8 +139,8 @@ export class WriterClaim {
   async confirm(seen?: LineagePosition): Promise<void> {
     const { notes } = this;
     if (seen !== undefined && seen.index > (notes.seen?.index ?? 0)) notes.seen = seen;
-    const isRecent = this.#ports.clock.nowMs() - this.#renewed.atMs < TAKEOVER_MS;
-    if (!isRecent || (seen?.epochNumber ?? 0) > this.#renewed.epochNumber) await this.renew();
+    const isRecent = this.#ports.clock.nowMs() - this.#lastRenewal.atMs < TAKEOVER_MS;
+    if (!isRecent || (seen?.epochNumber ?? 0) > this.#lastRenewal.epochNumber) await this.renew();
   }
 
   #nextRecord(isReleased: boolean): Buffer {
@@ -148,11 +156,14 @@ export class WriterClaim {
   }
 }
 
-/** Returns once the claim's holder is known or presumed to be gone. Compares no clocks. */
+/**
+ * Waits until the claim's holder has released it, has exited, or has not renewed it for
+ * `TAKEOVER_MS`. It watches the object for changes, so the hosts' clocks need not agree.
+ */
 async function waitForHolderExit(
   ports: ArchiverPorts,
   folder: string,
-  first: { readonly name: string; readonly bytes: Uint8Array },
+  initialClaim: { readonly name: string; readonly bytes: Uint8Array },
   signal: AbortSignal,
 ): Promise<void> {
   const { target, clock, log } = ports;
@@ -161,15 +172,15 @@ async function waitForHolderExit(
     (record.isReleased ||
       JSON.stringify(record.process) === JSON.stringify(ports.process) ||
       ports.hasExited(record.process));
-  const record = parse(first.bytes);
+  const record = parse(initialClaim.bytes);
   if (isGone(record)) return;
   log("info", `waiting up to ${TAKEOVER_MS / 1000} s for a heartbeat of ${describe(record)}`);
   for (let waitedMs = 0; waitedMs < TAKEOVER_MS; waitedMs += POLL_MS) {
     await clock.sleep(POLL_MS, signal);
-    const bytes = await getIfExists(target, first.name);
+    const bytes = await getIfExists(target, initialClaim.name);
     if (isGone(parse(bytes))) return;
     if (bytes === null) throw claimConflictError(ports, folder, null);
-    if (Buffer.compare(bytes, first.bytes) !== 0) {
+    if (Buffer.compare(bytes, initialClaim.bytes) !== 0) {
       throw claimConflictError(ports, folder, parse(bytes));
     }
   }

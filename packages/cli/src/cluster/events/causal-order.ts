@@ -18,43 +18,44 @@ export interface Occurrence {
 }
 
 /**
- * For a cause that can occur repeatedly: how much later than its effect it may be reported and
- * still be matched. Long enough for one reconnect.
+ * A repeatable event counts as the likely cause of another only if they were reported within this
+ * time of each other. It is long enough for one reconnect.
  */
 const RECENT_MS = 300;
 
 /** The causes of one occurrence. */
 interface Causes<T> {
   readonly certain: T[];
-  /** Dropped if they contradict the certain ones. */
+  /** Probable causes. They are ignored where they contradict the certain ones. */
   readonly likely: T[];
 }
 
 /**
- * Moves each cause in front of its effects, and otherwise keeps the order. Each node's occurrences
- * must already be in their own order. A cause that moves takes the time of its effect, because it
- * cannot have happened later.
+ * Moves each cause in front of its effects, and otherwise keeps the order. The occurrences of each
+ * node must already be in the order in which they happened on that node. A cause that moves takes
+ * the time of its effect, because it cannot have happened later.
  */
 export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): T[] {
   const causes = findCauses(occurrences);
-  const placed = new Set<T>();
+  const ordered = new Set<T>();
   const visiting = new Set<T>();
-  const place = (one: T): boolean => {
-    if (placed.has(one)) return true;
+  const appendAfterCauses = (one: T): boolean => {
+    if (ordered.has(one)) return true;
     if (visiting.has(one)) return false;
     const { certain = [], likely = [] } = causes.get(one) ?? {};
     visiting.add(one);
-    const areCausesPlaced = certain.every(place);
+    const areCausesPlaced = certain.every(appendAfterCauses);
     // Each likely cause is tried once, which bounds the work.
-    if (areCausesPlaced) for (const cause of likely.splice(0)) place(cause);
+    if (areCausesPlaced) for (const cause of likely.splice(0)) appendAfterCauses(cause);
     visiting.delete(one);
-    if (areCausesPlaced) placed.add(one);
+    if (areCausesPlaced) ordered.add(one);
     return areCausesPlaced;
   };
-  // Only contradictory reports form a cycle of certain causes. They keep their order.
-  for (const one of occurrences) if (!place(one)) placed.add(one);
+  // If contradictory reports form a cycle of certain causes, those occurrences keep their input
+  // order.
+  for (const one of occurrences) if (!appendAfterCauses(one)) ordered.add(one);
   let latestMs = Infinity;
-  return [...placed]
+  return [...ordered]
     .reverse()
     .map((one) => {
       latestMs = Math.min(latestMs, one.atMs);
@@ -64,33 +65,33 @@ export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): 
 }
 
 /**
- * Whether `all` contains a cause for every fact (such as "n3 is a candidate in term 8") that the
- * occurrence requires.
+ * An occurrence can require facts, such as "n3 is a candidate in term 8". Returns whether each of
+ * them is established by one of `occurrences`.
  */
-export function hasAllCauses({ origin }: Occurrence, all: readonly Occurrence[]): boolean {
+export function hasAllCauses({ origin }: Occurrence, occurrences: readonly Occurrence[]): boolean {
   return (origin?.requires ?? []).every((fact) =>
-    all.some((other) => other.origin?.establishes?.includes(fact) === true),
+    occurrences.some((other) => other.origin?.establishes?.includes(fact) === true),
   );
 }
 
 function findCauses<T extends Occurrence>(occurrences: readonly T[]): Map<T, Causes<T>> {
-  const sources = new Map<string, T[]>();
+  const sourcesByFact = new Map<string, T[]>();
   for (const one of occurrences) {
     for (const fact of one.origin?.establishes ?? []) {
-      const known = sources.get(fact);
-      if (known === undefined) sources.set(fact, [one]);
+      const known = sourcesByFact.get(fact);
+      if (known === undefined) sourcesByFact.set(fact, [one]);
       else known.push(one);
     }
   }
   const causes = new Map<T, Causes<T>>();
-  const latest = new Map<NodeId | null, T>();
+  const latestByNode = new Map<NodeId | null, T>();
   for (const one of occurrences) {
     if (one.origin === null) continue;
     const { node, clusterId, requires = [], mayFollow = [], followsRecent = [] } = one.origin;
     const sourcesOf = (fact: string): T[] =>
-      (sources.get(fact) ?? []).filter(({ origin }) => origin?.clusterId === clusterId);
-    const previous = latest.get(node);
-    latest.set(node, one);
+      (sourcesByFact.get(fact) ?? []).filter(({ origin }) => origin?.clusterId === clusterId);
+    const previous = latestByNode.get(node);
+    latestByNode.set(node, one);
     causes.set(one, {
       certain: [
         ...(previous === undefined ? [] : [previous]),

@@ -11,11 +11,14 @@ export interface CausalLinks {
   /** Facts without which the event cannot happen. The first event that establishes one is a cause. */
   readonly requires?: readonly string[];
   /**
-   * Facts that several nodes may establish, where the event does not say which of those nodes
-   * caused it.
+   * Facts that probably led to the event. Several nodes may establish such a fact, and the event
+   * does not say which of them caused it.
    */
   readonly mayFollow?: readonly string[];
-  /** Facts that recur within a term. The occurrence closest in time is taken for the cause. */
+  /**
+   * Facts that can be established several times in one term. The event closest in time that
+   * establishes one is assumed to be the cause.
+   */
   readonly followsRecent?: readonly string[];
 }
 
@@ -84,7 +87,10 @@ function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks 
   return { mayFollow: [`term ${term}`, `outdated ${node} ${term}`, ...leader], followsRecent };
 }
 
-/** A campaign also ends when a majority refuses it. */
+/**
+ * The links of a role change that ends an election campaign. The cause is either one of those in
+ * `followerLinks`, or a majority refusing its vote.
+ */
 function campaignEndLinks(node: NodeId, event: NodeEvent): CausalLinks {
   const { from, previousTerm: term, refusedBy } = event.details;
   const request =
@@ -105,7 +111,7 @@ function namesIn(list: NodeEvent["details"][string] | undefined): string[] {
 function refusalLinks(node: NodeId, { term: ownTerm, details }: NodeEvent): CausalLinks {
   const { candidateId, term, preVote } = details;
   const request = `${preVote === true ? "preVote" : "candidate"} ${candidateId} ${term}`;
-  // A pre-vote names the term after the candidate's own.
+  // A pre-vote request carries the candidate's term plus one, so subtract one before comparing.
   const isOutdated = Number(term) - (preVote === true ? 1 : 0) < ownTerm;
   return {
     establishes: [

@@ -13,7 +13,8 @@ export function hasCommittedInItsTerm(status: NodeStatus): boolean {
   if (isReduced(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const newestRun = logTail.at(-1);
-  // A snapshot covers the whole log, and holds only committed entries.
+  // No entries follow the snapshot. A snapshot holds only committed entries, so it is enough to
+  // check the term of its last entry.
   if (newestRun === undefined) return lastLogIndex > 0 && status.lastLogTerm === currentTerm;
   if (newestRun.term !== currentTerm) return false;
   return commitIndex > lastLogIndex - newestRun.count;
@@ -45,8 +46,9 @@ export function haveRejoined(
 const IN_FLIGHT_MAX = 1_000;
 
 /**
- * Whether each of these nodes follows the leader and has all committed entries. A restarted node
- * has its whole log at once but still has to apply it, and reads block until then.
+ * Whether each of these nodes follows the leader, has all committed entries, and has applied nearly
+ * all of them. Applying matters because a restarted node has its whole log at once, but blocks
+ * reads until it has applied it.
  */
 export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boolean {
   const { leader } = report;
@@ -65,18 +67,18 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
  * target is fixed: the commit index when a leader was first seen.
  */
 export class CatchUpTracker {
-  #committed: LogIndex | null = null;
+  #targetIndex: LogIndex | null = null;
 
   /** Whether these nodes follow the leader and have applied the log up to the target. */
   isDone({ leader, nodes }: ClusterReport, ids: readonly NodeId[]): boolean {
     const status = leader === null ? null : statusOf(leader);
     if (leader === null || status === null || !hasCommittedInItsTerm(status)) return false;
-    const committed = (this.#committed ??= status.commitIndex);
+    const targetIndex = (this.#targetIndex ??= status.commitIndex);
     return nodes
       .filter((node) => ids.includes(node.id))
       .every((node) => {
         const applied = statusOf(node)?.lastApplied ?? 0;
-        return isFollowing(node, leader) && applied >= committed;
+        return isFollowing(node, leader) && applied >= targetIndex;
       });
   }
 }
@@ -89,9 +91,9 @@ function isNearlyCaughtUp(node: NodeReport, leader: NodeReport): boolean {
 }
 
 /**
- * A fingerprint of the nodes that are starting or far behind: it changes when they make progress.
- * Terms are left out, because they grow while elections fail. So are nodes that are nearly caught
- * up, whose indexes change with every client write.
+ * A string that changes whenever a node that is starting or far behind makes progress. It omits
+ * terms, which also grow while elections fail. It also omits nodes that are nearly caught up, whose
+ * indexes change with every client write.
  */
 export function progressFingerprint({ nodes, leader }: ClusterReport): string {
   const peers = leader === null ? [] : (statusOf(leader)?.peers ?? []);

@@ -84,8 +84,8 @@ function healthInCluster(
 }
 
 function cutOffPeers(id: NodeId, cuts: readonly LinkCut[]): NodeId[] {
-  const others = cuts.flatMap(({ from, to }) => (from === id ? [to] : to === id ? [from] : []));
-  return [...new Set(others)].toSorted((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const peerIds = cuts.flatMap(({ from, to }) => (from === id ? [to] : to === id ? [from] : []));
+  return [...new Set(peerIds)].toSorted((a, b) => a.localeCompare(b, "en", { numeric: true }));
 }
 
 /** The status with the highest term. */
@@ -103,10 +103,10 @@ function countVoters(
   const upIds = statuses.map(({ nodeId }) => nodeId).filter((id) => ids.has(id));
   const quorum = Math.floor(size / 2) + 1;
   const sides = partitionSides(upIds, cuts);
-  const together = sides[0]?.length ?? 0;
-  const small = cuts.length === 0 ? [] : sides.filter((side) => side.length < quorum);
-  const counts = { size, up: upIds.length, quorum, together };
-  return { counts, minority: new Set(small.flat()) };
+  const largestSideSize = sides[0]?.length ?? 0;
+  const minoritySides = cuts.length === 0 ? [] : sides.filter((side) => side.length < quorum);
+  const counts = { size, up: upIds.length, quorum, together: largestSideSize };
+  return { counts, minority: new Set(minoritySides.flat()) };
 }
 
 /** The nodes that reply, can vote and store entries, and are not lagging. */
@@ -129,19 +129,19 @@ function clusterHealth(report: Omit<ClusterReport, "health">): ClusterHealth {
 /**
  * Assesses the cluster from what its nodes report, not from its intended layout. This is the single
  * source of cluster health for every command and screen.
- *
- * @param knownLagging Overrides the leader's list, for a forecast in which the leader is down.
+ * @param knownLagging The lagging voters, which normally come from the leader's status. Pass them
+ * when predicting the cluster's health with its leader down.
  */
 export function reportCluster(
   observations: readonly NodeObservation[],
   knownLagging?: readonly NodeId[],
 ): ClusterReport {
-  const { members, nodes: known, ...mixed } = identifyNodes(observations);
-  const statuses = known.map(statusOf).filter((status) => status !== null);
+  const { members, nodes: identifiedNodes, ...mixedClusterInfo } = identifyNodes(observations);
+  const statuses = identifiedNodes.map(statusOf).filter((status) => status !== null);
   const leaders = statuses.filter((status) => status.role === "leader");
   const newest = withHighestTerm(statuses);
   const voters = members.filter(({ role }) => role === "voter").map(({ id }) => id);
-  const voterIds = new Set(members.length === 0 ? known.map(({ id }) => id) : voters);
+  const voterIds = new Set(members.length === 0 ? identifiedNodes.map(({ id }) => id) : voters);
   const groups = members.length === 0 ? [[...voterIds]] : votingGroups(members);
   const cuts = cutsIn(statuses);
   const { counts, minority } = countVoters(voterIds, statuses, cuts);
@@ -149,10 +149,10 @@ export function reportCluster(
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
-  const reported = known.map((node) => markIfLeftOut(reportNode(node, facts), leader));
+  const reported = identifiedNodes.map((node) => markIfLeftOut(reportNode(node, facts), leader));
   // If nodes of several clusters replied, an address is wrong. A member that appears lost or
   // rejected may then be healthy, so advise neither recovery nor replacement.
-  const isMixed = mixed.mixedClusters !== undefined;
+  const isMixed = mixedClusterInfo.mixedClusters !== undefined;
   const isLost = !isMixed && leader === null && isQuorumLost(groups, reported);
   const adjustedNodes = reported.map((node) => ({
     ...(isLost || isMixed ? withoutReplaceAdvice(node, isMixed) : node),
@@ -171,7 +171,7 @@ export function reportCluster(
     term: (leader ?? newest)?.currentTerm ?? null,
     highestTerm: newest?.currentTerm ?? null,
     ...counts,
-    ...mixed,
+    ...mixedClusterInfo,
     lossesSafe: safeLosses(groups, working, [...cuts, ...brokenLinks]),
     isQuorumLost: isLost,
     lagging,
@@ -194,8 +194,8 @@ function laggingVoters(leader: NodeStatus | null): NodeId[] {
 }
 
 /**
- * The connections that are missing between these nodes. Two followers that cannot reach each other go
- * unnoticed until they have to elect a leader.
+ * The connections that are missing between these nodes. They are reported because a broken link
+ * between two followers would otherwise go unnoticed until the next election.
  */
 function missingLinks(statuses: readonly NodeStatus[]): LinkCut[] {
   const started = statuses.filter(

@@ -17,9 +17,9 @@ export function lacksOnlySnapshotSpace(node: NodeReport): boolean {
 
 /** Whether a leader could commit a small entry now, such as a delete or a compaction. */
 export function hasCommitQuorum({ members, nodes, cuts, lagging }: QuorumInputs): boolean {
-  const storing = nodes
+  const writableNodeIds = nodes
     .filter((node) => node.role !== null && !lagging.includes(node.id))
     .filter((node) => !isStuck(node) || lacksOnlySnapshotSpace(node))
     .map(({ id }) => id);
-  return safeLosses(votingGroups(members), storing, cuts) >= 0;
+  return safeLosses(votingGroups(members), writableNodeIds, cuts) >= 0;
 }

@@ -74,7 +74,10 @@ const CAUSE_RANKS = {
   quorumLost: 12,
 };
 
-/** Peers may not have connected yet to a node that started more recently than this. */
+/**
+ * A missing connection is reported only once both nodes have been up this long. Before that, they
+ * may still be connecting.
+ */
 const CONNECT_GRACE_MS = 3000;
 
 /** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
@@ -92,8 +95,8 @@ export function findFaults(facts: Facts): string[] {
 }
 
 /**
- * Everything that can cost the cluster its quorum. Missing nodes come first if they alone explain
- * the loss, and otherwise after the causes that are quicker to fix.
+ * The problems that endanger the quorum, in the order to show them. Missing nodes are listed early
+ * if a majority is missing, and otherwise after the causes that are quicker to fix.
  */
 export function findQuorumRisks(facts: Facts): Cause[] {
   const answering = statusesIn(facts).map(({ nodeId }) => nodeId);
@@ -158,8 +161,11 @@ function formerMembers({ nodes }: Facts): Finding[] {
   ];
 }
 
-function missingNodes(all: readonly NodeReport[], { members, up, size, quorum }: Facts): Finding[] {
-  const nodes = all.filter((node) => statusOf(node) === null);
+function missingNodes(
+  candidateNodes: readonly NodeReport[],
+  { members, up, size, quorum }: Facts,
+): Finding[] {
+  const nodes = candidateNodes.filter((node) => statusOf(node) === null);
   if (nodes.length === 0) return [];
   const commands = repairCommands(nodes);
   // While a node replays its log, the slow commands of an embedded application can keep it from
@@ -167,11 +173,11 @@ function missingNodes(all: readonly NodeReport[], { members, up, size, quorum }:
   const replayHint = nodes.some(({ health }) => health === "silent")
     ? "if a silent node's log says that it is replaying entries, wait; otherwise "
     : "";
-  const [, old] = votingGroups(members);
+  const [, oldVoters] = votingGroups(members);
   const oldVotersHint =
-    old === undefined
+    oldVoters === undefined
       ? ""
-      : `. A membership change is in progress, so a majority of ${old.join(" ")} is also needed`;
+      : `. A membership change is in progress, so a majority of ${oldVoters.join(" ")} is also needed`;
   const text = `${describeMissing(nodes)}: ${up} of ${size} voters are reachable, and a majority is ${quorum}${oldVotersHint}`;
   const remedy =
     commands.length > 0
@@ -313,14 +319,14 @@ function isCut({ cuts }: Facts, from: NodeId, to: NodeId): boolean {
  * health.
  */
 function brokenLinks(facts: Facts): Finding[] {
-  const settled = statusesIn(facts)
+  const fullyStarted = statusesIn(facts)
     .filter(({ uptimeMs, exclusion = null }) => uptimeMs > CONNECT_GRACE_MS && exclusion === null)
     .filter((status) => describeReplay(status) === null);
-  const causes = settled.map(({ nodeId, peers }): Finding => {
+  const causes = fullyStarted.map(({ nodeId, peers }): Finding => {
     const disconnected = peers
       .filter(({ connected, refusal }) => !connected && refusal === null)
       .map(({ id }) => id)
-      .filter((id) => settled.some((other) => other.nodeId === id))
+      .filter((id) => fullyStarted.some((other) => other.nodeId === id))
       .filter((id) => !isCut(facts, id, nodeId) && !isCut(facts, nodeId, id));
     const text = `${nodeId} has no connection to ${disconnected.join(", ")}, which this command can reach`;
     const remedy = "check firewalls, and the addresses in quorate member list";
@@ -349,16 +355,17 @@ function cutLinks(facts: Facts): Finding[] {
     findings.push({ cause: { code: "oneWayCut", text, remedy } });
   }
   if (oneWay.length === cuts.length) return findings;
-  const what = describe(members, "the network is partitioned", "links are cut");
+  const cutSummary = describe(members, "the network is partitioned", "links are cut");
   const voters = together > 1 ? `${together} voters can` : "no two voters are known to";
-  const text = `${what}; ${voters} reach each other, and a majority is ${quorum}`;
+  const text = `${cutSummary}; ${voters} reach each other, and a majority is ${quorum}`;
   return [...findings, { cause: { code: "partition", text, remedy } }];
 }
 
 function weakLinks(nodes: readonly NodeReport[]): Finding {
   const weak = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
-    // Skip link faults in `aimedFaults`, which `injectedFaults` lists individually.
+    // `aimedFaults` holds the injected faults that `injectedFaults` reports one by one. Skip a node
+    // with a link fault there, to avoid reporting it twice.
     return (
       faults.some(({ dropRate }) => dropRate < 1) &&
       !aimedFaults.some(({ kind }) => kind === "link")
@@ -377,19 +384,19 @@ function weakLinks(nodes: readonly NodeReport[]): Finding {
 function injectedFaults(node: NodeReport): Finding[] {
   const { aimedFaults = [], storageState } = statusOf(node) ?? {};
   return aimedFaults.map((fault) => {
-    const what = `${node.id} ${describeFault(fault)}`;
-    const reasons = [`${what}, on purpose`];
+    const faultText = `${node.id} ${describeFault(fault)}`;
+    const reasons = [`${faultText}, on purpose`];
     const hasCause =
       fault.kind === "disk" ? storageState !== "ok" : fault.kind === "link" && fault.dropRate === 1;
     if (hasCause || node.health === "retired") return { reasons };
-    const text = `${what} (injected fault)`;
+    const text = `${faultText} (injected fault)`;
     return { reasons, cause: { code: "aimedFault", text, remedy: "quorate heal" } };
   });
 }
 
 /**
- * Replacing a member deletes its data, so it is advised only if a majority of all members agree on
- * another state.
+ * Reports members whose state hashes differ. Replacing a member deletes its data, so that is
+ * advised only if a majority of all members agree on a different state.
  */
 function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
   const reasons = stateSplits(nodes).map((sides) => {
@@ -401,10 +408,12 @@ function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
     const wrong = sides.filter((side) => side !== majority).flat();
     const fact = `the state of ${formatNodeNames(wrong)} differs from the majority's`;
     if (facts.isQuorumLost || facts.mixedClusters !== undefined) return fact;
-    const rollout = wrong.some((node) => typeof statusOf(node)?.applicationHash === "string")
+    const hashVersionHint = wrong.some(
+      (node) => typeof statusOf(node)?.applicationHash === "string",
+    )
       ? ". If a new version of the application hashes differently, change its hashVersion. Otherwise"
       : "";
-    return `${fact}${rollout}: quorate member replace ${wrong[0]?.id}`;
+    return `${fact}${hashVersionHint}: quorate member replace ${wrong[0]?.id}`;
   });
   return [...new Set(reasons)];
 }
@@ -414,8 +423,8 @@ function lostQuorum({ isQuorumLost, nodes }: Facts): Finding {
   const text =
     "if the missing members are gone for good, the others can never elect a leader or replace them";
   const advice = mountAdvice(nodes)?.toLowerCase();
-  const first = advice === undefined ? "" : `${advice}. Then `;
-  const remedy = `${first}see what a recovery would keep, which changes nothing: quorate recover`;
+  const mountHint = advice === undefined ? "" : `${advice}. Then `;
+  const remedy = `${mountHint}see what a recovery would keep, which changes nothing: quorate recover`;
   return { cause: { code: "quorumLost", text, remedy } };
 }
 

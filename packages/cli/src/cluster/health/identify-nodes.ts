@@ -24,23 +24,23 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   const clusters = groupByCluster(observations);
   const foreign = new Set(clusters.slice(1).flatMap((group) => group.map(({ node }) => node)));
   const clusterId = clusters[0]?.[0]?.status.clusterId;
-  const own = withoutPredecessors(
+  const ownClusterNodes = markSupersededNodes(
     observations.map((node) => (foreign.has(node) ? asForeign(node, clusterId) : node)),
   );
-  const members = newestMembers(own);
-  const nameOf = new Map(members.map(({ id, address }) => [address, id]));
+  const members = newestMembers(ownClusterNodes);
+  const idByAddress = new Map(members.map(({ id, address }) => [address, id]));
   const byId = new Map<NodeId, NodeObservation>();
-  for (const node of own) {
-    const isNamed = node.localState !== null || statusOf(node) !== null;
+  for (const node of ownClusterNodes) {
+    const hasKnownId = node.localState !== null || statusOf(node) !== null;
     const id =
-      statusOf(node)?.nodeId ?? (isNamed ? node.id : (nameOf.get(node.address) ?? node.id));
-    const other = byId.get(id);
-    if (other === undefined || observationRank(node) > observationRank(other)) {
+      statusOf(node)?.nodeId ?? (hasKnownId ? node.id : (idByAddress.get(node.address) ?? node.id));
+    const existing = byId.get(id);
+    if (existing === undefined || observationRank(node) > observationRank(existing)) {
       byId.set(id, { ...node, id });
     }
   }
   for (const member of members) {
-    if (!byId.has(member.id)) byId.set(member.id, missingMember(member, own));
+    if (!byId.has(member.id)) byId.set(member.id, missingMember(member, ownClusterNodes));
   }
   const emptyNodeIds = [...byId.values()].flatMap(({ id, waiting }) =>
     waiting === undefined ? [] : [id],
@@ -82,13 +82,13 @@ export function repliesOf(observations: readonly NodeObservation[]): Reply[] {
 }
 
 /**
- * Groups the replies by cluster. The first group is the cluster that most of the given endpoints
- * lead to, or else most of all addresses.
+ * Groups the replies by cluster. The cluster with the most user-supplied endpoints comes first. On
+ * a tie, the one with the most replies does.
  */
 function groupByCluster(observations: readonly NodeObservation[]): Reply[][] {
   const replies = repliesOf(observations);
-  // For an endpoint given by the user, `id` is its address. A discovered member has its node id
-  // there.
+  // A user-supplied endpoint has its address as its `id`, whereas a discovered member has its node
+  // ID.
   const countGivenEndpoints = (group: typeof replies): number =>
     group.filter(({ node }) => node.id === node.address).length;
   return distinctClusters(replies).toSorted((a, b) =>
@@ -110,10 +110,10 @@ function asForeign(node: NodeObservation, ownId: string | undefined): NodeObserv
  * Marks nodes with data from before a restore or recovery as unreachable. They must not count, even
  * if they are the majority and have a leader and a higher term.
  */
-function withoutPredecessors(nodes: readonly NodeObservation[]): NodeObservation[] {
+function markSupersededNodes(nodes: readonly NodeObservation[]): NodeObservation[] {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
-  const replaced = new Set(statuses.flatMap(({ replaces = [] }) => replaces));
-  const isReplaced = ({ origin }: NodeStatus): boolean => replaced.has(origin ?? "");
+  const replacedOriginIds = new Set(statuses.flatMap(({ replaces = [] }) => replaces));
+  const isReplaced = ({ origin }: NodeStatus): boolean => replacedOriginIds.has(origin ?? "");
   const current = statuses.filter((status) => !isReplaced(status));
   const takenIds = new Set(current.flatMap(({ members }) => members.map(({ id }) => id)));
   return nodes.map((node) => {
@@ -133,8 +133,9 @@ function newestMembers(nodes: readonly NodeObservation[]): readonly MemberStatus
 }
 
 /**
- * Ranks observations with the same node id, highest first: a reply from the node, a reply from a
- * process with that id that its peers have banned, and the state of the local process.
+ * Ranks observations that have the same node ID; the highest is used. 3: the node replied. 2: a
+ * process with that ID replied, but its peers have banned it. 1: no reply, but the local process's
+ * state is known. 0: nothing is known.
  */
 function observationRank(node: NodeObservation): number {
   const status = statusOf(node);
@@ -148,9 +149,12 @@ function missingMember(
   nodes: readonly NodeObservation[],
 ): NodeObservation {
   const atAddress = nodes.find((node) => node.address === address);
-  const other = atAddress === undefined ? null : statusOf(atAddress);
-  const detail = other === null ? "it was not queried" : `${other.nodeId} answers at ${address}`;
-  const answer = other === null ? atAddress?.answer : undefined;
+  const statusAtAddress = atAddress === undefined ? null : statusOf(atAddress);
+  const detail =
+    statusAtAddress === null
+      ? "it was not queried"
+      : `${statusAtAddress.nodeId} answers at ${address}`;
+  const answer = statusAtAddress === null ? atAddress?.answer : undefined;
   return {
     id,
     address,

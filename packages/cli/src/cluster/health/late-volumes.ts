@@ -19,8 +19,9 @@ function successorOf(node: NodeReport, members: readonly MemberStatus[]): NodeId
 }
 
 /**
- * Adds a note to a node that runs on the data of a member that has since been replaced, and to a
- * provisional voter (an automatic replacement that no operator has confirmed).
+ * Adds a note to the node's report in two cases: it runs on the data of a member that has since
+ * been replaced, or it is a provisional voter (an automatic replacement that no operator has
+ * confirmed).
  */
 export function withVolumeNote(
   node: NodeReport,

@@ -41,8 +41,8 @@ export interface CutOutcome extends NodeAddress {
 }
 
 /**
- * Replaces all cuts with these, for `ttlMs`. Both ends of a link get the rule, so it stays cut if
- * one of them does not reply now or restarts later.
+ * Makes `cuts` the only cut links, for `ttlMs`. The nodes at both ends of a link get the fault
+ * rule, so the link stays cut even if one of them does not reply now or restarts later.
  */
 export function setCuts(
   client: QuorateClient,
@@ -120,8 +120,8 @@ export function partitionSides(ids: readonly NodeId[], cuts: readonly LinkCut[])
 export function describeCuts(ids: readonly NodeId[], cuts: readonly LinkCut[]): string {
   const sides = partitionSides(ids, cuts);
   const cleanCuts = cutsBetween(sides);
-  const known = cuts.filter(({ from, to }) => ids.includes(from) && ids.includes(to));
-  if (sides.length > 1 && cleanCuts.length === known.length) {
+  const cutsAmongIds = cuts.filter(({ from, to }) => ids.includes(from) && ids.includes(to));
+  if (sides.length > 1 && cleanCuts.length === cutsAmongIds.length) {
     const inOrder = sides.toSorted((a, b) => compareNatural(a[0] ?? "", b[0] ?? ""));
     return inOrder.map((side) => `{${side.join(" ")}}`).join(" | ");
   }
@@ -129,11 +129,11 @@ export function describeCuts(ids: readonly NodeId[], cuts: readonly LinkCut[]): 
 }
 
 function describeLinks(cuts: readonly LinkCut[]): string {
-  const has = (from: NodeId, to: NodeId): boolean =>
+  const hasCut = (from: NodeId, to: NodeId): boolean =>
     cuts.some((cut) => cut.from === from && cut.to === to);
   return cuts
-    .filter(({ from, to }) => !has(to, from) || compareNatural(from, to) < 0)
-    .map(({ from, to }) => `${from}${has(to, from) ? "-" : "→"}${to}`)
+    .filter(({ from, to }) => !hasCut(to, from) || compareNatural(from, to) < 0)
+    .map(({ from, to }) => `${from}${hasCut(to, from) ? "-" : "→"}${to}`)
     .toSorted(compareNatural)
     .join(", ");
 }

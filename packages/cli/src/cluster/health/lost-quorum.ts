@@ -1,4 +1,7 @@
-/* Adjusts a report for the case that a quorum needs members that may be permanently lost. */
+/*
+ * Detects that the quorum depends on members that may be permanently lost, and adjusts the report's
+ * advice for that case.
+ */
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
 import { statusOf } from "./node-health.ts";
@@ -21,7 +24,10 @@ function hasWrongData(node: NodeReport): boolean {
   return exclusion !== null || peers.some(({ refusalCode }) => refusalCode === "wrongIncarnation");
 }
 
-/** `groups` are the sets of voters that each need a majority. */
+/**
+ * Whether too few voters are running or recoverable to form a quorum. `groups` are the voter sets
+ * that each need a majority: one normally, and two during joint consensus.
+ */
 export function isQuorumLost(
   groups: readonly (readonly NodeId[])[],
   nodes: readonly NodeReport[],

@@ -18,10 +18,12 @@ const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
 /** A phrase for each way in which nodes are missing. `isDetailed` adds why each is unreachable. */
 export function missingPhrases(nodes: readonly NodeReport[], isDetailed: boolean): string[] {
   return MISSING_DESCRIPTIONS.flatMap(([health, description]) => {
-    const found = nodes.filter((node) => node.health === health);
-    if (found.length === 0) return [];
-    if (!isDetailed || health !== "unreachable") return [describeNodesAs(found, description)];
-    return found.map(({ id, answer }) =>
+    const matchingNodes = nodes.filter((node) => node.health === health);
+    if (matchingNodes.length === 0) return [];
+    if (!isDetailed || health !== "unreachable") {
+      return [describeNodesAs(matchingNodes, description)];
+    }
+    return matchingNodes.map(({ id, answer }) =>
       answer.kind === "unreachable"
         ? `${id} is ${description}: ${answer.detail}`
         : `${id} is ${description}`,
@@ -50,7 +52,8 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
     ...(nodes.some((node) => node.cutFrom.length > 0 || hasInjectedFaults(node))
       ? ["quorate heal"]
       : []),
-    // Last, because a replacement needs the majority that the other commands restore.
+    // This command comes last, because replacing a member needs the majority that the commands
+    // above restore.
     ...(lost.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
       ? ["quorate recover"]
       : lost.map((id) => `quorate member replace ${id}`)),
@@ -58,8 +61,8 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
 }
 
 /**
- * Whether `quorate recover` has sealed a node (taken it out of the old cluster), and has not
- * finished.
+ * Whether a recovery is in progress: `quorate recover` has sealed a node (taken it out of the old
+ * cluster), but has not finished.
  */
 export function isRecovering(nodes: readonly NodeReport[]): boolean {
   return nodes.some(({ waiting }) => waiting?.isSealed === true);

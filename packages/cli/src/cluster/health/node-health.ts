@@ -24,7 +24,10 @@ export type NodeAnswer =
       readonly hasTimedOut?: true;
       /** The load balancer through which it was queried, if members are not directly reachable. */
       readonly via?: string;
-      /** Present if the node refuses the command's credentials, or they do not verify the node. */
+      /**
+       * Present if authentication failed: the node rejected the command's credentials, or the
+       * node's certificate could not be verified.
+       */
       readonly denial?: RequestError;
     };
 
@@ -37,7 +40,10 @@ export interface NodeObservation {
   readonly localState: LocalNodeState | null;
   /** Whether the node has run before and its local data has since been deleted. */
   readonly dataLost: boolean;
-  /** Its startup progress until it listens; null or absent if it has reported none. */
+  /**
+   * The node's startup progress, until it accepts connections. Null or absent if it has reported
+   * none.
+   */
   readonly starting?: StartProgress | null;
   /**
    * Present if the node replies, but has no data. It is then not a member, so `answer` has no
@@ -135,9 +141,9 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
 }
 
 /**
- * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a refused
- * connection report the refusal, so the leader and its followers are assumed to be the refusing
- * side.
+ * Why this node's peers refuse its connections, with the remedy; null if they do not. Both ends of
+ * a refused connection report the refusal, so the status does not show which end was refused. This
+ * assumes that it is never the leader or one of its followers.
  */
 function refusalReason(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
@@ -175,8 +181,8 @@ export function isCutOffLeader(status: NodeStatus): boolean {
   return status.role === "leader" && status.leaderId === null && !isReduced(status);
 }
 
-function healthOfLeader(status: NodeStatus, newest: NodeStatus | null): NodeHealth {
-  if (newest?.nodeId !== status.nodeId) return "stale leader";
+function healthOfLeader(status: NodeStatus, newestLeader: NodeStatus | null): NodeHealth {
+  if (newestLeader?.nodeId !== status.nodeId) return "stale leader";
   return isCutOffLeader(status) ? "minority" : "ok";
 }
 

@@ -7,23 +7,28 @@ import type { ClusterReport } from "./report-types.ts";
 /**
  * Describes automatic membership changes that are expected but have not begun: hosts that are about
  * to join, and members that have moved to a new address. The health report does not show these.
- * @param replies whether a node replies to this command at an address.
+ * @param isReachable Tells whether a node replies to this command at an address.
  */
 export function pendingHosts(
   target: Target,
   report: ClusterReport,
-  replies: (address: string) => boolean,
+  isReachable: (address: string) => boolean,
 ): string[] {
   const { members, nodes } = report;
   const moved = members.flatMap(({ id, address }) => {
     const node = nodes.find((each) => each.id === id);
-    const own = node === undefined ? undefined : statusOf(node)?.address;
-    // No change is pending if the registered address still works, as a DNS name or a proxy may: the
-    // leader then keeps it.
-    if (own === undefined || own === address || replies(address)) return [];
-    // Another node may report the move before this command has connected to the new address.
-    const hasMoved = replies(own) || target.endpoints.includes(own);
-    return hasMoved ? [`${id} has moved to ${own}, but is still a member at ${address}`] : [];
+    const advertisedAddress = node === undefined ? undefined : statusOf(node)?.address;
+    // If the registered address still works (for example through DNS or a proxy), the leader keeps
+    // it, so no change is pending.
+    if (advertisedAddress === undefined || advertisedAddress === address || isReachable(address)) {
+      return [];
+    }
+    // The move also counts if the new address is one of the target's endpoints, because this
+    // command may not have connected to it yet.
+    const hasMoved = isReachable(advertisedAddress) || target.endpoints.includes(advertisedAddress);
+    return hasMoved
+      ? [`${id} has moved to ${advertisedAddress}, but is still a member at ${address}`]
+      : [];
   });
   return [...absentHosts(target, report), ...moved];
 }

@@ -69,7 +69,10 @@ export interface ClusterReport {
   readonly leader: NodeReport | null;
   /** The leader's term or, without a leader, the highest. */
   readonly term: Term | null;
-  /** Without pre-votes, a voter that is cut off raises this above the leader's term. */
+  /**
+   * The highest term of any node. With pre-vote disabled, a partitioned voter can raise it above
+   * the leader's term.
+   */
   readonly highestTerm: Term | null;
   /** The number of voters, how many of them reply, and the size of a majority (Raft §5.1). */
   readonly size: number;
@@ -88,8 +91,8 @@ export interface ClusterReport {
   readonly brokenLinks: readonly LinkCut[];
   /**
    * How many more nodes, chosen arbitrarily, can fail before the cluster loses its quorum; negative
-   * if it already has. Stuck and lagging nodes count as failed. During a membership change the old
-   * voters count too.
+   * if it already has. Nodes that lag, or can neither vote nor store entries, count as failed.
+   * During a membership change, the old voters must keep a majority too.
    */
   readonly lossesSafe: number;
   /**

@@ -15,7 +15,7 @@ export class RestartCheck {
    * The index that every member must reach: the commit index when the last fault ended. It is
    * fixed, because under load the members never show the same index at the same moment.
    */
-  #target: LogIndex | null = null;
+  #targetIndex: LogIndex | null = null;
 
   /** What makes a restart unsafe now. Empty if it is safe. */
   blockers(report: ClusterReport): string[] {
@@ -29,14 +29,16 @@ export class RestartCheck {
       faults.push(...pendingLeaderWork(leader), ...missingVoterLinks(members, leader));
     }
     if (leader === null || faults.length > 0) {
-      this.#target = null;
+      this.#targetIndex = null;
       return faults;
     }
-    const target = (this.#target ??= leader.commitIndex);
+    const target = (this.#targetIndex ??= leader.commitIndex);
     return members.flatMap(({ nodeId, lastApplied }) => {
-      const stored = leader.peers.find(({ id }) => id === nodeId)?.matchIndex ?? target;
-      const reached = Math.min(stored, lastApplied);
-      return reached < target ? [`${nodeId} is catching up: entry ${reached} of ${target}`] : [];
+      const replicatedIndex = leader.peers.find(({ id }) => id === nodeId)?.matchIndex ?? target;
+      const reachedIndex = Math.min(replicatedIndex, lastApplied);
+      return reachedIndex < target
+        ? [`${nodeId} is catching up: entry ${reachedIndex} of ${target}`]
+        : [];
     });
   }
 }

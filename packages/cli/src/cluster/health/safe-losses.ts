@@ -3,8 +3,8 @@ import type { MemberStatus, NodeId } from "@quorate/wire";
 import { type LinkCut, partitionSides } from "./link-cuts.ts";
 
 /**
- * With more voters than this, a partial partition is too costly to search, and no loss counts as
- * safe.
+ * In a partial partition, every combination of lost nodes is tried, but only for up to this many
+ * voters. A larger cluster is then assumed to tolerate no loss.
  */
 const SEARCH_VOTERS_MAX = 13;
 
@@ -13,16 +13,19 @@ const SEARCH_VOTERS_MAX = 13;
  * (Raft §6).
  */
 export function votingGroups(members: readonly MemberStatus[]): NodeId[][] {
-  const idsOf = (counts: (member: MemberStatus) => boolean): NodeId[] =>
-    members.filter(counts).map(({ id }) => id);
+  const idsOf = (isIncluded: (member: MemberStatus) => boolean): NodeId[] =>
+    members.filter(isIncluded).map(({ id }) => id);
   const voters = idsOf(({ role }) => role === "voter");
-  const old = idsOf(({ voter, incoming }) => voter && incoming !== true);
-  return old.join() === voters.join() || old.length === 0 ? [voters] : [voters, old];
+  const oldVoters = idsOf(({ voter, incoming }) => voter && incoming !== true);
+  return oldVoters.join() === voters.join() || oldVoters.length === 0
+    ? [voters]
+    : [voters, oldVoters];
 }
 
 /**
- * How many of the `available` nodes, chosen arbitrarily, can be lost while some remaining node
- * still has links to a majority of each group. If negative, that many are already missing.
+ * How many of the `available` nodes can be lost, in the worst case, while some remaining node still
+ * has links to a majority of each voting group. A negative result means that the quorum is already
+ * lost, and by how many nodes.
  */
 export function safeLosses(
   groups: readonly (readonly NodeId[])[],
@@ -40,7 +43,9 @@ export function safeLosses(
   const bestMargin = (ids: readonly NodeId[]): number =>
     Math.max(
       quorumMargin([]),
-      ...ids.map((hub) => quorumMargin(ids.filter((id) => areLinked(hub, id)))),
+      ...ids.map((leaderCandidate) =>
+        quorumMargin(ids.filter((id) => areLinked(leaderCandidate, id))),
+      ),
     );
   const voters = available.filter((id) => groups.some((group) => group.includes(id)));
   if (cuts.length === 0) return quorumMargin(voters);

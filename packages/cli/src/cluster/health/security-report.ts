@@ -29,32 +29,35 @@ interface NodeSecurity extends SecurityStatus {
   readonly id: NodeId;
 }
 
-/** Null if no node reports its security: none answers, or all run 0.1. */
+/** Null if no node reports its security settings, because none replies or all run version 0.1. */
 export function reportSecurity({ nodes }: ClusterReport, nowMs: number): SecurityReport | null {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
-  const known = statuses.flatMap(({ nodeId: id, security }) =>
+  const nodeSecurity = statuses.flatMap(({ nodeId: id, security }) =>
     security === null || security === undefined ? [] : { ...security, id },
   );
   // Nodes hide parts of their status only if authentication is on, which in turn requires TLS.
   if (statuses.some(isReduced)) {
     return { mode: "required", isAuthEnabled: true, isReduced: true, warnings: [] };
   }
-  if (known.length === 0) return null;
+  if (nodeSecurity.length === 0) return null;
   const modes = new Set(statuses.map(({ security }) => security?.mode ?? "plaintext"));
-  const [only = "plaintext"] = modes;
+  const [firstMode = "plaintext"] = modes;
   return {
-    mode: modes.size === 1 ? only : "optional",
+    mode: modes.size === 1 ? firstMode : "optional",
     isAuthEnabled: statuses.every(({ security }) => security?.isAuthEnabled === true),
     isReduced: false,
-    warnings: [...exposureWarnings(known), ...known.flatMap((node) => expiryWarnings(node, nowMs))],
+    warnings: [
+      ...exposureWarnings(nodeSecurity),
+      ...nodeSecurity.flatMap((node) => expiryWarnings(node, nowMs)),
+    ],
   };
 }
 
 function exposureWarnings(nodes: readonly NodeSecurity[]): SecurityWarning[] {
   const exposed = nodes.filter(({ listensBeyondLoopback }) => listensBeyondLoopback);
-  const plain = exposed.filter(({ mode }) => mode !== "required");
-  if (plain.length > 0) {
-    const who = `${plain.map(({ id }) => id).join(", ")} ${plain.length === 1 ? "accepts" : "accept"}`;
+  const plaintextNodes = exposed.filter(({ mode }) => mode !== "required");
+  if (plaintextNodes.length > 0) {
+    const who = `${plaintextNodes.map(({ id }) => id).join(", ")} ${plaintextNodes.length === 1 ? "accepts" : "accept"}`;
     const text = `${who} plaintext beyond loopback: anyone on the network can read and change everything`;
     const haveKeys = nodes.every(({ mode }) => mode !== "plaintext");
     const remedy = haveKeys ? "quorate secure" : "quorate key create --help";

@@ -38,15 +38,19 @@ export function stateSplits(members: readonly NodeReport[]): Split[] {
  * an alarm proves nothing, and any alarm that it has is out of date.
  */
 function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
-  const [own, leaders] = [statusOf(node), statusOf(leader)];
-  return own !== null && leaders !== null && hashVersionOf(own) !== hashVersionOf(leaders);
+  const [nodeStatus, statusOfLeader] = [statusOf(node), statusOf(leader)];
+  return (
+    nodeStatus !== null &&
+    statusOfLeader !== null &&
+    hashVersionOf(nodeStatus) !== hashVersionOf(statusOfLeader)
+  );
 }
 
 function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): Split[] {
-  const isLikeLeader = (node: NodeReport): boolean =>
+  const hasLeaderState = (node: NodeReport): boolean =>
     node === leader || haveSameState(node, leader);
   const alarmed = members.filter(
-    (node) => mismatchedLeaderId(node) === leader.id && !isLikeLeader(node),
+    (node) => mismatchedLeaderId(node) === leader.id && !hasLeaderState(node),
   );
   if (alarmed.length === 0) return [];
   const disagreeing = members.filter((node) =>
@@ -57,7 +61,7 @@ function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): S
     node.leaderId === leader.id &&
     mismatchedLeaderId(node) === null;
   const agreeing = members.filter(
-    (node) => !disagreeing.includes(node) && (isLikeLeader(node) || passesChecks(node)),
+    (node) => !disagreeing.includes(node) && (hasLeaderState(node) || passesChecks(node)),
   );
   return [[agreeing, disagreeing]];
 }

@@ -1,4 +1,7 @@
-/* An endpoint that is no member's address may be a load balancer, which picks a node per connection. */
+/*
+ * An endpoint that is not in the member list may be a load balancer, which picks a node for each
+ * connection.
+ */
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
@@ -6,9 +9,15 @@ import { CommandError } from "../../shell/errors.ts";
 import { wasAccepted } from "./node-answer.ts";
 import { type NodeObservation, statusOf } from "../health/node-health.ts";
 
-/** Enough for a round-robin balancer to visit every node of the largest cluster. */
+/**
+ * How many connections are made to find a node. This is enough for a round-robin balancer to visit
+ * every node of the largest cluster.
+ */
 const CONNECTIONS_MAX = 10;
-/** Enough for the handshakes with two paused nodes to time out. */
+/**
+ * How long failed connections are retried. This is long enough to get past handshake timeouts on
+ * two paused nodes.
+ */
 const SEARCH_MAX_MS = 3500;
 
 export function mayBeBalancer(endpoint: string, { members }: Pick<NodeStatus, "members">): boolean {
@@ -66,16 +75,16 @@ export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): 
  * node behind the balancer knows about that member.
  */
 export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObservation[] {
-  const entry = nodes.find(
+  const balancerObservation = nodes.find(
     (node) => isBehindBalancer(node) && node.address !== statusOf(node)?.address,
   );
-  const relay = entry === undefined ? null : statusOf(entry);
-  if (entry === undefined || relay === null) return [...nodes];
+  const relay = balancerObservation === undefined ? null : statusOf(balancerObservation);
+  if (balancerObservation === undefined || relay === null) return [...nodes];
   return nodes.map((node) => {
     const member = relay.members.find(({ address }) => address === node.address);
     if (member === undefined || !hasNoConnection(node)) return node;
     const detail = describeRelayFailure(relay, member.id);
-    return { ...node, answer: { kind: "unreachable", detail, via: entry.address } };
+    return { ...node, answer: { kind: "unreachable", detail, via: balancerObservation.address } };
   });
 }
 
@@ -84,7 +93,7 @@ export function hasNoConnection({ answer, waiting }: NodeObservation): boolean {
   return answer.denial === undefined && waiting === undefined;
 }
 
-/** Whether the node has replied at an address that is no member's. */
+/** Whether the node replied at an address that is not in the member list. */
 export function isBehindBalancer(node: NodeObservation): boolean {
   const status = statusOf(node);
   return status !== null && mayBeBalancer(node.address, status);
@@ -129,9 +138,8 @@ export const CONNECT_DIRECTLY =
   "give --endpoints the nodes' own addresses, from a machine that can reach them";
 
 /**
- * Makes the client's connections lead to the nodes that were observed at their addresses, so that a
- * request for one node does not reach another.
- *
+ * For each node that was observed through a load balancer, reconnects until the balancer picks that
+ * node again. This keeps a request for one node from reaching another.
  * @throws CommandError if a balancer keeps picking other nodes.
  */
 export async function connectToObserved(

@@ -8,7 +8,7 @@ import { seenThroughBalancer } from "./balanced-endpoint.ts";
 import { ClusterSubscriber, type NodeUpdate } from "./cluster-subscriber.ts";
 import { progressFingerprint } from "../health/cluster-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
-import { type KnownNode, knownNodes, unqueriedMembers, startOf } from "./observe.ts";
+import { type KnownNode, knownNodes, unqueriedMembers, localStartProgress } from "./observe.ts";
 import { classifyFailure, observeNode } from "./node-answer.ts";
 import {
   type ProgressLimits,
@@ -76,7 +76,10 @@ export class ClusterMonitor {
     return answer?.kind === "answered" && answer.via === undefined;
   }
 
-  /** Whether every node has replied or is known not to. Until then the counts are incomplete. */
+  /**
+   * Whether every node has replied or is known to be unavailable. Until then, the report may count
+   * too few nodes as up.
+   */
   hasObservedAll(): boolean {
     const stopped = knownNodes(this.#target).filter(
       ({ local }) => local !== null && local.state !== "running",
@@ -88,7 +91,7 @@ export class ClusterMonitor {
 
   #observe(node: KnownNode): NodeObservation {
     const answer = this.#answers.get(node.address) ?? { kind: "silent" };
-    return observeNode(node, answer, answer.kind === "answered" ? null : startOf(node));
+    return observeNode(node, answer, answer.kind === "answered" ? null : localStartProgress(node));
   }
 
   /**
@@ -155,11 +158,14 @@ export class ClusterMonitor {
   }
 
   #onUpdate(address: string, update: NodeUpdate): void {
-    const before = this.#answers.get(address);
+    const previousAnswer = this.#answers.get(address);
     if (update.kind === "state") {
       this.#record(address, { ...update, kind: "answered" });
-    } else if (update.kind === "delta" && before?.kind === "answered") {
-      this.#record(address, { kind: "answered", status: { ...before.status, ...update.changed } });
+    } else if (update.kind === "delta" && previousAnswer?.kind === "answered") {
+      this.#record(address, {
+        kind: "answered",
+        status: { ...previousAnswer.status, ...update.changed },
+      });
     }
   }
 

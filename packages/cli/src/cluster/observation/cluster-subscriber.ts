@@ -15,7 +15,10 @@ export type NodeUpdate =
 
 interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> {
   readonly stateRateMaxHz: number;
-  /** How many past events to start with. If absent, events missed between connections are skipped too. */
+  /**
+   * How many past events to request on connecting. If absent, none are requested, and events missed
+   * during a reconnect are not fetched either.
+   */
   readonly eventBacklogMax?: number;
   readonly onUpdate: (address: string, update: NodeUpdate) => void;
   /**
@@ -43,6 +46,7 @@ interface Stream {
   members?: NodeStatus["members"];
   /** Where to resume after a reconnect: the node's process, and the last event received from it. */
   resume?: { readonly bootId: string; sequence: number };
+  /** Whether the next batch of events will be past events, from before the connection was made. */
   isBacklogNext?: boolean;
 }
 
@@ -133,14 +137,14 @@ export class ClusterSubscriber {
     };
   }
 
-  #discover(from: Stream, members: NodeStatus["members"]): void {
-    if (from.nodeId === undefined || sameMembers(from.members ?? [], members)) return;
-    from.members = members;
+  #discover(source: Stream, members: NodeStatus["members"]): void {
+    if (source.nodeId === undefined || sameMembers(source.members ?? [], members)) return;
+    source.members = members;
     for (const { address, id } of members) this.follow(address, id);
     const listed = new Set(members.map(({ address }) => address));
-    if (!listed.has(from.address)) return;
+    if (!listed.has(source.address)) return;
     for (const { address, nodeId } of this.#streams.values()) {
-      if (nodeId === from.nodeId && !listed.has(address)) this.#options.onDuplicate?.(address);
+      if (nodeId === source.nodeId && !listed.has(address)) this.#options.onDuplicate?.(address);
     }
   }
 }

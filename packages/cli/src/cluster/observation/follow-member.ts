@@ -9,13 +9,13 @@ import { ConnectionError } from "@quorate/wire/net";
 
 import { knowsLeader, mayBeBalancer } from "./balanced-endpoint.ts";
 
-/** How long a direct stream has to deliver its first status before other nodes are queried too. */
+/** How long to wait for a status from the member itself before also asking other nodes to fetch it. */
 const DIRECT_HEAD_START_MS = 200;
 const POLL_INTERVAL_MS = 200;
 const DIRECT_RETRY_MS = 1000;
 /**
  * How long a node behind a load balancer may be without a leader before we reconnect to get another
- * node. Longer than an election.
+ * node. This is longer than an election takes.
  */
 const LEADERLESS_MAX_MS = 1000;
 
@@ -171,8 +171,9 @@ class MemberSubscription {
   }
 
   /**
-   * Checks that the directly connected node is the one that the user's endpoints know. From this
-   * machine, the member's address may lead to an unrelated cluster with the same node names.
+   * Checks that the node at the member's address is really that member, by comparing it with the
+   * status fetched through the user's endpoints. From this machine, the address may lead to an
+   * unrelated cluster with the same node names.
    */
   async #verify({ incarnation }: NodeStatus): Promise<void> {
     const { client, endpoints, member: id, address } = this.#options;

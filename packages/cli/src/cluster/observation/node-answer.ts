@@ -18,7 +18,7 @@ export interface KnownProcess {
   readonly run: Pick<RunFile, "pid" | "bootId"> | null;
   readonly dataLost: boolean;
   readonly dataReplaced?: boolean;
-  /** Its data directory, if its last process ended by itself before it was ready. */
+  /** Set only if the node's last start failed: the path of its data directory. */
   readonly failedOn?: string | null;
 }
 
@@ -135,13 +135,14 @@ function observeEmptyNode(address: string, received: NodeAnswer): NodeObservatio
 }
 
 /**
- * Checks that the reply comes from the process recorded in `run.json`. Another process on the same
- * port must not influence which process gets a signal.
+ * Checks that the reply comes from the process recorded in `run.json`. Commands choose which node
+ * to kill or pause from these replies, so a reply from another process on the same port must not
+ * count.
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
-  // Also compare pids, because the boot id changes when an empty node becomes a member. The
-  // reported pid is 0 if the user may not see it.
+  // A matching pid is also accepted, because the boot ID changes when a node without data becomes a
+  // member. The reported pid is 0 if the user may not see it.
   const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;

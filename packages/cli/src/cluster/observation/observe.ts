@@ -23,13 +23,13 @@ import type { Target } from "../target.ts";
 import { classifyFailure, observeNode } from "./node-answer.ts";
 
 /**
- * A node that has not replied by then counts as silent. Loopback and local networks are much
- * faster.
+ * A node that has not replied within this time counts as silent. Replies over loopback or a local
+ * network take far less.
  */
 const STATUS_TIMEOUT_MS = 1_000;
 /**
- * Longer timeouts for further attempts while no node has replied. A password check or a
- * high-latency link delays the replies of all nodes.
+ * If no node has replied, the requests are repeated with these longer timeouts. A password check or
+ * a high-latency link can delay the replies of all nodes.
  */
 const SLOW_TIMEOUTS_MS = [4_000, 8_000];
 
@@ -52,11 +52,11 @@ export function knownNodes(target: Target): KnownNode[] {
 type RequestStatus = (address: string) => Promise<NodeStatus>;
 
 async function observe(node: KnownNode, requestStatus: RequestStatus): Promise<NodeObservation> {
-  return observeNode(node, await queryNode(node, requestStatus), startOf(node));
+  return observeNode(node, await queryNode(node, requestStatus), localStartProgress(node));
 }
 
 /** A local node's startup progress, from its own file. */
-export function startOf({ local }: KnownNode): StartProgress | null {
+export function localStartProgress({ local }: KnownNode): StartProgress | null {
   return local === null ? null : readStartProgress(local);
 }
 
@@ -114,8 +114,8 @@ export async function observeCluster(
   const known = knownNodes(target);
   let direct = await observeNodes(known, async (address) => {
     await resolveWithin(address, timeoutMs);
-    const isGiven = target.cluster === null && target.endpoints.includes(address);
-    if (!isGiven) return client.status(address);
+    const isUserEndpoint = target.cluster === null && target.endpoints.includes(address);
+    if (!isUserEndpoint) return client.status(address);
     const status = await findMatchingStatus(client, address, knowsLeader, mayRetry);
     hasReply = true;
     return status;
@@ -144,26 +144,28 @@ function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
 }
 
 /**
- * Queries the other members through the given endpoints, where that reveals more: behind a load
- * balancer a member's own address may be unreachable, or belong to an unrelated cluster.
+ * Fetches a member's status through the user's endpoints if its own address cannot be relied on.
+ * Behind a load balancer, that address may be unreachable, or belong to an unrelated cluster.
  */
 async function withForwarded(
   direct: readonly NodeObservation[],
   client: QuorateClient,
   { endpoints }: Target,
 ): Promise<NodeObservation[]> {
-  const given = direct.filter(({ address }) => endpoints.includes(address));
-  const working = given.filter((node) => statusOf(node) !== null);
+  const userEndpointNodes = direct.filter(({ address }) => endpoints.includes(address));
+  const working = userEndpointNodes.filter((node) => statusOf(node) !== null);
   const relays = working.map(({ address }) => address);
   const isBalanced = working.some(isBehindBalancer);
-  const { members } = identifyNodes(given);
+  const { members } = identifyNodes(userEndpointNodes);
   const verify = async (node: NodeObservation): Promise<NodeObservation> => {
     const member = members.find(({ address }) => address === node.address);
     const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
     const mayBeForeign = isBalanced && node.answer.kind === "answered";
     // An address given by the user may be out of date, while the other nodes can reach the member
     // at its new address.
-    const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || mayBeForeign;
+    const needsRelay = userEndpointNodes.includes(node)
+      ? hasNoConnection(node)
+      : isMissing || mayBeForeign;
     if (member === undefined || !needsRelay) return node;
     const forwarded = await statusThrough(client, relays, member);
     if (forwarded === null || forwarded.status.incarnation === statusOf(node)?.incarnation) {
@@ -173,7 +175,8 @@ async function withForwarded(
   };
   const nodes = await Promise.all(direct.map(verify));
   if (!isBalanced || !nodes.some(hasNoConnection)) return nodes;
-  // An endpoint may be only another name for a member's address, such as localhost.
+  // What looks like a balancer may just be an alias of a member's address, such as localhost. So
+  // check whether those members also reply directly.
   const probes = working
     .flatMap((node) => statusOf(node) ?? [])
     .map((status) => repliesDirectly(client, status));
@@ -184,8 +187,8 @@ async function repliesDirectly(
   client: QuorateClient,
   { nodeId, incarnation, members, address }: NodeStatus,
 ): Promise<boolean> {
-  const own = members.find(({ id }) => id === nodeId)?.address ?? address;
-  return (await client.status(own).catch(() => null))?.incarnation === incarnation;
+  const memberAddress = members.find(({ id }) => id === nodeId)?.address ?? address;
+  return (await client.status(memberAddress).catch(() => null))?.incarnation === incarnation;
 }
 
 /** Resolves the host first, so that a slow name server does not use up the short status timeout. */

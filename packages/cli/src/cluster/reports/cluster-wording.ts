@@ -5,19 +5,19 @@ import { isRecovering } from "../health/missing-nodes.ts";
 
 /** `2/3 up`, followed by any other count that affects the quorum. */
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
-  const [voters = [], old] = votingGroups(members);
+  const [voters = [], oldVoters] = votingGroups(members);
   const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
   const stuckText = stuck.every(({ health }) => health === "disk full")
     ? "out of space"
     : "cannot vote";
   const lagging = nodes.filter(({ health }) => health === "lagging");
-  const oldUp = nodes.filter(({ id, role }) => role !== null && old?.includes(id) === true);
+  const oldUp = nodes.filter(({ id, role }) => role !== null && oldVoters?.includes(id) === true);
   return [
     `${up}/${size} up`,
     ...(together < up ? [`${together} on one side`] : []),
     ...(stuck.length > 0 ? [`${stuck.length} ${stuckText}`] : []),
     ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
-    ...(old === undefined ? [] : [`${oldUp.length}/${old.length} of the old voters`]),
+    ...(oldVoters === undefined ? [] : [`${oldUp.length}/${oldVoters.length} of the old voters`]),
   ].join(", ");
 }
 
@@ -73,8 +73,8 @@ export function isUninitialized({ health, nodes }: ClusterReport): boolean {
 
 function describeWaiting(report: ClusterReport): string {
   if (isRecovering(report.nodes)) return "a recovery has begun, and has not finished.";
-  const what = isUninitialized(report) ? "waiting for quorate init" : "no member answers";
-  return `${what}: ${report.reasons.join("; ")}.`;
+  const summary = isUninitialized(report) ? "waiting for quorate init" : "no member answers";
+  return `${summary}: ${report.reasons.join("; ")}.`;
 }
 
 /** Distinguishes an election from a leader that the followers can reach but this command cannot. */

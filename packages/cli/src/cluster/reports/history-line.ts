@@ -54,8 +54,8 @@ export function historyLines(report: ClusterReport, paint: Painter, nowMs: numbe
 }
 
 /**
- * Shows at least one second, because the age is negative if the leader's clock is ahead of this
- * machine's.
+ * Formats an age, with a minimum of one second. The minimum hides a negative age, which occurs if
+ * the leader's clock is ahead of this machine's.
  */
 function formatAge(ageMs: number): string {
   const days = Math.floor(ageMs / 86_400_000);

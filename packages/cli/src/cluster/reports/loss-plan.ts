@@ -10,9 +10,9 @@ import { votingGroups } from "../health/safe-losses.ts";
 
 /** The cluster as it would be if `id` were down. */
 export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): ClusterReport {
-  const gone = { answer: { kind: "refused" }, localState: "down" } as const;
-  const left = nodes.map((node) => (node.id === id ? { ...node, ...gone } : node));
-  return reportCluster(left, lagging);
+  const downState = { answer: { kind: "refused" }, localState: "down" } as const;
+  const nodesAfterLoss = nodes.map((node) => (node.id === id ? { ...node, ...downState } : node));
+  return reportCluster(nodesAfterLoss, lagging);
 }
 
 /**
@@ -22,10 +22,10 @@ export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): Clus
 export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
   const stuck = report.nodes.filter(isStuck).map(({ id }) => id);
   if (stuck.length > 0) printer.line(`${stuck.join(", ")} cannot vote now, which counts as down.`);
-  const [voters = [], old] = votingGroups(report.members);
-  if (old !== undefined) {
+  const [voters = [], oldVoters] = votingGroups(report.members);
+  if (oldVoters !== undefined) {
     printer.line(
-      `A membership change is in progress, so a majority of the old voters is needed too: ${old.join(" ")}.`,
+      `A membership change is in progress, so a majority of the old voters is needed too: ${oldVoters.join(" ")}.`,
     );
   }
   printer.line(
@@ -34,10 +34,11 @@ export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
   const ifLost = report.nodes
     .filter(({ role }) => role !== null)
     .map(({ id }) => {
-      const left = withoutNode(report, id);
-      const election = id === report.leader?.id && left.lossesSafe >= 0 ? "new election; " : "";
-      printer.line(`  without ${id}: ${election}${describeMargin(left)}`);
-      return { id, lossesSafe: left.lossesSafe };
+      const reportAfterLoss = withoutNode(report, id);
+      const election =
+        id === report.leader?.id && reportAfterLoss.lossesSafe >= 0 ? "new election; " : "";
+      printer.line(`  without ${id}: ${election}${describeMargin(reportAfterLoss)}`);
+      return { id, lossesSafe: reportAfterLoss.lossesSafe };
     });
   if (report.size % 2 === 0) {
     printer.line(`${report.size} voters tolerate no more failures than ${report.size - 1}.`);

@@ -19,8 +19,8 @@ const STATE_TONES: Readonly<Record<LocalNodeReport["state"], Tone>> = {
 function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hints): string {
   const progress = readStartProgress(node);
   if (progress !== null) {
-    const starts = `starting, ${progress.percent} %`;
-    return node.state === "paused" ? `paused (${starts})` : starts;
+    const startingText = `starting, ${progress.percent} %`;
+    return node.state === "paused" ? `paused (${startingText})` : startingText;
   }
   if (node.state !== "down") return node.state;
   if (node.trouble !== null) return `down (${node.trouble})`;
@@ -33,8 +33,8 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
   }
   if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
   if (node.run === null) return "never started";
-  // The reason names a command that was run, not one to run, so it does not go through
-  // `hints.rewrite`.
+  // `hints.rewrite` adapts commands that the user should run. It is not applied here, because the
+  // reason names a command that has already run.
   if (node.run.lastExit !== null) return `down (${node.run.lastExit.reason})`;
   return node.pidRecycled ? "down (its pid was reused)" : "down (exited unexpectedly)";
 }

@@ -2,7 +2,7 @@ import { parsePemCertificates } from "@quorate/client/credentials";
 import { readCredentials } from "@quorate/client/lib";
 
 import { connectionSettings } from "../../connection/connection-settings.ts";
-import { NEW_CREDENTIALS } from "../../connection/denial.ts";
+import { NEW_CREDENTIALS_COMMAND } from "../../connection/denial.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import {
   describeExpiry,
@@ -72,7 +72,7 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
   const { credentials: given, password } = connectionSettings();
   if (given === false || given instanceof Uint8Array) return [];
   const { ca, certificate } = typeof given === "string" ? readCredentials(given) : given;
-  const [own] =
+  const [clientCertificate] =
     certificate === undefined || password !== undefined
       ? []
       : parsePemCertificates(certificate, "the certificate");
@@ -80,16 +80,21 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
   const [authority] = parsePemCertificates(ca, "the CA").toSorted(
     (a, b) => Date.parse(b.validTo) - Date.parse(a.validTo),
   );
-  return [own?.ca === false ? own : undefined, authority].flatMap((each) => {
-    if (each === undefined) return [];
-    const isCa = each === authority;
-    const [fromMs, toMs] = [Date.parse(each.validFrom), Date.parse(each.validTo)];
-    // Warn only in the last quarter of the lifetime, because tools routinely renew short-lived
-    // certificates after two thirds of it.
-    const noticeMs = Math.min(EXPIRY_WARNING_MS[isCa ? "ca" : "certificate"], (toMs - fromMs) / 4);
-    if (toMs - nowMs > noticeMs) return [];
-    const subject = isCa ? "the cluster's CA" : "the certificate in these credentials";
-    const remedy = isCa ? "quorate key rotate --help" : NEW_CREDENTIALS;
-    return { code: "certificateExpiry", text: describeExpiry(subject, toMs, nowMs), remedy };
-  });
+  return [clientCertificate?.ca === false ? clientCertificate : undefined, authority].flatMap(
+    (cert) => {
+      if (cert === undefined) return [];
+      const isCa = cert === authority;
+      const [fromMs, toMs] = [Date.parse(cert.validFrom), Date.parse(cert.validTo)];
+      // Warn only in the last quarter of the lifetime, because tools routinely renew short-lived
+      // certificates after two thirds of it.
+      const noticeMs = Math.min(
+        EXPIRY_WARNING_MS[isCa ? "ca" : "certificate"],
+        (toMs - fromMs) / 4,
+      );
+      if (toMs - nowMs > noticeMs) return [];
+      const subject = isCa ? "the cluster's CA" : "the certificate in these credentials";
+      const remedy = isCa ? "quorate key rotate --help" : NEW_CREDENTIALS_COMMAND;
+      return { code: "certificateExpiry", text: describeExpiry(subject, toMs, nowMs), remedy };
+    },
+  );
 }

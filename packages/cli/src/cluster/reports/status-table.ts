@@ -83,10 +83,10 @@ export function healthLine(report: ClusterReport, paint: Painter, hints: Hints):
   const repairs = repairCommands(report.nodes);
   const repair = repairs.length === 0 ? "" : `   Repair: ${hints.rewrite(repairs.join("; "))}`;
   const advice = mountAdvice(report.nodes);
-  const first = advice === null ? "" : `${advice}. `;
+  const mountHint = advice === null ? "" : `${advice}. `;
   const lastResort =
     report.isQuorumLost && !repairs.includes("quorate recover")
-      ? hints.rewrite(`\n  ${first}If the missing members are gone for good: quorate recover`)
+      ? hints.rewrite(`\n  ${mountHint}If the missing members are gone for good: quorate recover`)
       : "";
   return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
 }
@@ -120,7 +120,7 @@ export function startFields(starting: StartProgress | null): JsonValue {
   return starting === null ? null : { percent: starting.percent, doing: starting.doing };
 }
 
-function formatFields({
+function dataFormatFields({
   format = null,
   newestFormat = null,
 }: NodeStatus): Record<string, JsonValue> {
@@ -142,7 +142,7 @@ function statusFields(node: NodeReport): JsonValue {
     pid: status.pid,
     bootId: status.bootId,
     version: status.softwareVersion,
-    ...formatFields(status),
+    ...dataFormatFields(status),
     uptimeMs: Math.round(status.uptimeMs),
     votedFor: status.votedFor,
     lastApplied: jsonCount(status.lastApplied),

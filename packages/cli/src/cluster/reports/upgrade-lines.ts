@@ -24,15 +24,18 @@ function describeVersion({ softwareVersion, newestFormat = null }: NodeStatus): 
 }
 
 /**
- * The data format at which an upgrade is held: the cluster keeps it, to allow a rollback, until
- * `quorate finish-upgrade`. Null if no upgrade is held.
+ * During an upgrade, the cluster can keep (hold) its old data format until `quorate
+ * finish-upgrade`, to allow a rollback. Returns that format, or null if none is held.
  */
 function heldFormat(statuses: readonly NodeStatus[]): number | null {
-  // A lagging member may not have applied `finish-upgrade` yet, or even received it.
+  // Consider only the members with the highest format, because a lagging member may not have
+  // applied `finish-upgrade` yet, or even received it.
   const format = Math.max(0, ...statuses.map((status) => status.format ?? 0));
-  const ahead = statuses.filter((status) => status.format === format);
+  const atHighestFormat = statuses.filter((status) => status.format === format);
   const isHolding = (status: NodeStatus): boolean => status.isUpgradeHeld === true;
-  const isHeld = ahead.some(isFinishingUpgrade) ? ahead.every(isHolding) : ahead.some(isHolding);
+  const isHeld = atHighestFormat.some(isFinishingUpgrade)
+    ? atHighestFormat.every(isHolding)
+    : atHighestFormat.some(isHolding);
   return isHeld ? format : null;
 }
 
@@ -59,7 +62,8 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
   if (held !== null) {
     const next = isMixed ? "When all run the new version" : "Next";
     const finishingIds = statuses.filter(isFinishingUpgrade).map(({ nodeId }) => nodeId);
-    // `finish-upgrade` may have begun on a member that is down.
+    // Promise a rollback only if all members replied, because `finish-upgrade` may have begun on
+    // one that is down.
     const rollbackText =
       statuses.length < report.members.length
         ? "the nodes that replied can go back, unless a finish was attempted"

@@ -71,8 +71,9 @@ async function setPassword(
 }
 
 /**
- * Rejects an unknown serial unless `--own-ca` is given. The cluster would assume that it comes from
- * an external CA, so a typo would succeed without revoking anything.
+ * Revokes a certificate. An unknown serial is rejected here unless `--own-ca` is given, because the
+ * cluster would accept it as one from an external CA, and a typo would then succeed without
+ * revoking anything.
  */
 async function revokeCertificate(
   context: CommandContext,
@@ -81,7 +82,7 @@ async function revokeCertificate(
   { ownCa }: { readonly ownCa: boolean },
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
-  const plain = plainSerial(serial) ?? serial;
+  const normalizedSerial = plainSerial(serial) ?? serial;
   const certificateState = certificateStanding(info, serial);
   if (!ownCa && certificateState === "unknown") {
     throw new CommandError("notFound", `user ${user} has no certificate ${serial}`, {
@@ -92,12 +93,12 @@ async function revokeCertificate(
     ownCa || certificateState === "recorded"
       ? ""
       : " (it has no record, so check that the serial is right)";
-  const message = `Certificate ${plain} of user ${user} revoked${note}`;
+  const message = `Certificate ${normalizedSerial} of user ${user} revoked${note}`;
   await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], message);
 }
 
 function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
-  const own = roles.filter(({ name }) => user.roles.includes(name));
+  const grantedRoles = roles.filter(({ name }) => user.roles.includes(name));
   const certificates = recordedCertificates(user).map(({ serial, issuer, expiresAtMs }) => {
     const verb = expiresAtMs < Date.now() ? "expired" : "expires";
     return `Certificate: ${serial}, ${verb} on ${dayText(expiresAtMs)}, signed by CA ${issuer}`;
@@ -105,7 +106,7 @@ function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
   return [
     `User: ${user.name}`,
     ["Roles:", ...user.roles].join(" "),
-    ...own.flatMap(({ name, permissions }) =>
+    ...grantedRoles.flatMap(({ name, permissions }) =>
       permissions.map((permission) => `May: ${permissionText(permission)} (${name})`),
     ),
     `Password: ${user.hasPassword ? "set" : "none"}`,
@@ -145,7 +146,7 @@ async function listUsers(context: CommandContext): Promise<void> {
 }
 
 function addCreationCommands(user: Command, { runAction }: CommandLine): void {
-  const out = "write the credentials to this file; - is standard output";
+  const outHelp = "write the credentials to this file; - is standard output";
   const withDays = (command: Command): Command =>
     command.option(
       "--days <n>",
@@ -159,7 +160,9 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
     const verb = type === "readwrite" ? "read and write" : type;
     add.option(`--${type} <prefix>`, `let it ${verb} keys with this prefix; repeatable`, collect);
   }
-  add.option("--role <role>", "grant this role; repeatable", collect).option("--out <file>", out);
+  add
+    .option("--role <role>", "grant this role; repeatable", collect)
+    .option("--out <file>", outHelp);
   addPasswordFlags(withDays(add), "do not ask for a password; implied by --out").action(
     (name: string, flags: AddFlags) => runAction((context) => addUser(context, name, flags)),
   );
@@ -167,7 +170,7 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
     .command("credentials")
     .summary("issue another certificate; the older ones stay valid")
     .argument("<user>", "the user's name", userName)
-    .requiredOption("--out <file>", out);
+    .requiredOption("--out <file>", outHelp);
   withDays(renew).action((name: string, flags: CredentialsFlags) =>
     runAction((context) => renewCredentials(context, name, flags)),
   );
@@ -239,7 +242,8 @@ function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
   for (const type of ["read", "write", "readwrite"] as const) {
     for (const prefix of flags[type] ?? []) {
       if (prefix === "") {
-        // An empty prefix is more often an unset variable in a script than a request for every key.
+        // Reject an empty prefix: it is more often an unset variable in a script than a request for
+        // every key.
         throw new CommandError("usage", `--${type}: an empty prefix would cover every key`, {
           try: [`quorate role grant-permission ROLE ${type} "" --prefix   (if you mean that)`],
         });
@@ -250,6 +254,7 @@ function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
   return types;
 }
 
+/** The changes that create a role for this user alone, with permissions on `prefixes`. */
 function ownRoleChanges(user: string, prefixes: ReadonlyMap<string, PermissionType>): AuthChange[] {
   if (prefixes.size === 0) return [];
   const role = ownRoleOf(user);
@@ -283,7 +288,10 @@ interface UserUpdate {
   readonly lines: readonly string[];
 }
 
-/** Commits the changes with the certificate's record, then writes the file and reports. */
+/**
+ * Commits the changes and registers the new certificate in one request. Then writes the credentials
+ * file and prints the result.
+ */
 async function commit(context: CommandContext, update: UserUpdate): Promise<void> {
   const { printer } = context;
   const { user, changes, credentials, lines } = update;
@@ -318,7 +326,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
     throw new CommandError("usage", "--days is for a certificate, which needs --out FILE");
   }
   const prefixes = permissionsByPrefix(flags);
-  const own = ownRoleChanges(user, prefixes);
+  const personalRoleChanges = ownRoleChanges(user, prefixes);
   const roles = (flags.role ?? []).map(accessNameArgument("role"));
   const inline = rest.length === 0 ? {} : { inline: rest.join(":") };
   const password = await newPassword(context, flags, { ...inline, isOptional: out !== undefined });
@@ -330,10 +338,10 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
     const verb = type === "readwrite" ? "read and write" : type;
     return `It may ${verb} keys that begin with ${describeKey(exactBytes(prefix, "key"))}`;
   });
-  const changes = [{ kind: "addUser", user, password } as const, ...own, ...grants];
+  const changes = [{ kind: "addUser", user, password } as const, ...personalRoleChanges, ...grants];
   await commit(context, { user, changes, credentials, lines: [`User ${user} created`, ...rights] });
   const { printer } = context;
-  if (own.length + grants.length === 0) {
+  if (personalRoleChanges.length + grants.length === 0) {
     printer.note(
       printer.hints.rewrite(`It has no permissions yet: quorate user grant-role ${user} ROLE`),
     );
@@ -386,9 +394,8 @@ function addPasswordFlags(command: Command, noPasswordHelp: string): Command {
 
 /**
  * The password to set, or null for none.
- *
  * @param inline the part after the colon in `name:password`.
- * @param isOptional whether to go without one, instead of prompting, if no flag gives it.
+ * @param isOptional if true and no flag gives a password, returns null instead of prompting.
  * @throws CommandError `usage`.
  */
 async function newPassword(

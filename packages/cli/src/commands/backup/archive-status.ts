@@ -39,18 +39,20 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
   const usable = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
-  // Base the advice on the damaged lineage (a cluster's data between restores or recoveries), since
-  // the archive may also hold another cluster that is intact.
+  // An archive can hold several lineages (a cluster's data between restores or recoveries). Give
+  // the restore advice for the damaged one, not for an intact one of another cluster.
   const lineage =
     usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
     usable.at(-1);
   const newest = lineage?.spans.at(-1)?.to;
-  const what = `${location} has missing or damaged parts`;
+  const message = `${location} has missing or damaged parts`;
   if (lineage === undefined || newest === undefined) {
-    throw new CommandError("checkFailed", what, { why: [...why, "no revision can be restored"] });
+    throw new CommandError("checkFailed", message, {
+      why: [...why, "no revision can be restored"],
+    });
   }
   const from = quoteForShell(pathIn(location, lineage.folder));
-  throw new CommandError("checkFailed", what, {
+  throw new CommandError("checkFailed", message, {
     why: [...why, `the newest restorable point is ${pointText(newest)}`],
     try: endFlags(newest).map((flag) => `quorate init --from ${from} ${flag}`),
   });

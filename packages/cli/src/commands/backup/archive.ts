@@ -29,10 +29,7 @@ interface ArchiveFlags {
 
 const RETENTION_MS = 7 * 86_400_000;
 const RETENTION_MIN_MS = 10_000;
-/**
- * After Ctrl-C or SIGTERM, the time allowed for writing the changes that were already read to the
- * archive.
- */
+/** After Ctrl-C or SIGTERM, the archiver has this long to flush its buffered changes to the archive. */
 const STOP_MS = 3000;
 
 const EXAMPLES = `
@@ -88,7 +85,7 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   }
 }
 
-/** Warnings are printed also with `-q`. */
+/** Prints a log message. Warnings are printed even with `-q`. */
 function log({ printer }: CommandContext, level: "info" | "warning", message: string): void {
   const time = new Date().toISOString();
   if (printer.format === "json") void printer.entry("ArchiveEvent", { time, level, message });
@@ -99,18 +96,18 @@ function log({ printer }: CommandContext, level: "info" | "warning", message: st
 function thisProcess(): Pick<ArchiverPorts, "process" | "hasExited"> {
   const { pid } = process;
   const startTime = observeProcess(pid)?.startTime ?? "";
-  const own: WriterProcess = {
+  const currentProcess: WriterProcess = {
     host: hostname(),
     pidSpace: pidNamespaceId(startTime),
     pid,
     startTime,
   };
   return {
-    process: own,
+    process: currentProcess,
     hasExited: (other) =>
       startTime !== "" &&
-      other.host === own.host &&
-      other.pidSpace === own.pidSpace &&
+      other.host === currentProcess.host &&
+      other.pidSpace === currentProcess.pidSpace &&
       ["gone", "recycled"].includes(stateOfProcess(other)),
   };
 }

@@ -114,7 +114,8 @@ async function checkBackup(
   const program = fileURLToPath(import.meta.resolve("#lab"));
   const child = spawn(process.execPath, [program, "check-backup"]);
   const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
-  // The helper stops reading as soon as it has rejected the file.
+  // Ignore write errors: the helper stops reading as soon as it rejects the file, and its output
+  // says why.
   child.stdin.on("error", () => undefined);
   try {
     for await (const chunk of input) {
@@ -140,7 +141,10 @@ interface SaveFlags {
   readonly stale: boolean;
 }
 
-/** Failures of the read barrier, which `--stale` skips. */
+/**
+ * Error codes meaning that no quorum confirmed the backup to be up to date. `--stale` skips that
+ * confirmation.
+ */
 const NO_QUORUM: ReadonlySet<string> = new Set(["noLeader", "notLeader", "leadershipLost"]);
 
 async function saveSnapshot(
@@ -150,24 +154,24 @@ async function saveSnapshot(
 ): Promise<void> {
   const { printer } = context;
   if (file === "-" && (printer.isTerminal || printer.format === "json")) {
-    const other = printer.isTerminal ? "a terminal" : "the JSON result";
-    throw new CommandError("usage", `a backup is binary, and standard output is ${other}`, {
+    const stdoutUse = printer.isTerminal ? "a terminal" : "the JSON result";
+    throw new CommandError("usage", `a backup is binary, and standard output is ${stdoutUse}`, {
       try: ["quorate snapshot save backup.snap"],
     });
   }
   if (file === "") throw new CommandError("usage", "the file name is empty");
   const began = performance.now();
-  // A closed stdout pipe ends the process at once, with `process.exitCode`. Set that to failure
-  // meanwhile, so that a truncated backup does not look like success.
+  // If the stdout pipe closes, the process exits at once with `process.exitCode`. So keep that code
+  // at "failed" during the transfer, or a truncated backup would look like success.
   const { exitCode } = process;
   process.exitCode = exitCodeOf("failed");
   const backup = await receive(context, file, flags).finally(() => {
     process.exitCode = exitCode;
   });
   const took = formatDuration(performance.now() - began);
-  const what = `${backupText(backup)}, from ${backup.header.node} in ${took}`;
-  if (file === "-") printer.note(`✓ Wrote a backup: ${what}.`);
-  else printer.line(`✓ Saved ${file}: ${what}.`);
+  const summary = `${backupText(backup)}, from ${backup.header.node} in ${took}`;
+  if (file === "-") printer.note(`✓ Wrote a backup: ${summary}.`);
+  else printer.line(`✓ Saved ${file}: ${summary}.`);
   if (backup.header.isStale) {
     printer.note("warning: with --stale, the backup may lack writes that were acknowledged");
   }
@@ -184,9 +188,11 @@ async function receive(
   using line = new ProgressLine(stderr, options.quiet);
   const latest: { progress: BackupProgress | null } = { progress: null };
   const onProgress = (progress: BackupProgress): void => {
-    const before = latest.progress?.endpoint ?? progress.endpoint;
-    if (before !== progress.endpoint) {
-      line.above(() => printer.note(`${before} failed; starting again from ${progress.endpoint}`));
+    const previousEndpoint = latest.progress?.endpoint ?? progress.endpoint;
+    if (previousEndpoint !== progress.endpoint) {
+      line.above(() =>
+        printer.note(`${previousEndpoint} failed; starting again from ${progress.endpoint}`),
+      );
     }
     if (progress.isDisputed === true && latest.progress?.isDisputed !== true) {
       const warning =
@@ -223,7 +229,7 @@ function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promi
   return new Promise((resolve) => {
     stdout.write(chunk, (error) => {
       if (error === null || error === undefined) resolve();
-      // The stream's error event follows, and ends the process.
+      // No need to reject: the stream emits an error event next, which ends the process.
       else printer.error(`error: the backup on standard output is incomplete: ${error.message}\n`);
     });
   });

@@ -18,8 +18,8 @@ See docs/guides/upgrading.md.
 `;
 
 /**
- * Checks that no member runs an old version. The leader checks this too, but a leader running 0.2.0
- * or earlier would not understand the finish-upgrade request.
+ * Checks that no member runs an old version. The leader checks this too, but the CLI checks first,
+ * because a leader running 0.2.0 or earlier would not understand the finish-upgrade request.
  */
 async function requireUpgradedMembers(context: CommandContext, target: Target): Promise<void> {
   const report = await observeCluster(target, context.options.timeoutMs);

@@ -59,12 +59,12 @@ function resolveInitSettings(context: CommandContext): InitSettings {
 function printResult(
   { printer }: CommandContext,
   { isNew, leader, waiting }: InitResult,
-  what: string,
+  outcomeText: string,
   fields: Readonly<Record<string, JsonValue>> = {},
 ): void {
   const { clusterId, nodeId, currentTerm } = leader;
   const members = leader.members.map(({ id }) => id);
-  printer.line(`✓ ${clusterId} ${what}: members ${members.join(", ")}; ${nodeId} leads.`);
+  printer.line(`✓ ${clusterId} ${outcomeText}: members ${members.join(", ")}; ${nodeId} leads.`);
   if (!isNew && waiting.length > 0) {
     printer.note(`Without data, and waiting to join: ${waiting.join(", ")}. See quorate status.`);
   }
@@ -86,10 +86,10 @@ async function init(context: CommandContext, settings: InitSettings): Promise<vo
   };
   try {
     const result = await initCluster({ ...settings, dialer, stack: systemStack, hello });
-    const what = result.isNew
+    const outcomeText = result.isNew
       ? "is initialized"
       : "was already initialized, and nothing was changed";
-    printResult(context, result, what);
+    printResult(context, result, outcomeText);
   } catch (error) {
     throw initFailure(error, "quorate init");
   }
@@ -103,10 +103,10 @@ async function restore(
 ): Promise<void> {
   try {
     const result = await runRestore(context, { ...settings, backup });
-    const what = result.isNew
+    const outcomeText = result.isNew
       ? "is restored"
       : "was restored from this backup before, and nothing was changed";
-    printResult(context, result, what, { restored: restoreFields(backup, result) });
+    printResult(context, result, outcomeText, { restored: restoreFields(backup, result) });
     printRestore(context.printer, backup, result);
     if (result.isNew) return;
     context.printer.note(
@@ -142,7 +142,7 @@ export function addInitCommand({ program, runAction }: CommandLine): void {
 }
 
 function failureAdvice(command: string): Failures {
-  const replace = `stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`;
+  const replaceDataAdvice = `stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`;
   return {
     unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],
     noLeader: ["checkFailed", "quorate status", `${command} --timeout 2m`],
@@ -161,11 +161,11 @@ function failureAdvice(command: string): Failures {
     hasHistory: [
       "failed",
       "quorate status   (if the cluster is healthy, an earlier restore has succeeded or none is needed)",
-      `only if its data is lost or out of date: ${replace}`,
+      `only if its data is lost or out of date: ${replaceDataAdvice}`,
     ],
     hasData: [
       "failed",
-      `to replace that data: ${replace}`,
+      `to replace that data: ${replaceDataAdvice}`,
       "quorate recover   (if the cluster has lost its quorum, this keeps more than a backup has)",
     ],
     unusable: ["failed", `correct that, then run ${command} again`],

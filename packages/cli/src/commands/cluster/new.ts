@@ -78,8 +78,9 @@ function checkFlags({ clusterId }: Request, options: NewOptions): void {
 }
 
 /**
- * @param previous the platform that the folder was written for, with `--update`.
- * @throws CommandError `usage` unless there are either hosts or containers.
+ * Chooses between hosts, Compose and Kubernetes.
+ * @param previous With `--update`, the platform that the folder was written for; otherwise null.
+ * @throws CommandError `usage` if the arguments name no platform, or do not fit the chosen one.
  */
 function choosePlatform(
   { clusterId, hosts }: Request,
@@ -136,18 +137,18 @@ function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boo
  */
 function formatConfiguration(folder: DeploymentFolder, platform: Platform): string {
   const { deployment } = platform;
-  const fresh = daemonSettings(deployment, platform.dataDirectory);
-  const settings: Record<string, unknown> = { ...(folder.settings ?? fresh) };
+  const defaultSettings = daemonSettings(deployment, platform.dataDirectory);
+  const settings: Record<string, unknown> = { ...(folder.settings ?? defaultSettings) };
   if (describe(folder.nodes) !== describe(deployment.nodes)) {
-    settings["initial-cluster"] = fresh["initial-cluster"];
+    settings["initial-cluster"] = defaultSettings["initial-cluster"];
   }
   if (deployment.etcdPort !== null) settings["etcd-listen"] ??= deployment.etcdPort;
   return `${JSON.stringify(settings, null, 2)}\n`;
 }
 
 /**
- * Fails if edited files conflict with the update, because the other files and the printed steps
- * would describe a different cluster.
+ * Fails if the update needs to replace files that the user has edited. Skipping those files would
+ * leave them inconsistent with the other files and the printed steps.
  */
 function requireNoConflicts(folder: DeploymentFolder, conflicts: readonly WrittenFile[]): void {
   if (conflicts.length === 0) return;
@@ -159,8 +160,8 @@ function requireNoConflicts(folder: DeploymentFolder, conflicts: readonly Writte
       "copy your edits into the new text, move it over the edited file, and run this command again",
     ],
     try: paths.flatMap((path) => {
-      const [edited, offered] = [quoteForShell(path), quoteForShell(`${path}.new`)];
-      return [`diff -u ${offered} ${edited}`, `mv ${offered} ${edited}`];
+      const [edited, newVersion] = [quoteForShell(path), quoteForShell(`${path}.new`)];
+      return [`diff -u ${newVersion} ${edited}`, `mv ${newVersion} ${edited}`];
     }),
   });
 }
@@ -176,8 +177,8 @@ async function writeFiles(
   const conflicts = files.filter(
     (file) => mayReplace && file.mustBeCurrent && folder.conflictsWith(file),
   );
-  // Create the user's own files before failing: they may copy values from an edited file that the
-  // user is about to replace.
+  // Even though the update is about to fail, create the files that are meant for the user to edit.
+  // Their initial values may come from a conflicting file, which the user will replace next.
   if (conflicts.length > 0) {
     for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
   }
@@ -187,7 +188,7 @@ async function writeFiles(
   );
   return [
     await folder.createKey(),
-    ...(platform.deployment.etcdPort === null ? [] : [folder.writeCas()]),
+    ...(platform.deployment.etcdPort === null ? [] : [folder.writeCaCertificates()]),
     ...files.map((file) => folder.write(file, mayReplace)),
   ];
 }
@@ -204,14 +205,17 @@ function openFolder(request: Request, options: NewOptions): [DeploymentFolder, P
       try: ["--dir FOLDER", "the same command without --update, for a new cluster"],
     });
   }
-  const before = detectPlatform(folder);
-  const name = choosePlatform(request, options, options.update ? before : null);
-  if (before === "kubernetes" && (options.image ?? folder.read(KUBERNETES_FILE)) === null) {
+  const existingPlatform = detectPlatform(folder);
+  const name = choosePlatform(request, options, options.update ? existingPlatform : null);
+  if (
+    existingPlatform === "kubernetes" &&
+    (options.image ?? folder.read(KUBERNETES_FILE)) === null
+  ) {
     const what = `${join(folder.path, KUBERNETES_FILE)} is missing, and with it the name of the image`;
     throw usage(what, "--image NAME");
   }
-  if ((before ?? name) === name) return [folder, name];
-  throw new CommandError("localConflict", `${folder.path} was written for ${before}`, {
+  if ((existingPlatform ?? name) === name) return [folder, name];
+  throw new CommandError("localConflict", `${folder.path} was written for ${existingPlatform}`, {
     try: ["--dir OTHER"],
   });
 }
@@ -254,7 +258,11 @@ function updateNote({ update }: NewOptions): string[] {
   return update ? note : [];
 }
 
-function nextLines(name: PlatformName, steps: readonly string[], keepsOthers: boolean): string[] {
+function nextLines(
+  name: PlatformName,
+  steps: readonly string[],
+  leavesOtherNodesRunning: boolean,
+): string[] {
   const prepare = name === "hosts" ? ", with this version of Quorate installed on each host" : "";
   const note = [
     "\nThe other nodes keep running as they are. To restart them with this folder's",
@@ -266,7 +274,7 @@ function nextLines(name: PlatformName, steps: readonly string[], keepsOthers: bo
     ...(manual.length === 0 ? [] : ["\nFirst:", ...manual.map((step) => `  - ${step.slice(2)}`)]),
     `\nNext${prepare}:`,
     ...chainSteps(steps.filter((step) => !manual.includes(step))).map((step) => `  ${step}`),
-    ...(keepsOthers && name !== "kubernetes" ? note : []),
+    ...(leavesOtherNodesRunning && name !== "kubernetes" ? note : []),
   ];
 }
 
@@ -281,25 +289,27 @@ async function create(
   const platform = PLATFORMS[name](request, folder, commandPrefix);
   checkFolder(folder, platform, options.update);
   const files = await writeFiles(folder, platform, options.update);
-  const packs = mustPack(folder, name, options);
+  const shouldPack = mustPack(folder, name, options);
   const pack = async (): Promise<void> => {
-    if (!packs) return;
+    if (!shouldPack) return;
     await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
   };
-  // An update writes the configuration last. The printed steps come from comparing it with the new
-  // nodes, so an interrupted update can be repeated and prints the same steps.
+  // An update writes the configuration last, because the printed steps are derived from the
+  // difference between the old configuration and the new nodes. An interrupted update can then be
+  // repeated, and prints the same steps.
   if (options.update) await pack();
   files.push(folder.writeSettings(formatConfiguration(folder, platform)));
   if (!options.update) await pack();
-  const lines = [...files.map(fileLine), ...packageLines(folder, name, packs)];
+  const lines = [...files.map(fileLine), ...packageLines(folder, name, shouldPack)];
   const { nodes } = platform.deployment;
   const warnings = [
     ...layoutWarnings(nodes),
     ...(platform.warnings?.() ?? []),
     ...editedFileWarnings(files),
   ];
-  // Restarts must not depend on which files this run changed, or repeating the command would print
-  // none.
+  // Restart the existing nodes unless the update only changes the node list. This deliberately
+  // ignores which files changed: a repeated command changes none, but must still print the
+  // restarts.
   const mustRestart =
     describe(folder.nodes) === describe(nodes) || addsEtcd(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);
@@ -424,6 +434,7 @@ function chainSteps(steps: readonly string[]): string[] {
       .join(" &&\n")
       .split("\n");
   }
-  // `set -e` ignores a failure to the left of `&&`, but not that of a subshell.
+  // Wrap steps that contain `&&` in a subshell. `set -e` ignores a failure to the left of `&&`, but
+  // stops when a subshell fails.
   return pastedSteps(steps.map((step) => (step.includes(" && ") ? `(${step})` : step)));
 }

@@ -74,15 +74,20 @@ async function waitFor(
   };
   const isMet = (report: ClusterReport): boolean => blockers(report).length === 0;
   // Give up early only if all nodes deny access: one misconfigured node must not end the wait.
-  const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
+  const shouldStopWaiting = (currentReport: ClusterReport): boolean =>
+    isMet(currentReport) || currentReport.nodes.every(hasDenied);
   const until = (waitMs: number): Promise<ClusterReport | null> =>
-    monitor.until((now) => (isOver(now) ? now : null), waitMs, null);
+    monitor.until(
+      (currentReport) => (shouldStopWaiting(currentReport) ? currentReport : null),
+      waitMs,
+      null,
+    );
   // The default `timeoutMs` grows once the cluster turns out to run in slow mode (`up --slow`), so
   // read it again and wait for the remainder.
   const firstMs = options.timeoutMs;
-  const ended = (await until(firstMs)) ?? (await until(options.timeoutMs - firstMs));
+  const finalReport = (await until(firstMs)) ?? (await until(options.timeoutMs - firstMs));
   const { timeoutMs } = options;
-  const report = ended ?? monitor.report();
+  const report = finalReport ?? monitor.report();
   if (isMet(report)) return;
   throwIfDenied(target, report);
   printReport(context, target, report);

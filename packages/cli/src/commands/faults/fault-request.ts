@@ -47,7 +47,8 @@ export async function injectFaults(
   injections: readonly FaultInjection[],
   ttlMs: number,
 ): Promise<void> {
-  // Every node must confirm its fault, so allow a busy node the full --timeout.
+  // Every node must confirm its fault, so do not cap the request timeout: a busy node gets the full
+  // --timeout.
   await using client = await createNodeClient(observed, Infinity);
   const inject = async ({ id, fault }: FaultInjection, forMs: number): Promise<void> => {
     const [node] = reportsOf(observed, [{ id }]);
@@ -60,7 +61,8 @@ export async function injectFaults(
       await inject(injection, ttlMs);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      // A node that did not reply may still have applied the fault.
+      // Roll back by injecting each fault again with a duration of 0. Include the failed one unless
+      // it was rejected as invalid, because a node that did not reply may still have applied it.
       for (const injected of injections.slice(0, error.code === "invalid" ? at : at + 1)) {
         await inject(injected, 0).catch(() => undefined);
       }
@@ -83,9 +85,9 @@ export async function injectFaults(
   const { printer } = observed.context;
   for (const { id, fault } of injections) printer.line(`${id} ${describeFault(fault)}.`);
   const crashing = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
-  const start =
+  const restartHint =
     crashing.length === 0 ? "" : `\nAfter the crash: quorate start ${crashing.join(" ")}`;
-  const undo = printer.paint("dim", printer.hints.rewrite(`Undo: quorate heal${start}`));
+  const undo = printer.paint("dim", printer.hints.rewrite(`Undo: quorate heal${restartHint}`));
   printer.line(
     `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,
   );

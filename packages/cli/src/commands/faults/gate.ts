@@ -61,7 +61,8 @@ async function gate(
 }
 
 export function addGateCommand({ program, runAction }: CommandLine): void {
-  const count = (name: string) => wholeNumberArgument(name, 1, Number.MAX_SAFE_INTEGER);
+  const positiveIntegerParser = (name: string) =>
+    wholeNumberArgument(name, 1, Number.MAX_SAFE_INTEGER);
   program
     .command("gate")
     .summary("hold or drop messages, or crash when one passes")
@@ -88,10 +89,14 @@ export function addGateCommand({ program, runAction }: CommandLine): void {
     .option(
       "--index <n>",
       "only if it carries or acknowledges this entry, or a later one",
-      count("--index"),
+      positiveIntegerParser("--index"),
     )
-    .option("--commit <n>", "only if it reports this entry as committed", count("--commit"))
-    .option("--term <n>", "only in this term or a later one", count("--term"))
+    .option(
+      "--commit <n>",
+      "only if it reports this entry as committed",
+      positiveIntegerParser("--commit"),
+    )
+    .option("--term <n>", "only in this term or a later one", positiveIntegerParser("--term"))
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, action: Gate["action"], flags: GateFlags) =>

@@ -50,8 +50,8 @@ function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
 
 async function clearFaults(client: QuorateClient, address: string): Promise<void> {
   await client.setFaults(address, [], 0);
-  // Clear link, disk and message faults only if the node has any, because a node of version 0.1
-  // does not know this request.
+  // The request above heals partitions. Link, disk and message faults (`aimedFaults`) need a second
+  // request. It is sent only if the node has such faults, because version 0.1 does not support it.
   const { aimedFaults = [] } = await client.status(address);
   if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
 }
@@ -64,7 +64,8 @@ async function reportAfter(
   if (healed.length === 0) return report;
   await using monitor = new ClusterMonitor(target);
   const found = await monitor.until(
-    (now) => (monitor.hasObservedAll() && haveRejoined(now, healed) ? now : null),
+    (currentReport) =>
+      monitor.hasObservedAll() && haveRejoined(currentReport, healed) ? currentReport : null,
     Math.min(scaleIfSlow(REJOIN_MAX_MS), context.options.timeoutMs),
     null,
   );
@@ -78,7 +79,7 @@ async function heal(context: CommandContext): Promise<void> {
   );
   throwIfAllDenied(observed, outcomes);
   const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
-  // A node that does not allow faults has none.
+  // Ignore `faultsNotAllowed`: such a node has no faults to clear.
   const failed = outcomes.filter(
     ({ error }) => error !== null && error.code !== "faultsNotAllowed",
   );
@@ -103,9 +104,9 @@ async function heal(context: CommandContext): Promise<void> {
   const action = observed.report.nodes.some(hasInjectedFaults)
     ? "Cleared the faults"
     : "Healed the links";
-  const what = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
+  const summary = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
   const report = await reportAfter(observed, healed);
-  printer.line(`${what} ${describeHealth(report).text}`);
+  printer.line(`${summary} ${describeHealth(report).text}`);
   printer.document("HealResult", { healed });
 }
 

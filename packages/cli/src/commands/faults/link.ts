@@ -34,7 +34,8 @@ function dropArgument(text: string): number {
 }
 
 /**
- * Parses `50ms`, `50ms±10`, `50±10ms` or `1s+-200ms`. A number without a unit takes the other's.
+ * Parses a delay with optional jitter: `50ms`, `50ms±10`, `50±10ms` or `1s+-200ms`. If only one of
+ * the two numbers has a unit, it applies to both.
  */
 function delayArgument(text: string): LinkFlags["delay"] {
   const unit = /[a-z]+/iu.exec(text)?.[0] ?? "";

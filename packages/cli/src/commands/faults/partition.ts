@@ -50,8 +50,8 @@ interface PartitionOptions {
 function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[][] {
   const groups = args.map((group) => group.split(",").filter((name) => name !== ""));
   const named = resolveMembers(groups.flat(), observed);
-  const unplaced = [...named];
-  const sides = groups.map(({ length }) => unplaced.splice(0, length));
+  const remainingIds = [...named];
+  const sides = groups.map(({ length }) => remainingIds.splice(0, length));
   const duplicate = named.find((id, at) => named.indexOf(id) !== at);
   if (duplicate !== undefined) {
     throw new CommandError("usage", `${duplicate} cannot be on two sides`, {
@@ -63,15 +63,15 @@ function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[
 }
 
 function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
-  const [first, ...others] = sides;
-  if (first === undefined || others.length === 0) {
+  const [first, ...otherSides] = sides;
+  if (first === undefined || otherSides.length === 0) {
     const isAlone = first?.length === 1;
     throw new CommandError("usage", "a partition needs at least two sides", {
       why: [isAlone ? "this cluster has only one node" : "all nodes are on the same side"],
       try: isAlone ? ["quorate add-node"] : ["quorate partition leader", "quorate heal"],
     });
   }
-  return oneWay ? cutsOneWay(first, others.flat()) : cutsBetween(sides);
+  return oneWay ? cutsOneWay(first, otherSides.flat()) : cutsBetween(sides);
 }
 
 /** Cuts all of these links, or none if any of them cannot be cut. */
@@ -159,8 +159,8 @@ async function partition(
   const ids = observed.nodes.map(({ id }) => id);
   const { printer } = context;
   const undo = printer.paint("dim", printer.hints.rewrite("Undo: quorate heal"));
-  const limit = `It heals automatically after ${formatDuration(options.for)}.`;
-  printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${limit}   ${undo}`);
+  const expiryText = `It heals automatically after ${formatDuration(options.for)}.`;
+  printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${expiryText}   ${undo}`);
   const silent = ids.filter((id) => !hasAccepted(outcomes, id));
   if (silent.length > 0) {
     const names = silent.join(", ");

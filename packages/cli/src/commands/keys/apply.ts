@@ -13,8 +13,8 @@ Examples:
 async function apply(context: CommandContext, commandText: string): Promise<void> {
   const command = exactBytes(commandText, "command");
   const reply = await sendRequest(context, { isWrite: true }, (client) => client.apply(command));
-  const typed = await printReply(context, reply);
-  context.printer.document("ApplyResult", { reply: jsonBytes(reply), ...typed });
+  const typedReplyFields = await printReply(context, reply);
+  context.printer.document("ApplyResult", { reply: jsonBytes(reply), ...typedReplyFields });
 }
 
 export function addApplyCommand({ program, runAction }: CommandLine): void {

@@ -16,8 +16,8 @@ async function compact(context: CommandContext, compactRevision: number): Promis
     try {
       return await client.compact(compactRevision);
     } catch (error) {
-      const isDone = error instanceof RequestError && error.code === "compacted";
-      if (!isDone) throw error;
+      const isAlreadyCompacted = error instanceof RequestError && error.code === "compacted";
+      if (!isAlreadyCompacted) throw error;
       const oldest = `the oldest readable revision is ${error.compactRevision}`;
       const what = `revision ${compactRevision} is already compacted: ${oldest}`;
       throw new CommandError("failed", what, { cause: error });
@@ -41,7 +41,8 @@ export function addCompactCommand({ program, runAction }: CommandLine): void {
       "the oldest revision to keep",
       wholeNumberArgument("revision", 0, Number.MAX_SAFE_INTEGER),
     )
-    // Compaction is always complete by the time of the reply.
+    // etcdctl's --physical waits for the compaction to finish. Here it has always finished by the
+    // time of the reply.
     .option("--physical", "no effect; accepted for compatibility with etcdctl", false)
     .addHelpText("after", EXAMPLES)
     .action((revision: number) => runAction((context) => compact(context, revision)));

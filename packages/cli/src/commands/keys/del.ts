@@ -9,7 +9,7 @@ import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import { deleteInParts } from "../../keys/delete-in-parts.ts";
+import { deleteInBatches } from "../../keys/delete-in-batches.ts";
 import { parseKeyOrEmpty, formatKeyArguments } from "../../keys/key-argument.ts";
 import { isSoonCompacted } from "../../keys/soon-compacted.ts";
 import { sendRequest } from "../../target/request.ts";
@@ -38,7 +38,7 @@ On a terminal, deleting every key asks first, and a delete of many keys prints h
 With both outputs redirected, or without a terminal as input, it does neither.
 `;
 
-/** A delete of this many keys prints how to undo it. */
+/** After deleting at least this many keys, the command prints how to undo it. */
 const MANY_KEYS = 10;
 
 /** The key argument, and the range_end if there is one. */
@@ -98,7 +98,7 @@ async function deleteRange(
     await confirmEveryKey(context, flags.yes);
   }
   const result = await sendRequest(context, { isWrite: true }, async (client) => {
-    if (inParts) return deleteInParts(client, keys);
+    if (inParts) return deleteInBatches(client, keys);
     try {
       const change = await client.deleteRange(keys, { prevKv });
       return { ...change, firstRevision: change.revision };
@@ -120,16 +120,16 @@ async function deleteRange(
     printer.format !== "json" &&
     deleted >= MANY_KEYS
   ) {
-    const at = inParts
+    const revisionText = inParts
       ? `from revision ${firstRevision} to ${revision}`
       : `at revision ${revision}`;
     // Print the revision now, so that the user has it even if the compaction check below is
     // interrupted or fails.
-    printer.note(`deleted ${at}`);
-    const before = firstRevision - 1;
-    const advice = (await isSoonCompacted(context, keys, before))
+    printer.note(`deleted ${revisionText}`);
+    const revisionBeforeDelete = firstRevision - 1;
+    const advice = (await isSoonCompacted(context, keys, revisionBeforeDelete))
       ? "the earlier values are already compacted, so only an archive or a backup can bring them back"
-      : undoAdvice(printer.hints, before, bounds, flags.prefix);
+      : undoAdvice(printer.hints, revisionBeforeDelete, bounds, flags.prefix);
     printer.note(advice);
   }
   printer.document("DeleteRangeResult", {
@@ -165,14 +165,19 @@ function isEveryKey([from, to]: Bounds, { prefix }: RangeFlags): boolean {
 }
 
 /**
- * The `revert` command that undoes the delete. It accepts only a prefix, so for any other range the
- * longest prefix that covers the range is used.
+ * Suggests the `revert` command that undoes the delete. `revert` accepts only a prefix, so for any
+ * other range this uses the longest prefix that covers it.
  */
-function undoAdvice(hints: Hints, before: number, [from, to]: Bounds, isPrefix: boolean): string {
+function undoAdvice(
+  hints: Hints,
+  revisionBeforeDelete: number,
+  [from, to]: Bounds,
+  isPrefix: boolean,
+): string {
   const differsAt = isPrefix ? -1 : from.findIndex((byte, at) => byte !== to?.[at]);
   const prefix = formatKeyArguments(differsAt === -1 ? from : from.subarray(0, differsAt));
   const scope = isPrefix ? "" : " (with all later changes under this prefix)";
-  return `to undo${scope}: ${hints.rewrite(`quorate revert --to-rev ${before}`)} --prefix ${prefix}`;
+  return `to undo${scope}: ${hints.rewrite(`quorate revert --to-rev ${revisionBeforeDelete}`)} --prefix ${prefix}`;
 }
 
 /** Prints the number of deleted keys, and their previous records if requested. */

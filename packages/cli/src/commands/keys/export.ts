@@ -88,9 +88,9 @@ async function exportToFile(
     if (run.count === 0) await target.discard();
     throw explain(error, file, target, run);
   }
-  const what = `${run.count} keys at revision ${run.revision}`;
+  const summary = `${run.count} keys at revision ${run.revision}`;
   printer.line(
-    wasComplete ? `${file} is already complete: ${what}` : `exported ${what} to ${file}`,
+    wasComplete ? `${file} is already complete: ${summary}` : `exported ${summary} to ${file}`,
   );
   const fields = { file, revision: jsonCount(run.revision), count: run.count };
   printer.document("ExportResult", fields);
@@ -102,7 +102,9 @@ function initialPosition(flags: ExportFlags): ExportPosition {
 }
 
 /**
- * Takes the prefix and revision from the file. @throws CommandError `usage` if the flags differ.
+ * Where to continue the export. A resumed export takes its prefix and revision from the existing
+ * file.
+ * @throws CommandError `usage` if the flags give different ones.
  */
 function resumePosition({ existing }: ExportFile, flags: ExportFlags): ExportPosition {
   const start = initialPosition(flags);

@@ -105,7 +105,10 @@ function get(
 interface ReadSettings {
   readonly freshness: Freshness;
   readonly selection: SelectOptions;
-  /** Print only one value's exact bytes, or a range's values without their keys. */
+  /**
+   * For a single key, print the value's exact bytes. For a range, print the values without their
+   * keys.
+   */
   readonly valueOnly: boolean;
 }
 
@@ -219,7 +222,7 @@ async function getRange(
       const text = new RecordText(printer);
       for await (const { key, value } of await readRange(client, keys, options)) {
         if (!settings.valueOnly) await text.key(key);
-        // With `keysOnly`, values may still have been read for sorting.
+        // With `keysOnly`, print an empty line even if the value was fetched for sorting.
         await (keysOnly ? text.line("") : text.value(value));
       }
       await text.end();

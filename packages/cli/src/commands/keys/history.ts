@@ -97,14 +97,17 @@ async function printTables(printer: Printer, changes: Changes): Promise<number> 
     characters += value.length + change.key.length;
     if (rows.length < TABLE_ROWS && characters < TABLE_CHARACTERS) continue;
     flush();
-    // Waits for a slow reader.
+    // The empty write waits for stdout to drain, in case its reader is slow.
     await printer.writeAndDrain("");
   }
   flush();
   return count;
 }
 
-/** @param client Reads the previous values. Null if they are not wanted. */
+/**
+ * Prints each change as a diff or a JSON entry, and returns their number.
+ * @param client Used to read the previous values. Null if they are not wanted.
+ */
 async function printEach(
   printer: Printer,
   changes: Changes,
@@ -136,9 +139,10 @@ async function printEach(
 
 /**
  * Returns a function that finds a key's record before each change. Changes must be passed newest
- * first. A single transaction can put a key once, and delete it with an open range both before and
- * after the put. For a delete after the put, the previous record is that put, which has the same
- * revision.
+ * first.
+ * That record is normally the one at the previous revision. The exception is a transaction that
+ * puts a key and then deletes it with an open-ended range: the record before that delete is the
+ * put, at the same revision.
  */
 function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<Previous> {
   let current = { revision: 0, puts: new Set<string>() };
@@ -146,8 +150,11 @@ function previousReader(client: QuorateClient): (change: HistoryChange) => Promi
     if (current.revision !== revision) current = { revision, puts: new Set() };
     if (type === "put") current.puts.add(hexText(key));
     if (!current.puts.has(hexText(key))) {
-      const own = client.history(key, { fromRevision: revision, toRevision: revision });
-      for await (const change of own) if (change.type === "put") return change;
+      const sameRevisionChanges = client.history(key, {
+        fromRevision: revision,
+        toRevision: revision,
+      });
+      for await (const change of sameRevisionChanges) if (change.type === "put") return change;
     }
     return version === 1 ? null : await recordAt(client, key, revision - 1);
   };

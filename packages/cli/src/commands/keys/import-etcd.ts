@@ -35,7 +35,7 @@ export interface ImportFlags extends InputFlags, SourceFlags {
 }
 
 const NO_ACCESS: AccessPlan = { roles: [], users: [], notes: [] };
-const NAMED_KEY_BYTES = 80;
+const SHOWN_KEY_BYTES = 80;
 
 /** Copies one revision of a running etcd, or shows what that would do. */
 class EtcdImport {
@@ -44,9 +44,9 @@ class EtcdImport {
   readonly #source: EtcdSource;
   readonly #progress: ProgressLine;
   #keysRead = 0;
-  /** Keys whose lease had ended before they were written. */
-  #expired = 0;
-  #tooLarge = 0;
+  /** The number of keys that were skipped because their lease had expired. */
+  #expiredCount = 0;
+  #tooLargeCount = 0;
   #firstTooLarge = "";
 
   constructor(context: CommandContext, flags: ImportFlags, source: EtcdSource) {
@@ -76,7 +76,8 @@ class EtcdImport {
     const { printer } = this.#context;
     const flags = this.#flags;
     const pages = await EtcdPages.open(this.#source, parseKeyOrEmpty(flags.prefix, flags));
-    // Read first, so that a missing permission on either side is found before anything is written.
+    // Read the users and roles of both clusters first, so that a missing permission is found before
+    // anything is written.
     const access = flags.users
       ? planAccess(await readEtcdAccess(this.#source), await client.auth.info())
       : NO_ACCESS;
@@ -108,7 +109,7 @@ class EtcdImport {
     return {
       summary,
       kind,
-      fields: { ...fields, leftOut: this.#expired, ...source, notes, ...createdCounts },
+      fields: { ...fields, leftOut: this.#expiredCount, ...source, notes, ...createdCounts },
     };
   }
 
@@ -130,7 +131,7 @@ class EtcdImport {
       await writer.settle();
       this.#progress.end();
     }
-    this.#expired += writer.expired;
+    this.#expiredCount += writer.expired;
     return writer.outcome;
   }
 
@@ -147,7 +148,7 @@ class EtcdImport {
         this.#keysRead += 1;
         const key = Buffer.concat([into, record.key]);
         const lease = keepsLeases ? record.lease : null;
-        if (lease !== null && !leases.isAlive(lease)) this.#expired += 1;
+        if (lease !== null && !leases.isAlive(lease)) this.#expiredCount += 1;
         else if (key.length > KEY_MAX_BYTES || record.value.length > VALUE_MAX_BYTES) {
           this.#recordTooLarge(key, record.value);
         } else {
@@ -159,30 +160,34 @@ class EtcdImport {
   }
 
   #recordTooLarge(key: Uint8Array, value: Uint8Array): void {
-    this.#tooLarge += 1;
-    if (this.#tooLarge > 1) return;
-    const name = describeKey(startOfBytes(key, NAMED_KEY_BYTES));
+    this.#tooLargeCount += 1;
+    if (this.#tooLargeCount > 1) return;
+    const name = describeKey(startOfBytes(key, SHOWN_KEY_BYTES));
     const sizes = `a key of ${key.length} bytes with a value of ${formatCount(value.length, "byte")}`;
-    this.#firstTooLarge = `the first is ${name}${key.length > NAMED_KEY_BYTES ? "…" : ""}: ${sizes}`;
+    this.#firstTooLarge = `the first is ${name}${key.length > SHOWN_KEY_BYTES ? "…" : ""}: ${sizes}`;
   }
 
   #failIfIncomplete(): void {
-    if (this.#tooLarge === 0) return;
-    throw new CommandError("failed", `left out ${formatCount(this.#tooLarge, "key")}: too large`, {
-      why: [
-        this.#firstTooLarge,
-        `a key has at most ${KEY_MAX_BYTES} bytes, and a value ${VALUE_MAX_BYTES}`,
-      ],
-    });
+    if (this.#tooLargeCount === 0) return;
+    throw new CommandError(
+      "failed",
+      `left out ${formatCount(this.#tooLargeCount, "key")}: too large`,
+      {
+        why: [
+          this.#firstTooLarge,
+          `a key has at most ${KEY_MAX_BYTES} bytes, and a value ${VALUE_MAX_BYTES}`,
+        ],
+      },
+    );
   }
 
   #notes({ notes, users }: AccessPlan): string[] {
-    const expired = `skipped ${formatCount(this.#expired, "key")} whose lease has ended meanwhile`;
+    const expired = `skipped ${formatCount(this.#expiredCount, "key")} whose lease has ended meanwhile`;
     const passwords = this.#context.printer.hints.rewrite(
       "etcd does not reveal passwords, so the new users have none: quorate user passwd USER",
     );
     return [
-      ...(this.#expired > 0 ? [expired] : []),
+      ...(this.#expiredCount > 0 ? [expired] : []),
       ...notes,
       ...(users.length > 0 ? [passwords] : []),
     ];

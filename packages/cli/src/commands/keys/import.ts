@@ -128,7 +128,7 @@ class ImportRun {
     printer.document(kind, { ...fields, leftOut: leased, format, notes });
   }
 
-  /** Adds to an error how to resume. */
+  /** Adds instructions for resuming the import to an error. */
   #explain(error: unknown): unknown {
     const isInterrupted = error instanceof Error && error.name === "AbortError";
     const cause: unknown = isInterrupted ? this.#signal.reason : error;

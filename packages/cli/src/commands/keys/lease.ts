@@ -101,7 +101,8 @@ function noLease(id: LeaseId): CommandError {
 async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
   const { printer } = context;
   await sendRequest(context, { isWrite: true }, async (client) => {
-    // Revoking a missing lease succeeds in the library, but a mistyped id must be reported.
+    // Check that the lease exists first. The client library revokes a missing lease without error,
+    // which would hide a mistyped ID.
     const { ttlMs } = await client.timeToLive(id);
     if (ttlMs === null) throw noLease(id);
     await client.revokeLease(id);
@@ -116,10 +117,10 @@ async function timeToLive(
   { keys: isWithKeys }: { readonly keys: boolean },
 ): Promise<void> {
   const { printer } = context;
-  const found = await sendRequest(context, { isWrite: false }, (client) =>
+  const leaseInfo = await sendRequest(context, { isWrite: false }, (client) =>
     client.timeToLive(id, { keys: isWithKeys }),
   );
-  const { ttlMs, grantedTtlMs, keys } = found;
+  const { ttlMs, grantedTtlMs, keys } = leaseInfo;
   if (ttlMs === null) printer.line(`lease ${id} already expired`);
   else {
     const times = `TTL(${inSeconds(grantedTtlMs)}s), remaining(${Math.floor(ttlMs / 1_000)}s)`;

@@ -103,8 +103,8 @@ export async function holdUntilInterrupted(
   lost: AbortSignal,
   interrupted: AbortSignal,
 ): Promise<void> {
-  const either = AbortSignal.any([lost, interrupted]);
-  if (!either.aborted) await once(either, "abort");
+  const lostOrInterrupted = AbortSignal.any([lost, interrupted]);
+  if (!lostOrInterrupted.aborted) await once(lostOrInterrupted, "abort");
   if (!interrupted.aborted) throw lostError(subject, lost);
 }
 
@@ -139,7 +139,8 @@ async function runWithLock(
     ETCD_LOCK_KEY: key,
     ETCD_LOCK_REV: token,
   };
-  // The child is running before `start` resolves, so install the relay first.
+  // Start relaying signals before starting the child, because the child is already running before
+  // `start` resolves.
   const started = Promise.withResolvers<ChildCommand>();
   const forward = (signal: NodeJS.Signals): void =>
     void started.promise.then((child) => child.signal(signal));

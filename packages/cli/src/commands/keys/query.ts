@@ -32,8 +32,8 @@ async function query(context: CommandContext, queryText: string, flags: QueryFla
     client.query(bytes, { ...freshness, waitMs }),
   );
   if (reply === null) throw noAnswer(waitMs);
-  const typed = await printReply(context, reply);
-  context.printer.document("QueryResult", { reply: jsonBytes(reply), ...typed });
+  const typedReplyFields = await printReply(context, reply);
+  context.printer.document("QueryResult", { reply: jsonBytes(reply), ...typedReplyFields });
 }
 
 function noAnswer(waitMs: number): CommandError {

@@ -196,7 +196,10 @@ class RevertRun {
     return this.#command("revert", `--to-rev ${revision} `);
   }
 
-  /** The key comes last, because it may follow `--`. */
+  /**
+   * Formats a command for the same key. The key comes last, because one that starts with a dash
+   * must follow `--`.
+   */
   #command(name: string, flags: string): string {
     return `quorate ${name} ${flags}${this.#flags.prefix ? "--prefix " : ""}${formatKeyArguments(this.#key)}`;
   }
@@ -230,7 +233,10 @@ function countWrites({ created, changed, deleted }: RevertSummary): number {
   return created + changed + deleted;
 }
 
-/** `create 3 keys, change 1 and delete 0`, or with `done` in the past tense. */
+/**
+ * For example `create 3 keys, change 1 and delete 0`. If `tense` is "done", the verbs are in the
+ * past tense.
+ */
 function describeCounts(summary: RevertSummary, tense: "planned" | "done"): string {
   const { created, changed, deleted, skipped } = summary;
   const suffix = tense === "done" ? "d" : "";

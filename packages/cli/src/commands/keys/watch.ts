@@ -69,7 +69,7 @@ async function firstRevision(
   keys: KeySelection["keys"],
   rev: number,
 ): Promise<number> {
-  // The user may be permitted to read only the watched keys.
+  // Read from the watched keys, because the user may have no permission for any others.
   const records = client.range(keys, { limit: 1, keysOnly: true });
   for await (const _record of records) break;
   return rev === 0 ? records.revision + 1 : rev;
@@ -104,7 +104,8 @@ async function runForEvent(
   });
   const code = await child.ended;
   if (code === 0) return;
-  // Ctrl-C also reaches the command, and Node.js may report its exit before our own signal.
+  // Treat an interrupted child as our own interrupt. Ctrl-C reaches both processes, and Node.js may
+  // report the child's exit before it delivers our signal.
   const reason = code === exitCodeOf("interrupted") ? "interrupted" : "failed";
   throw new CommandError(reason, `${words.join(" ")} exited with code ${code}`, {
     why: [`it was handling a change at revision ${revision}`],

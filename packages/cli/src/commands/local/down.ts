@@ -64,7 +64,10 @@ function describeStopped(stopped: readonly StoppedNode[]): string {
   return `Stopped ${parts.join(", ")}.`;
 }
 
-/** Deletes a cluster's damaged metadata file (its description), when no node data is stored with it. */
+/**
+ * Deletes a cluster of which only a damaged metadata file (its "description") is left, without any
+ * node data.
+ */
 async function purgeDescription(
   context: CommandContext,
   name: string,
@@ -92,8 +95,8 @@ async function confirmPurge(
   options: DownOptions,
 ): Promise<void> {
   const { name, location } = cluster;
-  const what = location.kind === "own" ? "cluster" : "the copy";
-  await confirm(context, `Delete all data of ${what} "${name}"?`, options.yes);
+  const subject = location.kind === "own" ? "cluster" : "the copy";
+  await confirm(context, `Delete all data of ${subject} "${name}"?`, options.yes);
 }
 
 function printPurged(

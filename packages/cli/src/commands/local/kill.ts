@@ -189,9 +189,9 @@ const WARM_UP_MS = 500;
  * known, and the streams that will report the next leader are open before the kill.
  */
 async function warmUp(monitor: ClusterMonitor): Promise<void> {
-  const isKnown = (report: ClusterReport): true | null =>
+  const areAllRolesKnown = (report: ClusterReport): true | null =>
     report.nodes.every((node) => node.localState !== "running" || node.role !== null) ? true : null;
-  await monitor.until(isKnown, WARM_UP_MS, null);
+  await monitor.until(areAllRolesKnown, WARM_UP_MS, null);
 }
 
 async function signalAndReport(

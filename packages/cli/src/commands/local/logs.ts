@@ -9,7 +9,7 @@ import { LogFollower } from "../../local-cluster/folders/node-log.ts";
 import { realPathOf } from "../../local-cluster/folders/state-directory.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { SELECTOR_HELP } from "../../target/local-nodes.ts";
-import { selectLocal } from "./stop.ts";
+import { selectLocalNodes } from "./stop.ts";
 
 const EXAMPLES = `
 Examples:
@@ -75,7 +75,7 @@ async function printLogs(
   const cluster = requireLocalCluster(context);
   const wanted = selectors.length === 0 ? ["all"] : selectors;
   const states = ["running", "paused", "down"] as const;
-  const ids = await selectLocal(context, cluster, wanted, states);
+  const ids = await selectLocalNodes(context, cluster, wanted, states);
   const isRaw = options.raw || context.printer.format === "json";
   const shown = ids
     .map((id) => openLog(cluster, id))

@@ -57,14 +57,14 @@ export async function removeOld(
   if (old.keyPath !== null && settings.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
-  const wasCheckLimited = safeDepth(old.nodes()) !== "run";
+  const needsFullAppCheck = safeDepth(old.nodes()) !== "run";
   await stopAll(old, null, "quorate up --fresh");
-  if (wasCheckLimited) {
-    const start = "quorate up   (starts the old cluster again, once its module loads)";
+  if (needsFullAppCheck) {
+    const restartHint = "quorate up   (starts the old cluster again, once its module loads)";
     await checkApp(
       settings.app,
       "run",
-      [start],
+      [restartHint],
       `cluster "${name}" is stopped, and has all its data`,
     );
   }
@@ -76,11 +76,11 @@ export async function removeOld(
   printer.line(
     `Stopped cluster "${name}". Until the new one is founded, ${upCommand} brings it back.`,
   );
-  const earlier = findSetAside(context.stateRoot, name);
+  const previouslySetAside = findSetAside(context.stateRoot, name);
   setAside(old);
-  if (earlier !== null) {
+  if (previouslySetAside !== null) {
     printer.note(
-      `The data from before an unfinished restore is kept in ${setAsideFolder(earlier)}`,
+      `The data from before an unfinished restore is kept in ${setAsideFolder(previouslySetAside)}`,
     );
   }
   return settings;
@@ -92,9 +92,12 @@ export async function removeOld(
  * already initialized the new cluster: then both are kept. Returns whether the old cluster was put
  * back. The caller must hold the cluster's lock.
  */
-export async function deleteOrRestoreOld(context: CommandContext, given: string): Promise<boolean> {
+export async function deleteOrRestoreOld(
+  context: CommandContext,
+  clusterName: string,
+): Promise<boolean> {
   const { stateRoot } = context;
-  const name = canonicalName(stateRoot, given);
+  const name = canonicalName(stateRoot, clusterName);
   const old = findSetAside(stateRoot, name);
   if (old === null) return false;
   if (isSuperseded(old)) {
@@ -102,8 +105,8 @@ export async function deleteOrRestoreOld(context: CommandContext, given: string)
     return false;
   }
   const current = LocalCluster.open(stateRoot, name);
-  // If moving aside was interrupted, `current` may be the old cluster itself, found through the
-  // logs of the nodes that have not moved yet. So compare the ids.
+  // Compare the cluster IDs, because `current` may be the old cluster itself. That happens if
+  // moving it aside was interrupted, and some of its nodes' logs are still in place.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
     if (countInitializedNodes(current.file) === 0) await stopAll(current, null, "quorate up");
     // Check again: a node may have initialized the new cluster while it was being stopped.
@@ -131,19 +134,23 @@ export async function handleFailedRestore(
       return error;
     }
   } catch (failure) {
-    // The next `up` tries again.
+    // Only warn: the next `up` tries again to put the old cluster back.
     if (!(failure instanceof CommandError)) throw failure;
     context.printer.note(`warning: ${failure.message}`);
   }
   const why = `the old cluster "${name}" is stopped, and has all its data`;
-  const start = `quorate up --name ${name}   (starts the old cluster again)`;
+  const restartHint = `quorate up --name ${name}   (starts the old cluster again)`;
   if (!(error instanceof CommandError)) {
-    context.printer.note(`${why}: ${start}`);
+    context.printer.note(`${why}: ${restartHint}`);
     return error;
   }
   // Do not suggest `quorate logs`: the logs were deleted with the failed cluster.
   const remedies = error.remedies.filter((remedy) => !remedy.startsWith("quorate logs"));
-  const parts = { why: [...error.why.slice(0, 2), why], try: [start, ...remedies], cause: error };
+  const parts = {
+    why: [...error.why.slice(0, 2), why],
+    try: [restartHint, ...remedies],
+    cause: error,
+  };
   return new CommandError(error.code, error.message, parts);
 }
 
@@ -180,8 +187,8 @@ export function inheritPorts(old: ClusterFile, settings: RequestedSettings): Req
 async function checkReplacement(old: LocalCluster, settings: RequestedSettings): Promise<void> {
   const { stateRoot, name, file } = old;
   const running = file.nodes.filter(({ id }) => old.node(id).state !== "down");
-  const freed = running.flatMap((node) => portsOf(file, node));
-  const { clusterFolder, directory } = await planCluster(stateRoot, name, settings, freed);
+  const freedPorts = running.flatMap((node) => portsOf(file, node));
+  const { clusterFolder, directory } = await planCluster(stateRoot, name, settings, freedPorts);
   if (directory === clusterFolder || isSameFolder(directory, file.directory)) return;
   const undo = makeNodesFolder(stateRoot, clusterFolder, directory);
   undo();

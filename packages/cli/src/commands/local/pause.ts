@@ -4,7 +4,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { requireSelectors, selectByLastRole, SELECTOR_HELP } from "../../target/local-nodes.ts";
-import { selectLocal } from "./stop.ts";
+import { selectLocalNodes } from "./stop.ts";
 
 const PAUSE_EXAMPLES = `
 Examples:
@@ -73,7 +73,7 @@ async function changePause(
   const ids =
     action.from === "paused"
       ? selectByLastRole(cluster, selectors, "paused")
-      : await selectLocal(context, cluster, selectors, [action.from]);
+      : await selectLocalNodes(context, cluster, selectors, [action.from]);
   if (ids.length === 0) context.printer.line(`No node is ${action.from}.`);
   const changed = ids.flatMap((id) => signalOne(context, cluster, id, action));
   context.printer.document(action.kind, { nodes: changed });

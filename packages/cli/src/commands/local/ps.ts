@@ -27,7 +27,7 @@ function clustersToShow(context: CommandContext, options: PsOptions): AllCluster
 function tableOf(context: CommandContext, { clusters, unreadable }: AllClusters): Table {
   const { paint } = context.printer;
   const { columns, rows } = processTable(clusters, context.printer, Date.now());
-  const others = unreadable.map(({ name, folder }) => [
+  const unreadableRows = unreadable.map(({ name, folder }) => [
     name,
     "-",
     paint("bad", "cannot be read"),
@@ -36,7 +36,7 @@ function tableOf(context: CommandContext, { clusters, unreadable }: AllClusters)
     "-",
     folder,
   ]);
-  return { columns, rows: [...rows, ...others] };
+  return { columns, rows: [...rows, ...unreadableRows] };
 }
 
 function ps(context: CommandContext, options: PsOptions): void {

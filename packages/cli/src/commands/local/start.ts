@@ -42,7 +42,7 @@ function describeNotDown(node: LocalNodeReport): string {
     : `${node.id} is already running (pid ${node.pid ?? "-"}).`;
 }
 
-/** Unless `--no-wait` was given, every launched node has replied by now. */
+/** A node has a boot ID once it has replied. That can be missing here only with `--no-wait`. */
 function describeStartState({ bootId }: RunFile): string {
   return bootId === null ? "is loading its data, and will listen" : "is listening";
 }
@@ -54,9 +54,9 @@ function printLaunched(
 ): void {
   const { printer } = context;
   for (const { id, run, adopted } of launched) {
-    const how = adopted ? "was already running, untracked," : describeStartState(run);
+    const stateText = adopted ? "was already running, untracked," : describeStartState(run);
     const { address } = cluster.node(id);
-    printer.line(`${printer.paint("good", "✓")} ${id} ${how} on ${address} (pid ${run.pid})`);
+    printer.line(`${printer.paint("good", "✓")} ${id} ${stateText} on ${address} (pid ${run.pid})`);
   }
 }
 
@@ -66,9 +66,9 @@ function printNotDown(
   cluster: LocalCluster,
   ids: readonly NodeId[],
 ): void {
-  const others = cluster.nodes().filter((node) => node.state !== "down");
-  const named = others.filter((node) => ids.includes(node.id));
-  const paused = others.filter((node) => node.state === "paused" && !ids.includes(node.id));
+  const notDown = cluster.nodes().filter((node) => node.state !== "down");
+  const named = notDown.filter((node) => ids.includes(node.id));
+  const paused = notDown.filter((node) => node.state === "paused" && !ids.includes(node.id));
   for (const node of [...named, ...paused]) {
     context.printer.line(context.printer.hints.rewrite(describeNotDown(node)));
   }
@@ -85,7 +85,8 @@ async function waitForCatchUp(
   ids: readonly NodeId[],
   signal: AbortSignal,
 ): Promise<ClusterReport | null> {
-  // A started node counts even if it has exited again, so that the report says why.
+  // Count the nodes that were just started even if they have exited again, so that the catch-up
+  // report runs and explains why.
   const running = cluster
     .nodes()
     .filter(({ id, state }) => state === "running" || ids.includes(id));

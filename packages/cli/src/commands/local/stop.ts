@@ -37,7 +37,7 @@ interface StopOptions {
 }
 
 /** Resolves selectors to node ids, querying roles only if a selector needs them. */
-export async function selectLocal(
+export async function selectLocalNodes(
   context: CommandContext,
   cluster: LocalCluster,
   selectors: readonly string[],
@@ -56,12 +56,14 @@ async function stopNodes(
   return await Promise.all(
     ids.map(async (id) => {
       const { pid } = cluster.node(id);
-      const ending = await cluster.stop(id, graceMs, "quorate stop");
-      const words = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
+      const stopOutcome = await cluster.stop(id, graceMs, "quorate stop");
+      const outcomeLabels = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
       context.printer.line(
-        ending === null ? `${id} was not running.` : `${words[ending]} ${id} (pid ${pid ?? "-"}).`,
+        stopOutcome === null
+          ? `${id} was not running.`
+          : `${outcomeLabels[stopOutcome]} ${id} (pid ${pid ?? "-"}).`,
       );
-      return { id, ending: ending ?? "notRunning" };
+      return { id, ending: stopOutcome ?? "notRunning" };
     }),
   );
 }
@@ -73,8 +75,8 @@ async function stop(
 ): Promise<void> {
   requireSelectors(selectors, "stop");
   const cluster = requireLocalCluster(context);
-  using _held = await lock(context, cluster.name, null);
-  const ids = await selectLocal(context, cluster, selectors, ["running", "paused"]);
+  using _lock = await lock(context, cluster.name, null);
+  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   const stopped = await stopNodes(context, cluster, ids, options.grace);
   context.printer.document("StopResult", { stopped });
 }
@@ -86,11 +88,11 @@ async function restart(
 ): Promise<void> {
   requireSelectors(selectors, "restart");
   const cluster = requireLocalCluster(context);
-  using held = await lock(context, cluster.name, null);
-  const ids = await selectLocal(context, cluster, selectors, ["running", "paused"]);
+  using clusterLock = await lock(context, cluster.name, null);
+  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   await checkApp(cluster.file.app, safeDepth(cluster.nodes()));
   await stopNodes(context, cluster, ids, options.grace);
-  await startNodes(context, cluster, ids, { ...options, held });
+  await startNodes(context, cluster, ids, { ...options, held: clusterLock });
 }
 
 export function addStopCommand({ program, runAction }: CommandLine): void {

@@ -86,7 +86,7 @@ interface UpOptions extends PointInTimeFlags {
   readonly secure: boolean;
   readonly fresh: boolean;
   readonly yes: boolean;
-  /** False with `--no-wait`, true if neither flag is given. */
+  /** The duration given to `--wait`, in ms. False with `--no-wait`, otherwise true. */
   readonly wait: number | boolean;
 }
 
@@ -98,7 +98,10 @@ interface Startup {
   readonly clusterLock: ClusterLock;
   readonly signal: AbortSignal;
   readonly startedAtMs: number;
-  /** False with `--no-wait`. Null waits as long as the nodes make progress. */
+  /**
+   * How long to wait for a leader. False (`--no-wait`) does not wait; null waits as long as the
+   * nodes make progress.
+   */
   readonly waitMs: number | null | false;
 }
 
@@ -107,23 +110,23 @@ interface Startup {
  * saved with the existing cluster.
  */
 async function checkModule(
-  { app: given }: RequestedSettings,
-  old: LocalCluster | null,
+  { app: requestedApp }: RequestedSettings,
+  existing: LocalCluster | null,
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<void> {
-  const app = given ?? old?.file.app;
+  const app = requestedApp ?? existing?.file.app;
   if (backup !== null) checkHasApp(backup, app);
   const savedAppRemedies = [
     "repeat this command with --app FILE",
     "quorate down --purge   (deletes the cluster, with its --app)",
   ];
-  const nodes = old?.nodes() ?? [];
+  const nodes = existing?.nodes() ?? [];
   const changesNothing =
-    !isFresh && app === old?.file.app && nodes.every(({ state }) => state !== "down");
+    !isFresh && app === existing?.file.app && nodes.every(({ state }) => state !== "down");
   await checkApp(
     app,
     changesNothing ? "link" : safeDepth(nodes),
-    given === undefined ? savedAppRemedies : [],
+    requestedApp === undefined ? savedAppRemedies : [],
   );
 }
 
@@ -177,13 +180,15 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
           signal,
           reason: "quorate up",
           areNew: isNew,
-          onSpawned: () => releaseEarly(startup),
+          onSpawned: () => releaseLockIfSafe(startup),
         },
       ),
     isNew,
   );
-  const check = context.printer.paint("good", "✓");
-  context.printer.line(launched.map(({ id, run }) => `${check} ${id} pid ${run.pid}`).join("  "));
+  const checkMark = context.printer.paint("good", "✓");
+  context.printer.line(
+    launched.map(({ id, run }) => `${checkMark} ${id} pid ${run.pid}`).join("  "),
+  );
   return launched;
 }
 
@@ -191,11 +196,11 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
  * Releases the cluster's lock once the nodes are spawned. A new or restoring cluster stays locked,
  * because this command may still delete data.
  */
-function releaseEarly({ cluster, isNew, clusterLock }: Startup): void {
+function releaseLockIfSafe({ cluster, isNew, clusterLock }: Startup): void {
   if (!isNew && cluster.file.restoreFrom === undefined) clusterLock.release();
 }
 
-function runningIn({ nodes }: ClusterReport): NodeId[] {
+function runningNodeIds({ nodes }: ClusterReport): NodeId[] {
   return nodes.filter((node) => node.localState === "running").map(({ id }) => id);
 }
 
@@ -205,7 +210,7 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
   await using monitor = new ClusterMonitor(targetOf(cluster));
   const catchUp = new CatchUpTracker();
   const check = (report: ClusterReport): ClusterReport | null =>
-    catchUp.isDone(report, runningIn(report)) ? report : null;
+    catchUp.isDone(report, runningNodeIds(report)) ? report : null;
   // An explicit `--wait` is a hard deadline, even if the nodes are still making progress.
   const leftMs = typeof waitMs === "number" ? startedAtMs + waitMs - performance.now() : null;
   const limits = {
@@ -232,19 +237,19 @@ function notReadyError(
   report: ClusterReport,
   waitedMs: number,
 ): CommandError {
-  const starts = describeStarts(cluster.nodes());
+  const startProgress = describeStarts(cluster.nodes());
   const waited = `waited ${formatDuration(waitedMs)}`;
-  if (starts !== "") {
+  if (startProgress !== "") {
     return new CommandError("checkFailed", "the nodes are not ready yet, and are still starting", {
-      why: [starts, waited],
+      why: [startProgress, waited],
       try: ["quorate status", "quorate up"],
     });
   }
-  const ids = runningIn(report).filter((id) => !haveCaughtUp(report, [id]));
-  if (report.leader !== null && ids.length > 0) {
-    return new CommandError("checkFailed", `${ids.join(", ")} did not catch up in time`, {
+  const laggingIds = runningNodeIds(report).filter((id) => !haveCaughtUp(report, [id]));
+  if (report.leader !== null && laggingIds.length > 0) {
+    return new CommandError("checkFailed", `${laggingIds.join(", ")} did not catch up in time`, {
       why: [`${report.leader.id} leads: ${describeMargin(report)}`, waited],
-      try: ["quorate status", ...ids.map((id) => `quorate logs ${id}`)],
+      try: ["quorate status", ...laggingIds.map((id) => `quorate logs ${id}`)],
     });
   }
   const exited = cluster.nodes().filter(({ state }) => state === "down");
@@ -305,20 +310,20 @@ function printRunning(
   if (launched.length === 0) printer.line(`Cluster "${cluster.name}" is already running.`);
   if (report?.leader !== null && report !== null) {
     const took = formatDuration(performance.now() - startedAtMs);
-    const since = launched.length === 0 ? "" : ` after ${took}`;
-    const leaderText = `${report.leader.id} leads term ${report.leader.term ?? "-"}${since}`;
+    const elapsedSuffix = launched.length === 0 ? "" : ` after ${took}`;
+    const leaderText = `${report.leader.id} leads term ${report.leader.term ?? "-"}${elapsedSuffix}`;
     printer.line(`${printer.paint("good", "✓")} ${leaderText}. ${describeMargin(report)}.`);
   }
   for (const node of nodes.filter((candidate) => candidate.state === "paused")) {
     const remedy = printer.hints.rewrite(`quorate resume ${node.id}`);
     printer.line(`${printer.paint("warning", "!")} ${node.id} is paused: ${remedy}`);
   }
-  const starts = describeStarts(nodes);
-  if (starts !== "") printer.line(`${printer.paint("warning", "!")} ${starts}`);
+  const startProgress = describeStarts(nodes);
+  if (startProgress !== "") printer.line(`${printer.paint("warning", "!")} ${startProgress}`);
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
   printAccess(context, cluster);
-  const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
-  const commands = next.map((words) => printer.hints.rewrite(`quorate ${words}`));
+  const nextSteps = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
+  const commands = nextSteps.map((words) => printer.hints.rewrite(`quorate ${words}`));
   printer.line(["Next:", ...commands].join("\n  "));
   printer.document("UpResult", {
     name: cluster.name,
@@ -335,8 +340,8 @@ function printRunning(
 }
 
 /**
- * Call once there is a leader. Cleans up after a restore that the nodes completed after the `up
- * --from` that began it had exited.
+ * If an earlier `up --from` exited before its restore finished, and the nodes have finished it
+ * since, does that command's cleanup. Call once there is a leader.
  */
 async function finishRestore(context: CommandContext, cluster: LocalCluster): Promise<void> {
   const { file } = cluster;
@@ -349,8 +354,8 @@ async function finishRestore(context: CommandContext, cluster: LocalCluster): Pr
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
   const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
-  // A restored cluster that replaces an old one is never deleted here: `handleFailedRestore`
-  // decides which of the two stays.
+  // With `--fresh --from`, the old cluster is kept until the restore succeeds. The new cluster is
+  // then never deleted here: `handleFailedRestore` decides which of the two stays.
   const isReplacement = backup !== null && findSetAside(context.stateRoot, cluster.name) !== null;
   try {
     launched = await launch(context, startup);
@@ -375,7 +380,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
 async function up(context: CommandContext, options: UpOptions): Promise<void> {
   const backup = await openBackupArgument(context, options);
   try {
-    await upFrom(context, options, backup);
+    await runUp(context, options, backup);
   } finally {
     await backup?.close();
   }
@@ -400,7 +405,7 @@ function requestedSettings(options: UpOptions, backup: BackupArgument | null): R
   };
 }
 
-async function upFrom(
+async function runUp(
   context: CommandContext,
   options: UpOptions,
   backup: BackupArgument | null,

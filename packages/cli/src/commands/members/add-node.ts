@@ -20,7 +20,7 @@ import { processFields } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { lock, targetOf } from "../../target/local-nodes.ts";
-import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
+import { DEFAULT_CHANGE_FLAGS, requestChange } from "./member-request.ts";
 import { LOCAL_HOST } from "../../local-cluster/create.ts";
 import { firstTakenPort, PORT_MAX } from "../../local-cluster/processes/ports.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
@@ -41,13 +41,13 @@ const STALL_TIMEOUT_MS = 60_000;
 
 interface AddNodeOptions {
   readonly learner: boolean;
-  /** False with `--no-wait`, true if neither flag is given. */
+  /** The duration given to `--wait`, in ms. False with `--no-wait`, otherwise true. */
   readonly wait: number | boolean;
 }
 
 export const ADD_AND_WAIT: AddNodeOptions = { learner: false, wait: true };
 
-/** Kills and deletes a node that the cluster did not accept, and so knows nothing about. */
+/** Kills and deletes a node that was started but never became a member. */
 async function rollBackNode(cluster: LocalCluster, id: NodeId): Promise<void> {
   await cluster.kill(id, "the rollback of quorate add-node");
   cluster.removeNode(id, { wasMember: false, purge: true });
@@ -64,8 +64,8 @@ async function launchJoining(
     const options = { signal, reason: "quorate add-node", areNew: true };
     const [launched] = await launchNodes(cluster, [node.id], options);
     if (launched === undefined) throw new Error(`${node.id} was not started`);
-    const where = `${node.id} is listening on ${addressOf(node)} (pid ${launched.run.pid})`;
-    context.printer.line(`${context.printer.paint("good", "✓")} ${where}`);
+    const listeningMessage = `${node.id} is listening on ${addressOf(node)} (pid ${launched.run.pid})`;
+    context.printer.line(`${context.printer.paint("good", "✓")} ${listeningMessage}`);
     return launched;
   } catch (error) {
     await rollBackNode(cluster, node.id);
@@ -82,7 +82,7 @@ async function admit(
 ): Promise<void> {
   const change = { kind: "add", id: node.id, address: addressOf(node), asLearner } as const;
   try {
-    await requestChange(context, targetOf(cluster), change, PLAIN_CHANGE);
+    await requestChange(context, targetOf(cluster), change, DEFAULT_CHANGE_FLAGS);
   } catch (error) {
     const mayBeMember = error instanceof CommandError && error.code === "outcomeUnknown";
     if (!mayBeMember) await rollBackNode(cluster, node.id);
@@ -90,15 +90,17 @@ async function admit(
   }
 }
 
-function notPromoted(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
-  const isAbandoned = admission?.kind === "learner";
-  const what = isAbandoned
+function notPromotedError(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
+  const isPromotionAbandoned = admission?.kind === "learner";
+  const message = isPromotionAbandoned
     ? `${id} remains a learner: it did not catch up within ten rounds`
     : `${id} is still not a voter after ${formatDuration(waitedMs)}`;
   const progress = admission?.kind === "staging" ? [admission.progress] : [];
-  return new CommandError("checkFailed", what, {
-    why: isAbandoned ? [] : [...progress, "it becomes a voter as soon as it has caught up"],
-    try: [...(isAbandoned ? [`quorate member promote ${id}`] : []), "quorate member list"],
+  return new CommandError("checkFailed", message, {
+    why: isPromotionAbandoned
+      ? []
+      : [...progress, "it becomes a voter as soon as it has caught up"],
+    try: [...(isPromotionAbandoned ? [`quorate member promote ${id}`] : []), "quorate member list"],
   });
 }
 
@@ -133,7 +135,7 @@ async function waitForPromotion(
   const { found } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
   const report = monitor.report();
   const tookMs = performance.now() - began;
-  if (found?.kind !== "voter") throw notPromoted(id, admissionProgress(report, id), tookMs);
+  if (found?.kind !== "voter") throw notPromotedError(id, admissionProgress(report, id), tookMs);
   const took = formatDuration(tookMs);
   const { printer } = context;
   printer.line(
@@ -156,15 +158,15 @@ export async function addLocalNode(
   const node = await newNode(cluster, id);
   await launchJoining(context, cluster, node, signal);
   await admit(context, cluster, node, options.learner);
-  const isAwaited = !options.learner && options.wait !== false;
+  const shouldWait = !options.learner && options.wait !== false;
   const totalMs = typeof options.wait === "number" ? options.wait : null;
-  if (isAwaited) {
+  if (shouldWait) {
     return { id: node.id, report: await waitForPromotion(context, cluster, node.id, totalMs) };
   }
-  const how = options.learner
+  const outcomeText = options.learner
     ? "joined as a learner"
     : "joined, and becomes a voter once it has caught up";
-  context.printer.line(`${context.printer.paint("good", "✓")} ${node.id} ${how}.`);
+  context.printer.line(`${context.printer.paint("good", "✓")} ${node.id} ${outcomeText}.`);
   return { id: node.id, report: await observeCluster(targetOf(cluster)) };
 }
 
@@ -210,8 +212,8 @@ export function addAddNodeCommand({ program, runAction }: CommandLine): void {
 /** Whether this id is or was used in the cluster, as far as this machine knows. */
 function isUsed(cluster: LocalCluster, id: NodeId): boolean {
   const { nodes, removedIds } = cluster.file;
-  const isNamed = nodes.some((node) => node.id === id) || removedIds.includes(id);
-  return isNamed || cluster.hasNodeFolder(id);
+  const isInClusterFile = nodes.some((node) => node.id === id) || removedIds.includes(id);
+  return isInClusterFile || cluster.hasNodeFolder(id);
 }
 
 /** The first of n1, n2, … that was never used. */
@@ -252,7 +254,7 @@ async function findNodePort(file: ClusterFile, highest: number): Promise<number 
   for (let port = highest + 1; ; port += 1) {
     const ports = portsOf(file, { port });
     if (Math.max(...ports) > PORT_MAX) return null;
-    if (ports.some((one) => reserved.has(one))) continue;
+    if (ports.some((candidate) => reserved.has(candidate))) continue;
     if ((await firstTakenPort(LOCAL_HOST, ports)) === null) return port;
   }
 }

@@ -14,9 +14,9 @@ export interface ChangeFlags {
   readonly ifConfig?: number;
 }
 
-export const PLAIN_CHANGE: ChangeFlags = { dryRun: false, force: false };
+export const DEFAULT_CHANGE_FLAGS: ChangeFlags = { dryRun: false, force: false };
 
-function optionsOf(flags: ChangeFlags): ChangeMembersOptions {
+function toChangeOptions(flags: ChangeFlags): ChangeMembersOptions {
   const { dryRun, force, ifConfig } = flags;
   return { dryRun, force, expectedConfigurationIndex: ifConfig ?? null };
 }
@@ -33,7 +33,7 @@ export async function requestChange(
 ): Promise<ChangeMembersResult> {
   try {
     return await sendRequestTo(context, target, { isWrite: !flags.dryRun }, (client) =>
-      client.changeMembers(change, optionsOf(flags)),
+      client.changeMembers(change, toChangeOptions(flags)),
     );
   } catch (error) {
     throw error instanceof CommandError ? withMemberAdvice(error) : error;
@@ -42,16 +42,16 @@ export async function requestChange(
 
 /** Adds advice to a failed membership change: the member list shows what happened. */
 function withMemberAdvice(error: CommandError): CommandError {
-  const isUnknown = error.code === "outcomeUnknown";
-  const what = isUnknown
+  const isOutcomeUnknown = error.code === "outcomeUnknown";
+  const message = isOutcomeUnknown
     ? `${error.message}: the membership may have changed, or may still change`
     : error.message;
-  const why = isUnknown
+  const why = isOutcomeUnknown
     ? ["if a majority stored the change, the next leader completes it"]
     : error.why;
-  const remedies = [...(isUnknown ? ["quorate member list"] : []), ...error.remedies];
+  const remedies = [...(isOutcomeUnknown ? ["quorate member list"] : []), ...error.remedies];
   const suggestions = remedies.length === 0 ? ["quorate member list"] : [...new Set(remedies)];
-  return new CommandError(error.code, what, { why, try: suggestions, cause: error.cause });
+  return new CommandError(error.code, message, { why, try: suggestions, cause: error.cause });
 }
 
 /** Prints the steps that were taken or, in a dry run, would be. */
@@ -67,11 +67,11 @@ export function printChange(
       "The change is still in progress. Do not stop any node until quorate member list shows the new members.";
     printer.note(printer.hints.rewrite(note));
   }
-  const sign = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
+  const prefix = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
   for (const step of result.steps) {
     // A step that begins with "votes" reports the vote count and is not an action, so it gets no
     // "would".
-    printer.line(flags.dryRun && step.startsWith("votes") ? step : `${sign} ${step}`);
+    printer.line(flags.dryRun && step.startsWith("votes") ? step : `${prefix} ${step}`);
   }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");
   printer.document("MemberChangeResult", changeFields(change, flags, result));

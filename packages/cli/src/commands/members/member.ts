@@ -44,7 +44,7 @@ Except for replace without a new id, these commands do not start or stop process
 cluster, quorate add-node and quorate remove-node change both the members and the processes.
 `;
 
-interface RawFlags extends ChangeFlags {
+interface AddMemberFlags extends ChangeFlags {
   readonly learner?: boolean;
 }
 
@@ -86,16 +86,19 @@ async function list(context: CommandContext): Promise<void> {
 
 async function change(
   context: CommandContext,
-  given: MembersChange,
+  requested: MembersChange,
   flags: ChangeFlags,
 ): Promise<void> {
   const target = resolveTarget(context);
   const isEligible = ({ memberRole }: NodeReport): boolean =>
-    given.kind !== "promote" || memberRole === "learner";
-  const id = given.kind === "add" ? given.id : await resolveMember(context, given.id, isEligible);
-  const wanted = { ...given, id };
-  const result = await requestChange(context, target, wanted, flags);
-  printChange(context, wanted, flags, result);
+    requested.kind !== "promote" || memberRole === "learner";
+  const id =
+    requested.kind === "add"
+      ? requested.id
+      : await resolveMember(context, requested.id, isEligible);
+  const resolved = { ...requested, id };
+  const result = await requestChange(context, target, resolved, flags);
+  printChange(context, resolved, flags, result);
 }
 
 /** Removes a node from a local cluster, and starts a replacement with a new id. */
@@ -135,20 +138,20 @@ async function replace(
   replacement: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  const [withId, address, ...more] = replacement;
+  const [withId, address, ...extraArguments] = replacement;
   if (withId === undefined) return replaceLocal(context, id, flags);
-  if (address === undefined || more.length > 0) {
+  if (address === undefined || extraArguments.length > 0) {
     throw new CommandError("usage", "replace takes a new name and its address, or neither", {
       try: [`quorate member replace ${id} n4 127.0.0.1:7004`, `quorate member replace ${id}`],
     });
   }
-  const wanted = {
+  const requested = {
     kind: "replace",
     id: checkedId(id),
     withId: checkedId(withId),
     address: checkedAddress(address),
   } as const;
-  return change(context, wanted, flags);
+  return change(context, requested, flags);
 }
 
 function withFlags(command: Command): Command {
@@ -185,7 +188,7 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
     .argument("<id>", "name of the new member, which no member has had before")
     .argument("<host:port>", "address at which the other members reach it")
     .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
-    .action((id: string, address: string, { learner, ...flags }: RawFlags) => {
+    .action((id: string, address: string, { learner, ...flags }: AddMemberFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
       return runAction((context) =>
         change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),

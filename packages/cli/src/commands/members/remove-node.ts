@@ -21,8 +21,8 @@ import {
   requireSelectors,
   targetOf,
 } from "../../target/local-nodes.ts";
-import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
-import { selectLocal } from "../local/stop.ts";
+import { DEFAULT_CHANGE_FLAGS, requestChange } from "./member-request.ts";
+import { selectLocalNodes } from "../local/stop.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
@@ -91,7 +91,7 @@ async function removeMember(
     context.printer.line(`${id} is already out of the cluster, so only the local node is removed.`);
     return;
   }
-  const flags = { ...PLAIN_CHANGE, force };
+  const flags = { ...DEFAULT_CHANGE_FLAGS, force };
   await requestChange(context, targetOf(cluster), { kind: "remove", id }, flags);
   await waitUntilRemoved(context, cluster, id);
 }
@@ -108,15 +108,18 @@ export async function removeLocalNode(
 ): Promise<void> {
   await removeMember(context, cluster, id, options.force);
   const { pid } = cluster.node(id);
-  const ending = await cluster.stop(id, options.grace, "quorate remove-node");
-  const kept = cluster.removeNode(id, { wasMember: true, purge: options.purge });
-  const words = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
-  const stopped = ending === null ? "" : `${words[ending]} ${id} (pid ${pid ?? "-"}). `;
-  const deleted =
-    kept.length === 0 ? "Its data is deleted." : "Its data is deleted, except for the paths below.";
-  const data = options.purge ? deleted : `Its data is kept in ${kept.join(", ")}`;
-  context.printer.line(`${stopped}${data}`);
-  if (options.purge) printKept(context, kept);
+  const stopOutcome = await cluster.stop(id, options.grace, "quorate remove-node");
+  const keptPaths = cluster.removeNode(id, { wasMember: true, purge: options.purge });
+  const outcomeLabels = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
+  const stoppedText =
+    stopOutcome === null ? "" : `${outcomeLabels[stopOutcome]} ${id} (pid ${pid ?? "-"}). `;
+  const deletedText =
+    keptPaths.length === 0
+      ? "Its data is deleted."
+      : "Its data is deleted, except for the paths below.";
+  const dataText = options.purge ? deletedText : `Its data is kept in ${keptPaths.join(", ")}`;
+  context.printer.line(`${stoppedText}${dataText}`);
+  if (options.purge) printKept(context, keptPaths);
 }
 
 async function removeNode(
@@ -129,7 +132,7 @@ async function removeNode(
   if (options.purge) await confirm(context, `Delete the data of ${selector}?`, options.yes);
   using _lock = await lock(context, cluster.name, null);
   cluster.reload();
-  const ids = await selectLocal(context, cluster, [selector], ["running", "paused", "down"]);
+  const ids = await selectLocalNodes(context, cluster, [selector], ["running", "paused", "down"]);
   const [id] = ids;
   if (id === undefined || ids.length > 1) throw notOneNodeError(ids);
   await removeLocalNode(context, cluster, id, options);

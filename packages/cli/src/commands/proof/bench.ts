@@ -12,7 +12,7 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { sendRequestTo } from "../../target/request.ts";
 import { targetOf } from "../../target/local-nodes.ts";
-import { deleteInParts } from "../../keys/delete-in-parts.ts";
+import { deleteInBatches } from "../../keys/delete-in-batches.ts";
 import { CommandError } from "../../shell/errors.ts";
 
 const EXAMPLES = `
@@ -86,7 +86,7 @@ async function withKeys(
 async function withLoad(
   context: CommandContext,
   flags: LoadFlags,
-  isReading: boolean,
+  isReadOnly: boolean,
   run: (bench: Bench) => Promise<void>,
 ): Promise<void> {
   const { conns, clients, total, rate = null, prefix, keySize } = flags;
@@ -97,7 +97,7 @@ async function withLoad(
     const pool = new ClientPool(target.endpoints, {
       connections: Math.min(conns, clients),
       timeoutMs: context.options.timeoutMs,
-      isSpread: isReading,
+      isSpread: isReadOnly,
     });
     try {
       await run({ context, pool, keys, plan: { clients, total, ratePerSecond: rate, signal } });
@@ -158,29 +158,29 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   const victim = flags.follower === true ? "follower" : "leader";
   const { measureFailover } = await import("../../bench/failover.ts");
   const cluster = requireLocalCluster(context);
-  const gaps = new Latencies();
+  const writeStalls = new Latencies();
   const progress = new ProgressLine(context.stderr, context.options.quiet);
-  progress.show(() => `${kind}, ${victim}: ${gaps.count} of ${rounds} rounds`);
+  progress.show(() => `${kind}, ${victim}: ${writeStalls.count} of ${rounds} rounds`);
   const signal = context.interrupts.claim();
   const keys = new BenchKeys(prefix, prefix.length + 1, 1);
   const plan = { rounds, kind, victim, key: keys.at(0), signal } as const;
   await withKeys(context, targetOf(cluster), keys, async () => {
     try {
-      await measureFailover(context, cluster, plan, gaps);
+      await measureFailover(context, cluster, plan, writeStalls);
     } finally {
       progress.end();
     }
   });
   const { printer } = context;
   printer.line(
-    `writes stopped for ${describeLatencies(gaps)} (${rounds} rounds of ${kind}, ${victim})`,
+    `writes stopped for ${describeLatencies(writeStalls)} (${rounds} rounds of ${kind}, ${victim})`,
   );
   printer.document("BenchResult", {
     workload: "failover",
     fault: kind,
     victim,
     rounds,
-    ...latencyFields(gaps),
+    ...latencyFields(writeStalls),
   });
 }
 
@@ -202,6 +202,7 @@ interface BenchResult {
   readonly workload: string;
   readonly flags: LoadFlags;
   readonly result: LoadResult;
+  /** Workload-specific fields to add to the JSON output. */
   readonly more?: Readonly<Record<string, JsonValue>>;
 }
 
@@ -236,8 +237,14 @@ function describeLatencies(latencies: Latencies): string {
 }
 
 function latencyFields(latencies: Latencies): Record<string, JsonValue> {
-  const us = (share: number): number => Math.round(latencies.at(share) * 1_000);
-  return { p50Us: us(0.5), p90Us: us(0.9), p95Us: us(0.95), p99Us: us(0.99), maxUs: us(1) };
+  const quantileUs = (share: number): number => Math.round(latencies.at(share) * 1_000);
+  return {
+    p50Us: quantileUs(0.5),
+    p90Us: quantileUs(0.9),
+    p95Us: quantileUs(0.95),
+    p99Us: quantileUs(0.99),
+    maxUs: quantileUs(1),
+  };
 }
 
 interface LoadDefaults {
@@ -338,9 +345,9 @@ class BenchKeys {
     this.#digits = keyBytes - Buffer.byteLength(prefix);
     const needed = String(Math.max(0, count - 1)).length;
     if (this.#digits >= needed) return;
-    const leastBytes = Buffer.byteLength(prefix) + needed;
+    const minKeyBytes = Buffer.byteLength(prefix) + needed;
     throw new CommandError("usage", `keys of ${keyBytes} bytes are too short for ${count} keys`, {
-      try: [`--key-size ${leastBytes}`],
+      try: [`--key-size ${minKeyBytes}`],
     });
   }
 
@@ -355,18 +362,21 @@ class BenchKeys {
   async requireEmptyPrefix(client: QuorateClient): Promise<void> {
     const { count } = await client.list({ prefix: this.#prefix }, { countOnly: true });
     if (count === 0) return;
-    const shown = JSON.stringify(this.#prefix);
+    const quotedPrefix = JSON.stringify(this.#prefix);
     throw new CommandError(
       "conditionFalse",
-      `there are already ${count} keys that begin with ${shown}`,
+      `there are already ${count} keys that begin with ${quotedPrefix}`,
       {
         why: ["a benchmark deletes every key under its prefix when it finishes"],
-        try: ["--prefix other/", `quorate del ${shown} --prefix   (if you do not need them)`],
+        try: [
+          "--prefix other/",
+          `quorate del ${quotedPrefix} --prefix   (if you do not need them)`,
+        ],
       },
     );
   }
 
   async remove(client: QuorateClient): Promise<void> {
-    await deleteInParts(client, { prefix: this.#prefix });
+    await deleteInBatches(client, { prefix: this.#prefix });
   }
 }

@@ -56,7 +56,7 @@ function showProgress({ printer }: CommandContext, progress: FileCheckProgress):
  * A stream for standard input, or for a file whose name is not UTF-8. Undefined if the checker can
  * open the file by name.
  */
-function inputOf(context: CommandContext, file: string): NodeJS.ReadableStream | undefined {
+function openInputStream(context: CommandContext, file: string): NodeJS.ReadableStream | undefined {
   if (file === "-") {
     checkInput(context.stdin);
     return context.stdin;
@@ -71,7 +71,7 @@ async function checkHistoryFile(
   file: string,
   options: CheckHistoryOptions,
 ): Promise<Verdict> {
-  const input = inputOf(context, file);
+  const input = openInputStream(context, file);
   try {
     return await checkFile(file, {
       ...(input === undefined ? {} : { input }),
@@ -105,10 +105,10 @@ async function check(
     printer.bytes(`${visibleLines(formatVerdict(verdict))}\n`);
   }
   printer.trace(`read and checked in ${formatDuration(tookMs)}`);
-  return exitCodeOf(REASONS[verdict.kind]);
+  return exitCodeOf(EXIT_REASON_BY_VERDICT[verdict.kind]);
 }
 
-const REASONS = {
+const EXIT_REASON_BY_VERDICT = {
   linearizable: "done",
   violation: "checkFailed",
   unknown: "failed",
@@ -116,10 +116,10 @@ const REASONS = {
 } as const;
 
 function verdictFields(verdict: Verdict, tookMs: number): Readonly<Record<string, JsonValue>> {
-  const { kind, ...facts } = verdict;
-  // Operations came from JSON, and are printed unchanged.
-  const plain = JSON.parse(JSON.stringify(facts)) as Record<string, JsonValue>;
-  return { verdict: kind, ...plain, tookMs: Math.round(tookMs) };
+  const { kind, ...details } = verdict;
+  // The operations in a verdict were parsed from JSON, so this round trip leaves them unchanged.
+  const jsonDetails = JSON.parse(JSON.stringify(details)) as Record<string, JsonValue>;
+  return { verdict: kind, ...jsonDetails, tookMs: Math.round(tookMs) };
 }
 
 export function addCheckHistoryCommand({ program, runAction }: CommandLine): void {

@@ -78,7 +78,7 @@ const DURATION_MS = 60_000;
  */
 const SLOW_DURATION_MS = 180_000;
 const MIN_RATE = 10;
-const STATES_PER_SECOND = 10;
+const STATUS_UPDATES_PER_SECOND = 10;
 /** Upper bound for a random seed, which should be short enough to retype. */
 const SEED_MAX = 999_999_999;
 /** The cluster counts as unhealthy if it has not caught up and makes no progress for this long. */
@@ -87,9 +87,9 @@ const REQUEST_TIMEOUT_MS = 1_000;
 
 function faultsArgument(text: string): readonly string[] {
   const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
-  const wrong = names.find((name) => !Object.hasOwn(FAULTS, name));
-  if (wrong === undefined) return [...new Set(names)];
-  throw new CommandError("usage", `unknown fault "${wrong}"`, {
+  const unknownName = names.find((name) => !Object.hasOwn(FAULTS, name));
+  if (unknownName === undefined) return [...new Set(names)];
+  throw new CommandError("usage", `unknown fault "${unknownName}"`, {
     why: [`faults: ${Object.keys(FAULTS).join(", ")}; or none`],
     try: ["quorate verify --faults kill,pause,partition"],
   });
@@ -102,12 +102,13 @@ function chooseFaults(flags: VerifyFlags, target: FaultTarget): FaultKind[] {
   const kinds = (flags.faults ?? Object.keys(FAULTS)).flatMap((name) => FAULTS[name]?.() ?? []);
   if (flags.faults === null) return kinds.filter((kind) => kind.isPossible(target) === true);
   for (const kind of kinds) {
-    const possible = kind.isPossible(target);
-    if (possible === true) continue;
-    const others = kinds.filter((other) => other.isPossible(target) === true);
-    const names = others.length === 0 ? "none" : others.map(({ name }) => name).join(",");
+    const trueOrReason = kind.isPossible(target);
+    if (trueOrReason === true) continue;
+    const supportedKinds = kinds.filter((other) => other.isPossible(target) === true);
+    const names =
+      supportedKinds.length === 0 ? "none" : supportedKinds.map(({ name }) => name).join(",");
     throw new CommandError("failed", `${kind.name} is not possible here`, {
-      why: [possible],
+      why: [trueOrReason],
       try: [`quorate verify --faults ${names}`],
     });
   }
@@ -141,7 +142,7 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Ta
   const { nodes } = await observeTarget(context, selected);
   if (selected.credentialsRule !== undefined) await requireAccess(context, selected);
   const endpoints = nodes.map(({ address }) => address);
-  const monitor = new ClusterMonitor({ ...selected, endpoints }, STATES_PER_SECOND);
+  const monitor = new ClusterMonitor({ ...selected, endpoints }, STATUS_UPDATES_PER_SECOND);
   const client = connect({
     endpoints,
     timeoutMs: scaleIfSlow(REQUEST_TIMEOUT_MS),
@@ -151,16 +152,16 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Ta
     await Promise.all([monitor.close(), client.close()]);
   };
   const { found } = await monitor.untilOrStalled(
-    (now) => (isSettled(now) ? true : null),
+    (report) => (isSettled(report) ? true : null),
     { stallMs: scaleIfSlow(STALL_TIMEOUT_MS), totalMs: null },
     null,
   );
   if (found === null) {
-    const now = monitor.report();
+    const lastReport = monitor.report();
     await close();
     throw new CommandError("failed", "the cluster is not healthy: the run was not started", {
-      why: [describeHealth(now).text],
-      try: [...repairCommands(now.nodes), "quorate why"],
+      why: [describeHealth(lastReport).text],
+      try: [...repairCommands(lastReport.nodes), "quorate why"],
     });
   }
   const allowsCuts = monitor
@@ -200,14 +201,18 @@ function keepLogs(folder: string, { cluster }: Target): void {
   }
 }
 
-function phaseText(phase: VerifyPhase, durationMs: number, now: () => string): () => string {
+function phaseText(
+  phase: VerifyPhase,
+  durationMs: number,
+  describeActiveFault: () => string,
+): () => string {
   switch (phase.kind) {
     case "working":
       return () => {
         const { elapsedMs, counts } = phase.progress();
         const time = `${(elapsedMs / 1_000).toFixed(1)}/${(durationMs / 1_000).toFixed(0)} s`;
-        const done = `${counts.ok} ok, ${counts.failed} failed, ${counts.unknown} unknown`;
-        return `  ${time}  ${done}  ${now()}`;
+        const countsText = `${counts.ok} ok, ${counts.failed} failed, ${counts.unknown} unknown`;
+        return `  ${time}  ${countsText}  ${describeActiveFault()}`;
       };
     case "readingBack":
       return () => "  reading all keys back and comparing the nodes …";
@@ -233,7 +238,7 @@ async function runVerify(
     const names = faults.length === 0 ? "no faults" : faults.map(({ name }) => name).join(", ");
     const length = formatDuration(durationMs);
     printer.note(`${flags.clients} clients for ${length}, ${names}; seed ${seed}`);
-    let current = "";
+    let activeFaultText = "";
     const report = await verifyCluster({
       target,
       faults,
@@ -245,10 +250,11 @@ async function runVerify(
       historyPath,
       signal: context.interrupts.claim(),
       onFault: (record, stage) => {
-        current = stage === "tried" && record.event.kind === "happened" ? record.event.text : "";
+        activeFaultText =
+          stage === "tried" && record.event.kind === "happened" ? record.event.text : "";
         line.above(() => printer.note(faultLine(record, stage)));
       },
-      onPhase: (phase) => line.show(phaseText(phase, durationMs, () => current)),
+      onPhase: (phase) => line.show(phaseText(phase, durationMs, () => activeFaultText)),
     });
     return { report, seed };
   } finally {
@@ -262,30 +268,32 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
   const folder = evidenceFolder(context, selected);
   const historyPath =
     flags.history === undefined ? join(folder, "history.ndjson") : resolve(withHome(flags.history));
-  let isKept = false;
+  let keepsEvidence = false;
   try {
     const { report, seed } = await runVerify(context, flags, selected, historyPath);
-    isKept = report.problems.length > 0;
-    if (isKept) keepLogs(folder, selected);
+    keepsEvidence = report.problems.length > 0;
+    if (keepsEvidence) keepLogs(folder, selected);
     const { printer } = context;
-    const kept = isKept || flags.history !== undefined ? historyPath : null;
+    const keptHistoryPath = keepsEvidence || flags.history !== undefined ? historyPath : null;
     for (const text of verifyLines(report, printer.paint)) printer.line(text);
-    if (kept !== null) printer.line(`history  ${kept}`);
-    if (isKept && selected.cluster !== null) printer.line(`logs     ${folder}`);
-    const passed = isKept ? printer.paint("bad", "✗ FAILED") : printer.paint("good", "✓ PASSED");
-    printer.line(`${passed}  seed ${seed}`);
-    printer.document("VerifyResult", { ...verifyFields(report), seed, history: kept });
-    return exitCodeOf(isKept ? "checkFailed" : "done");
+    if (keptHistoryPath !== null) printer.line(`history  ${keptHistoryPath}`);
+    if (keepsEvidence && selected.cluster !== null) printer.line(`logs     ${folder}`);
+    const resultLabel = keepsEvidence
+      ? printer.paint("bad", "✗ FAILED")
+      : printer.paint("good", "✓ PASSED");
+    printer.line(`${resultLabel}  seed ${seed}`);
+    printer.document("VerifyResult", { ...verifyFields(report), seed, history: keptHistoryPath });
+    return exitCodeOf(keepsEvidence ? "checkFailed" : "done");
   } catch (error) {
     // An unexpected error gives no verdict, but the history shows what led to it.
-    isKept = !(error instanceof CommandError) && existsSync(historyPath);
-    if (isKept) {
+    keepsEvidence = !(error instanceof CommandError) && existsSync(historyPath);
+    if (keepsEvidence) {
       keepLogs(folder, selected);
       context.printer.note(`history and logs: ${folder}`);
     }
     throw error;
   } finally {
-    if (!isKept) removeFolder(folder);
+    if (!keepsEvidence) removeFolder(folder);
   }
 }
 

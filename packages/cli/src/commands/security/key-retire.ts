@@ -6,7 +6,7 @@ import {
   affectedUsers,
   type AffectedUsers,
   pollMemberSecurity,
-  copyStep,
+  copyKeyInstruction,
   credentialsStep,
   describeUsers,
   printSteps,
@@ -32,13 +32,15 @@ export async function retireKey(
   } else {
     users = isForced
       ? await usersIfKnown(context, file, target)
-      : await check(context, file, target);
+      : await checkSafeToRetire(context, file, target);
     replaceKeyFile(file, key);
     printer.line(`✓ Retired CA ${previous.id}: ${file.path} now has only CA ${signer.id}.`);
     for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
     const isLocal = keyPath === undefined && (target?.cluster ?? null) !== null;
     printSteps(printer, [
-      ...(isLocal ? [] : [copyStep(file, "every host, which trusts the old CA until then")]),
+      ...(isLocal
+        ? []
+        : [copyKeyInstruction(file, "every host, which trusts the old CA until then")]),
       `quorate key status${file.argument} --wait`,
     ]);
   }
@@ -50,36 +52,36 @@ export async function retireKey(
  * @throws CommandError if retiring the old CA would lock out a member that lacks the new CA, or a
  * user who has only old certificates.
  */
-async function check(
+async function checkSafeToRetire(
   context: CommandContext,
   file: KeyFile,
   target: Target | null,
 ): Promise<AffectedUsers> {
   const { key, argument } = file;
-  const force = `quorate key retire${argument} --force`;
+  const forceCommand = `quorate key retire${argument} --force`;
   if (target === null) {
     throw new CommandError("usage", `where is cluster ${key.clusterId}?`, {
       why: ["retire first checks that every member has the new CA"],
-      try: ["add --config FOLDER/quorate.json", "add --endpoints HOST:PORT", force],
+      try: ["add --config FOLDER/quorate.json", "add --endpoints HOST:PORT", forceCommand],
     });
   }
   const members = await pollMemberSecurity(context, target, () => true);
-  const behind = members.filter(({ security }) => security?.signer !== key.signer.id);
-  if (behind.length > 0) {
-    const names = behind.map(({ id }) => id).join(", ");
+  const membersWithoutNewCa = members.filter(({ security }) => security?.signer !== key.signer.id);
+  if (membersWithoutNewCa.length > 0) {
+    const names = membersWithoutNewCa.map(({ id }) => id).join(", ");
     throw new CommandError("checkFailed", `nothing was retired: ${names} may lack the new CA`, {
-      why: behind.map(
+      why: membersWithoutNewCa.map(
         ({ id, security, problem }) => `${id} ${problem ?? `uses CA ${security?.signer}`}`,
       ),
-      try: [`copy ${file.path} there`, `quorate key status${argument} --wait`, force],
+      try: [`copy ${file.path} there`, `quorate key status${argument} --wait`, forceCommand],
     });
   }
   const users = await readUsers(context, file, target);
-  const [first] = users.onlyOld;
-  if (first === undefined) return users;
+  const [firstLockedOutUser] = users.onlyOld;
+  if (firstLockedOutUser === undefined) return users;
   throw new CommandError("checkFailed", "nothing was retired: users would be locked out", {
     why: describeUsers(users),
-    try: [credentialsStep(first), force],
+    try: [credentialsStep(firstLockedOutUser), forceCommand],
   });
 }
 

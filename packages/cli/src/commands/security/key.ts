@@ -12,7 +12,7 @@ import {
 import {
   type AffectedUsers,
   pollMemberSecurity,
-  copyStep,
+  copyKeyInstruction,
   credentialsStep,
   describeUsers,
   memberFields,
@@ -113,7 +113,7 @@ async function rotate(context: CommandContext, keyPath: string | undefined): Pro
 
 function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
   return [
-    ...(isLocal ? [] : [copyStep(file, "every host, in any order")]),
+    ...(isLocal ? [] : [copyKeyInstruction(file, "every host, in any order")]),
     `quorate key status${file.argument} --wait`,
     `${credentialsStep("USER")}   (for each user with a certificate)`,
     `quorate key retire${file.argument}`,
@@ -163,18 +163,22 @@ async function printKeyStatus(
     if (!mustWait) return print(context.printer, file, null, null);
     throw new CommandError("usage", `where is cluster ${key.clusterId}?`, { try: [TARGET_HINT] });
   }
-  const isUsed = (members: readonly MemberSecurity[]): boolean =>
+  const allUseKey = (members: readonly MemberSecurity[]): boolean =>
     members.every((member) => usesKey(member, key));
-  const members = await pollMemberSecurity(context, target, (found) => !mustWait || isUsed(found));
-  const isReached = members.some(({ security }) => security !== null);
+  const members = await pollMemberSecurity(
+    context,
+    target,
+    (found) => !mustWait || allUseKey(found),
+  );
+  const anyReplied = members.some(({ security }) => security !== null);
   const users =
-    isReached && key.previous !== null ? await usersIfKnown(context, file, target) : null;
+    anyReplied && key.previous !== null ? await usersIfKnown(context, file, target) : null;
   print(context.printer, file, members, users);
-  if (mustWait && !isUsed(members)) {
+  if (mustWait && !allUseKey(members)) {
     const waited = formatDuration(context.options.timeoutMs);
     throw new CommandError("checkFailed", `not every member uses ${file.path} after ${waited}`);
   }
-  if (!isReached) throw new CommandError("unreachable", "no node answers with this key");
+  if (!anyReplied) throw new CommandError("unreachable", "no node answers with this key");
 }
 
 function print(
@@ -192,7 +196,9 @@ function print(
   printSteps(printer, members === null ? [TARGET_HINT] : nextSteps(file, members, users));
   printer.document("KeyStatus", {
     ...keyFields(file),
-    members: members?.map((one) => ({ ...memberFields(one), usesFile: usesKey(one, key) })) ?? null,
+    members:
+      members?.map((member) => ({ ...memberFields(member), usesFile: usesKey(member, key) })) ??
+      null,
     users,
   });
 }
@@ -222,15 +228,15 @@ function nextSteps(
   const { key, argument } = file;
   // Never advise copying this file to members with a newer key: that would undo a rotation, or
   // trust a retired CA again.
-  const ahead = members.filter((member) => hasNewerKey(member, key)).map(({ id }) => id);
-  if (ahead.length > 0) {
-    return [`Use the key of ${ahead.join(", ")}: it is newer than ${file.path}.`];
+  const idsWithNewerKey = members.filter((member) => hasNewerKey(member, key)).map(({ id }) => id);
+  if (idsWithNewerKey.length > 0) {
+    return [`Use the key of ${idsWithNewerKey.join(", ")}: it is newer than ${file.path}.`];
   }
   if (members.every(({ security }) => security === null)) {
     return ["Check that the nodes are running, and that this is the cluster's current key."];
   }
-  const behind = members.filter((member) => !usesKey(member, key)).map(({ id }) => id);
-  if (behind.length > 0) return [copyStep(file, behind.join(", "))];
+  const idsWithoutKey = members.filter((member) => !usesKey(member, key)).map(({ id }) => id);
+  if (idsWithoutKey.length > 0) return [copyKeyInstruction(file, idsWithoutKey.join(", "))];
   if (key.previous !== null) {
     return [...(users?.onlyOld ?? []).map(credentialsStep), `quorate key retire${argument}`];
   }

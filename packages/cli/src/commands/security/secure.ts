@@ -34,13 +34,13 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const { printer } = context;
   const target = targetWithTls(context);
   const members = await pollMemberSecurity(context, target, () => true);
-  const isReached = members.some(({ security }) => security !== null);
-  const isReady = isReached && (force || findBlockers(members).length === 0);
+  const anyReplied = members.some(({ security }) => security !== null);
+  const isReady = anyReplied && (force || findBlockers(members).length === 0);
   // If the cluster is not ready, its leader may lack TLS and so be unreachable. Query it only if
   // some member reports that TLS is already required.
-  const mayBeDone = members.some(({ security }) => security?.mode === "required");
+  const mayAlreadyRequireTls = members.some(({ security }) => security?.mode === "required");
   const access =
-    isReady || mayBeDone
+    isReady || mayAlreadyRequireTls
       ? await sendRequestTo(context, target, { isWrite: false }, (client) => client.auth.info())
       : null;
   const wasRequired = access?.isTlsRequired === true;
@@ -57,7 +57,7 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
     isChanged,
     members: members.map((member) => ({ ...memberFields(member), ...plaintextFields(member) })),
   });
-  if (access === null || !(wasRequired || isReady)) throw lockoutError(members, isReached);
+  if (access === null || !(wasRequired || isReady)) throw lockoutError(members, anyReplied);
   printOutcome(printer, access, isChanged);
 }
 
@@ -74,8 +74,8 @@ function targetWithTls(context: CommandContext): Target {
   });
 }
 
-function printOutcome(printer: Printer, before: AccessInfo, isChanged: boolean): void {
-  if (!isChanged && !before.isTlsRequired) {
+function printOutcome(printer: Printer, accessBefore: AccessInfo, isChanged: boolean): void {
+  if (!isChanged && !accessBefore.isTlsRequired) {
     printer.line("Nothing was changed. Without --dry-run, this would require TLS.");
     return;
   }
@@ -84,7 +84,7 @@ function printOutcome(printer: Printer, before: AccessInfo, isChanged: boolean):
       ? "✓ The cluster requires TLS, and closes plaintext connections."
       : "The cluster already requires TLS; nothing was changed.",
   );
-  if (before.isAuthEnabled) return;
+  if (accessBefore.isAuthEnabled) return;
   printer.line("Until authentication is enabled, anyone who connects with TLS may do everything.");
   printSteps(printer, ["quorate user list", "quorate auth enable"]);
 }
@@ -104,24 +104,24 @@ function plaintextCount(members: readonly MemberSecurity[]): number {
 }
 
 function findBlockers(members: readonly MemberSecurity[]): string[] {
-  const without = members.filter(lacksKey).map(({ id }) => id);
+  const idsWithoutKey = members.filter(lacksKey).map(({ id }) => id);
   const count = plaintextCount(members);
   return [
-    ...(without.length === 0 ? [] : [`${without.join(", ")} did not answer with TLS`]),
+    ...(idsWithoutKey.length === 0 ? [] : [`${idsWithoutKey.join(", ")} did not answer with TLS`]),
     ...(count === 0
       ? []
       : [`${count} client ${count === 1 ? "connection is" : "connections are"} plaintext`]),
   ];
 }
 
-function lockoutError(members: readonly MemberSecurity[], isReached: boolean): CommandError {
-  const forClients = "quorate user add NAME --out FILE   (for each client)";
+function lockoutError(members: readonly MemberSecurity[], anyReplied: boolean): CommandError {
+  const clientRemedy = "quorate user add NAME --out FILE   (for each client)";
   return new CommandError("checkFailed", "nothing was changed: TLS would lock someone out", {
     why: findBlockers(members),
     try: [
       ...(members.some(lacksKey) ? ["start every member with --cluster-key"] : []),
-      ...(plaintextCount(members) > 0 ? [forClients] : []),
-      ...(isReached ? ["add --force"] : []),
+      ...(plaintextCount(members) > 0 ? [clientRemedy] : []),
+      ...(anyReplied ? ["add --force"] : []),
     ],
   });
 }
@@ -134,8 +134,8 @@ function printMembers(printer: Printer, members: readonly MemberSecurity[]): voi
     for (const { name, address } of plaintextClients) {
       printer.line(`  plaintext client ${name} at ${address}`);
     }
-    const more = plaintextClientCount - plaintextClients.length;
-    if (more > 0) printer.line(`  and ${more} more`);
+    const unlistedCount = plaintextClientCount - plaintextClients.length;
+    if (unlistedCount > 0) printer.line(`  and ${unlistedCount} more`);
     for (const peer of plaintextPeers) printer.line(`  plaintext link with ${peer}`);
   }
 }

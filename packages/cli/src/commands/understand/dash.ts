@@ -55,7 +55,7 @@ interface DashFlags {
   readonly at?: number;
 }
 
-const REASON = "quorate dash";
+const ACTION_SOURCE = "quorate dash";
 
 /** Converts a local node's report to the dashboard's model. */
 export function asLocalNode(node: LocalNodeReport): LocalNode {
@@ -63,14 +63,14 @@ export function asLocalNode(node: LocalNodeReport): LocalNode {
   const state = node.state === "down" ? "stopped" : node.state;
   const starting = readStartProgress(node);
   const exit = run?.lastExit;
-  const kill =
+  const killedAtField =
     exit?.reason.startsWith("SIGKILL") === true ? { killedAtMs: Date.parse(exit.at) } : {};
-  const known: LocalNode = { id, address, state, pid, run, dataLost, ...kill };
-  return starting === null ? known : { ...known, starting };
+  const localNode: LocalNode = { id, address, state, pid, run, dataLost, ...killedAtField };
+  return starting === null ? localNode : { ...localNode, starting };
 }
 
 /** Runs an action and turns its error into a refusal, so that the dashboard keeps running. */
-async function attemptWith(
+async function tryAction(
   hint: (text: string) => string,
   action: () => Promise<number | null>,
 ): Promise<LocalActionResult> {
@@ -112,9 +112,10 @@ async function launch(
   id: NodeId,
   clusterLock: ClusterLock,
 ): Promise<number | null> {
-  // A node with a large state is slow to start, and must not block other actions meanwhile.
+  // Release the lock as soon as the process is spawned, because a node with a lot of data is slow
+  // to start and must not block other actions meanwhile.
   const onSpawned = (): void => clusterLock.release();
-  await launchNodes(cluster, [id], { signal: null, reason: REASON, onSpawned });
+  await launchNodes(cluster, [id], { signal: null, reason: ACTION_SOURCE, onSpawned });
   return cluster.node(id).pid;
 }
 
@@ -134,7 +135,7 @@ export function createLocalActions(
   hint: (text: string) => string,
 ): LocalActions {
   const attempt = (action: () => Promise<number | null>): Promise<LocalActionResult> =>
-    attemptWith(hint, action);
+    tryAction(hint, action);
   return {
     list: () => {
       cluster.reload();
@@ -142,7 +143,7 @@ export function createLocalActions(
     },
     kill: (id) =>
       attempt(async () => {
-        const nodeProcess = await cluster.kill(id, REASON);
+        const nodeProcess = await cluster.kill(id, ACTION_SOURCE);
         if (nodeProcess === null) throw notRunning(id);
         return nodeProcess.pid;
       }),
@@ -151,7 +152,7 @@ export function createLocalActions(
     restart: (id) =>
       attempt(() =>
         withLock(cluster, async (clusterLock) => {
-          await cluster.stop(id, null, REASON);
+          await cluster.stop(id, null, ACTION_SOURCE);
           return await launch(cluster, id, clusterLock);
         }),
       ),
@@ -221,8 +222,8 @@ async function dash(context: CommandContext, flags: DashFlags): Promise<number> 
   // Ink takes a quarter of a second to load, so only this command loads it.
   const { runDash } = await import("../../dash/index.ts");
   for (;;) {
-    const ending = await runDash(options);
-    if (ending !== "tour") return ending;
+    const exitCodeOrTour = await runDash(options);
+    if (exitCodeOrTour !== "tour") return exitCodeOrTour;
     await takeTour(context);
   }
 }
@@ -263,11 +264,12 @@ export function runShortcutCommand(
   { cluster, endpoints }: Pick<Target, "cluster" | "endpoints">,
   words: readonly string[],
 ): Promise<StatusMessage> {
-  const where = cluster === null ? ["--endpoints", endpoints.join(",")] : ["--name", cluster.name];
+  const targetFlags =
+    cluster === null ? ["--endpoints", endpoints.join(",")] : ["--name", cluster.name];
   const args = [
     ...process.execArgv,
     script,
-    ...where,
+    ...targetFlags,
     ...accessFlags(options),
     "-o",
     "simple",
@@ -305,7 +307,8 @@ async function takeTour({
   if (status !== 0) {
     printer.line("Press Enter to return to your cluster.");
     process.stdin.ref();
-    // Use "readable", as Ink does: a paused stdin would deliver no keys to the next screen.
+    // Wait for "readable", as Ink (the terminal UI library) does. Reading in another way could
+    // leave stdin paused, and the dashboard would then receive no keys.
     await once(stdin, "readable", { signal: interrupted.signal }).catch(() => undefined);
     stdin.read();
   }

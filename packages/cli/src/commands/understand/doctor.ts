@@ -35,10 +35,7 @@ const CLOCK_READINGS = 5;
 const CLOCK_RESOLUTION_MS = 1;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
 
-/**
- * Turns a failed request into null. For example, a node of version 0.1 does not support
- * measurements.
- */
+/** Resolves with null if the request fails, as a measurement request does on a node of version 0.1. */
 function orNull<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof RequestError) return null;
@@ -89,21 +86,23 @@ async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
 async function measure(
   client: QuorateClient,
   address: string,
-  before: NodeStatus,
-  all: readonly NodeStatus[],
+  initialStatus: NodeStatus,
+  allStatuses: readonly NodeStatus[],
 ): Promise<NodeTiming> {
   const node = client.inspect(address);
   const measured = await orNull(node.measure(MEASURE_MS));
   const clock = await readClock(node);
-  const status = (await orNull(client.status(address))) ?? before;
-  const trips = all.flatMap((peer) => roundTripBetween(status, peer.nodeId, peer) ?? []);
+  const status = (await orNull(client.status(address))) ?? initialStatus;
+  const roundTripsMs = allStatuses.flatMap(
+    (peer) => roundTripBetween(status, peer.nodeId, peer) ?? [],
+  );
   const events = await pastEvents(client, address);
   const nowMs = Date.now() + (clock?.aheadMs ?? 0);
   return {
     status,
     syncP50Ms: measured?.syncP50Ms ?? status.persistP50Ms,
     syncMaxMs: measured?.syncMaxMs ?? status.persistP99Ms,
-    roundTripMs: trips.length === 0 ? null : Math.max(...trips),
+    roundTripMs: roundTripsMs.length === 0 ? null : Math.max(...roundTripsMs),
     loopDelayMaxMs: measured?.loopDelayMaxMs ?? null,
     clock,
     elections: electionsIn(events, nowMs),
@@ -111,7 +110,7 @@ async function measure(
   };
 }
 
-function rowOf({
+function timingRow({
   status,
   syncP50Ms,
   syncMaxMs,
@@ -122,11 +121,11 @@ function rowOf({
   const times = [syncP50Ms, syncMaxMs, roundTripMs, loopDelayMaxMs].map((ms) =>
     ms === null ? "-" : formatDuration(ms),
   );
-  const ahead =
+  const clockOffset =
     clock === null
       ? "-"
       : (clock.aheadMs < 0 ? "-" : "+") + formatDuration(Math.abs(clock.aheadMs));
-  return [status.nodeId, ...times, ahead];
+  return [status.nodeId, ...times, clockOffset];
 }
 
 /**
@@ -171,7 +170,7 @@ async function doctor(context: CommandContext): Promise<number> {
   }));
   const checks = [...faults, ...checkTiming(nodes), ...checkSecurity(report)];
   printer.table(
-    { columns: HEADINGS.map((heading) => ({ heading })), rows: nodes.map(rowOf) },
+    { columns: HEADINGS.map((heading) => ({ heading })), rows: nodes.map(timingRow) },
     "readable",
   );
   for (const check of checks) {
@@ -188,7 +187,7 @@ async function doctor(context: CommandContext): Promise<number> {
       id: status.nodeId,
       ...figures,
       rememberedMs: eventSpanMs,
-      elections: elections.map((one) => ({ ...one })),
+      elections: elections.map((election) => ({ ...election })),
     })),
     checks: checks.map((check) => ({ ...check })),
   });

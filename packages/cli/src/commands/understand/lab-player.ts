@@ -20,12 +20,12 @@ import { CommandError } from "../../shell/errors.ts";
 import { dashDefaults } from "./dash-defaults.ts";
 import { runShortcutCommand } from "./dash.ts";
 
-const OWN_CLUSTER = "quorate up --slow";
-const EXIT_NOTICE_MS = 200;
+const SLOW_CLUSTER_COMMAND = "quorate up --slow";
+const NODE_EXIT_WAIT_MS = 200;
 
 /**
- * How playback ended. A number is an exit code, and an error is the failure at which the story
- * stopped.
+ * How playback ended: the story finished, the user left it, the program should exit with this code
+ * (a number), or the story failed with this error.
  */
 type PlaybackResult = "finished" | "left" | number | CommandError;
 
@@ -43,15 +43,17 @@ export async function playStory(
   story: Story,
   isStepped: boolean,
 ): Promise<number> {
-  const ending = await play(context, story, isStepped);
-  if (ending instanceof CommandError) throw ending;
-  if (typeof ending === "number" && ending !== 0) return ending;
+  const outcome = await play(context, story, isStepped);
+  if (outcome instanceof CommandError) throw outcome;
+  if (typeof outcome === "number" && outcome !== 0) return outcome;
   const { printer } = context;
   if (story === slowTour) {
     printer.line(
-      printer.hints.rewrite(`The tour's cluster is deleted. For one that stays: ${OWN_CLUSTER}`),
+      printer.hints.rewrite(
+        `The tour's cluster is deleted. For one that stays: ${SLOW_CLUSTER_COMMAND}`,
+      ),
     );
-  } else if (ending === "finished") {
+  } else if (outcome === "finished") {
     printer.line(printer.paint("good", `✓ ${story.name}: the outcome matches the paper`));
   }
   printer.line(printer.hints.rewrite("For the rest of Raft, take the course: quorate lab"));
@@ -70,9 +72,9 @@ export async function offerCourse(context: CommandContext): Promise<number> {
     const menu = new CourseMenu(COURSE, selected);
     const story = await runScreen(menu, menu.ended, dashDefaults(context));
     if (typeof story === "number") return story;
-    const ending = await play(context, story, false);
-    if (typeof ending === "number") return ending;
-    selected = stories.indexOf(story) + (ending === "finished" ? 1 : 0);
+    const outcome = await play(context, story, false);
+    if (typeof outcome === "number") return outcome;
+    selected = stories.indexOf(story) + (outcome === "finished" ? 1 : 0);
   }
 }
 
@@ -82,9 +84,9 @@ async function play(
   isStepped: boolean,
 ): Promise<PlaybackResult> {
   context.interrupts.leaveToCommand();
-  let ending = await playOnce(context, story, isStepped);
-  while (ending === "tour") ending = await playOnce(context, slowTour, isStepped);
-  return ending;
+  let outcome = await playOnce(context, story, isStepped);
+  while (outcome === "tour") outcome = await playOnce(context, slowTour, isStepped);
+  return outcome;
 }
 
 /**
@@ -99,43 +101,43 @@ async function playOnce(
   const options = dashDefaults(context);
   await using daemons = await Daemons.reserve();
   const quit = new AbortController();
-  const film = new FilmEditor(story.name, story.question);
-  const runner = new RecordingStoryRunner(daemons, film, quit.signal);
-  const player = new StoryPlayer(film, { isStepped, endsByItself: story === slowTour });
-  const recorded = runner.run(story).then(
+  const recording = new FilmEditor(story.name, story.question);
+  const runner = new RecordingStoryRunner(daemons, recording, quit.signal);
+  const player = new StoryPlayer(recording, { isStepped, endsByItself: story === slowTour });
+  const runFailure = runner.run(story).then(
     () => {
-      film.isComplete = true;
+      recording.isComplete = true;
       return null;
     },
     (error: unknown) => {
       if (quit.signal.aborted) return null;
       const failure = storyFailure(story, error);
-      film.fail(failure.why.join("; "));
+      recording.fail(failure.why.join("; "));
       return failure;
     },
   );
   const ended = Promise.race([player.ended, daemons.killedFromOutside.then(() => "left" as const)]);
   const frameMs = 1000 / options.fps;
-  const clock = setInterval(() => player.animate(frameMs), frameMs);
-  const ending = await runScreen(player, ended, options).finally(() => clearInterval(clock));
+  const frameTimer = setInterval(() => player.animate(frameMs), frameMs);
+  const outcome = await runScreen(player, ended, options).finally(() => clearInterval(frameTimer));
   quit.abort();
   await runner.close();
-  const failure = await recorded;
-  if (typeof ending === "number") return ending;
-  // If the user killed a node, a request to it may fail the story just before its exit is reported.
-  // So wait briefly for that report.
-  const killed = await Promise.race([daemons.killedFromOutside, sleep(EXIT_NOTICE_MS, null)]);
-  if (killed !== null) {
+  const failure = await runFailure;
+  if (typeof outcome === "number") return outcome;
+  // If the user killed a node, a request to it may fail the story before the process's exit event
+  // arrives. Wait briefly for that event, so that the kill is not reported as a failure.
+  const killedId = await Promise.race([daemons.killedFromOutside, sleep(NODE_EXIT_WAIT_MS, null)]);
+  if (killedId !== null) {
     await daemons.slowDown();
     return await openLiveDash(context, story, daemons, {
-      title: `You have killed ${killed}, so the cluster is yours`,
+      title: `You have killed ${killedId}, so the cluster is yours`,
       texts: [
-        `The script has stopped. The nodes were ahead of the picture, and have restarted as a slow cluster with their logs. Select ${killed} with ↑↓, and start it with r.`,
+        `The script has stopped. The nodes were ahead of the picture, and have restarted as a slow cluster with their logs. Select ${killedId} with ↑↓, and start it with r.`,
       ],
     });
   }
   if (failure !== null) return failure;
-  if (story !== slowTour || ending === "left") return ending;
+  if (story !== slowTour || outcome === "left") return outcome;
   return await openLiveDash(context, story, daemons, {
     title: options.hint("The cluster is yours. Three things to try, then the course: quorate lab"),
     texts: thingsToTry(daemons.ids, leadersIn(runner.nodes)),
@@ -160,22 +162,22 @@ async function openLiveDash(
 ): Promise<PlaybackResult | "tour"> {
   const defaults = dashDefaults(context);
   const endpoints = daemons.ids.map((id) => daemons.addressOf(id));
-  const ending = await runDash({
+  const outcome = await runDash({
     ...defaults,
     endpoints,
     caption,
     clusterName: name,
     localActions: createLabActions(daemons),
     readOnly: false,
-    // These two commands need the state folder of a cluster from `quorate up`, which this temporary
-    // cluster lacks.
+    // add-node and remove-node are refused: they need the state folder that `quorate up` creates,
+    // and this temporary cluster has none.
     runCommand: async (words) =>
       words[0] === "add-node" || words[0] === "remove-node"
         ? {
             severity: "warning",
-            text: defaults.hint(`this cluster keeps its nodes; try: ${OWN_CLUSTER}`),
+            text: defaults.hint(`this cluster keeps its nodes; try: ${SLOW_CLUSTER_COMMAND}`),
           }
         : await runShortcutCommand(context, { cluster: null, endpoints }, words),
   });
-  return ending === 0 ? "left" : ending;
+  return outcome === 0 ? "left" : outcome;
 }

@@ -43,13 +43,13 @@ function list({ printer }: CommandContext): void {
 }
 
 function storyNamed(name: string): Story {
-  const story = STORIES.find((one) => one.name === name);
+  const story = STORIES.find((candidate) => candidate.name === name);
   if (story !== undefined) return story;
-  const similar = STORIES.filter((one) =>
-    one.name.startsWith(name.toLowerCase().slice(0, 5)),
+  const similar = STORIES.filter((candidate) =>
+    candidate.name.startsWith(name.toLowerCase().slice(0, 5)),
   ).slice(0, 2);
   throw new CommandError("notFound", `there is no story "${name}"`, {
-    try: [...similar.map((one) => `quorate lab run ${one.name}`), "quorate lab list"],
+    try: [...similar.map((candidate) => `quorate lab run ${candidate.name}`), "quorate lab list"],
   });
 }
 
@@ -120,8 +120,12 @@ async function run(
   flags: RunFlags,
 ): Promise<number | void> {
   const stories = flags.all ? STORIES : names.map(storyNamed);
-  const [first, ...more] = stories;
-  if (first === undefined || (flags.all && names.length > 0) || (flags.dash && more.length > 0)) {
+  const [first, ...otherStories] = stories;
+  if (
+    first === undefined ||
+    (flags.all && names.length > 0) ||
+    (flags.dash && otherStories.length > 0)
+  ) {
     throw new CommandError(
       "usage",
       flags.dash ? "--dash takes exactly one story" : "lab run takes either story names or --all",
@@ -130,7 +134,7 @@ async function run(
       },
     );
   }
-  if (more.length === 0) {
+  if (otherStories.length === 0) {
     const player = await loadPlayer(context);
     if (player !== null && (flags.dash || player.fitsScreen())) {
       return await player.playStory(context, first, flags.step);
@@ -190,7 +194,8 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
     .helpCommand(false)
     .allowExcessArguments();
   lab.action(() => {
-    // With an action, commander no longer reports a misspelt subcommand. Its types omit this method.
+    // Commander does not report a misspelt subcommand if the parent command has its own action, so
+    // report it here. The cast is needed because commander's types omit `unknownCommand`.
     if (lab.args.length > 0) (lab as typeof lab & { unknownCommand(): never }).unknownCommand();
     return runAction(async (context) => {
       const player = await loadPlayer(context);
@@ -213,7 +218,10 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
     );
 }
 
-/** When a story continues: immediately, after a reading delay or Enter, or only after Enter. */
+/**
+ * When a story moves to its next scene. `fast`: immediately. `reading`: after a delay, or on Enter.
+ * `step`: only on Enter.
+ */
 type Pace = "fast" | "reading" | "step";
 
 const COLUMNS = 79;
@@ -269,8 +277,12 @@ class TerminalNarrator implements NarrationSink {
     this.#pendingEnter ??= this.#lines.next().then(() => (this.#pendingEnter = null));
     const cleanup = new AbortController();
     const { signal } = cleanup;
-    const timed = isTimed ? [sleep(READING_MS, null, { signal })] : [];
-    await Promise.race([this.#pendingEnter, once(this.#signal, "abort", { signal }), ...timed]);
+    const readingDelay = isTimed ? [sleep(READING_MS, null, { signal })] : [];
+    await Promise.race([
+      this.#pendingEnter,
+      once(this.#signal, "abort", { signal }),
+      ...readingDelay,
+    ]);
     cleanup.abort();
     this.#signal.throwIfAborted();
   }

@@ -33,8 +33,11 @@ interface RecordFlags {
 const TRACE_ONLY_DURATION_MS = 1000;
 
 interface ReplayResult {
+  /** How many recorded inputs were replayed through the Raft core. */
   readonly inputs: number;
+  /** The invariant violation that the replay found, or null. */
   readonly broken: string | null;
+  /** How the replayed outputs differ from the recorded ones, or null if they match. */
   readonly differs: string | null;
 }
 
@@ -106,13 +109,17 @@ function checkFlags({ file, from, asTest, for: forMs }: RecordFlags): void {
   }
 }
 
-async function record(context: CommandContext, flags: RecordFlags, scratch: string): Promise<void> {
+async function record(
+  context: CommandContext,
+  flags: RecordFlags,
+  scratchPath: string,
+): Promise<void> {
   checkFlags(flags);
   const { file, from, asTest, force } = flags;
   const testPath = asTest === true ? "incident.test.mjs" : asTest;
   const testFiles = testPath === undefined ? [] : [testPath, tracePathOf(testPath)];
   checkOutputs(file === undefined ? testFiles : [file, ...testFiles], force, from);
-  const path = from ?? file ?? scratch;
+  const path = from ?? file ?? scratchPath;
   const recording = from === undefined ? await recordLive(context, path, flags) : null;
   const test = testPath === undefined ? null : await exportTest(context, path, testPath);
   context.printer.document("RecordResult", { recording, test });
@@ -131,7 +138,7 @@ export function addRecordCommand({ program, runAction }: CommandLine): void {
     .addHelpText("after", EXAMPLES)
     .action((flags: RecordFlags) =>
       runAction((context) =>
-        withScratchFile(context, (scratch) => record(context, flags, scratch)),
+        withScratchFile(context, (scratchPath) => record(context, flags, scratchPath)),
       ),
     );
 }

@@ -28,14 +28,14 @@ export async function recordTo(
   const beganMs = performance.now();
   const timeout = new AbortController();
   const timer = durationMs === null ? undefined : setTimeout(() => timeout.abort(), durationMs);
-  const end = AbortSignal.any([context.interrupts.claim(), timeout.signal]);
+  const stopSignal = AbortSignal.any([context.interrupts.claim(), timeout.signal]);
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(
     () =>
       `recording: ${formatDuration(performance.now() - beganMs)}, ${recorder.events} events, ${formatBytes(recorder.bytes, "decimal")}; Ctrl-C to stop`,
   );
   try {
-    await recorder.run(target.cluster?.name ?? target.endpoints.join(","), end);
+    await recorder.run(target.cluster?.name ?? target.endpoints.join(","), stopSignal);
   } finally {
     clearTimeout(timer);
     progress.end();
@@ -75,23 +75,23 @@ export function checkOutputs(
   force: boolean,
   input: string | undefined,
 ): void {
-  const all = [...paths, ...(input === undefined ? [] : [input])].map((path) =>
+  const resolvedPaths = [...paths, ...(input === undefined ? [] : [input])].map((path) =>
     resolve(withHome(path)),
   );
-  if (new Set(all).size < all.length) {
+  if (new Set(resolvedPaths).size < resolvedPaths.length) {
     throw new CommandError("usage", "the same file is named twice");
   }
   for (const path of paths) {
     withFileErrors(path, "written", () => accessSync(toFsPath(dirname(path)), constants.W_OK));
   }
-  const taken = paths.find(
+  const existingPath = paths.find(
     (path) =>
       withFileErrors(path, "written", () =>
         statSync(toFsPath(path), { throwIfNoEntry: false }),
       )?.isFile() === true,
   );
-  if (taken === undefined || force) return;
-  throw new CommandError("localConflict", `${taken} already exists`, {
+  if (existingPath === undefined || force) return;
+  throw new CommandError("localConflict", `${existingPath} already exists`, {
     try: ["choose another name", "--force overwrites it"],
   });
 }

@@ -46,9 +46,10 @@ async function report(
   context: CommandContext,
   file: string,
   flags: ReportFlags,
-  scratch: string,
+  scratchPath: string,
 ): Promise<void> {
-  // Protects a recording that is passed here by mistake from being overwritten.
+  // Require the .html extension, so that a recording passed by mistake as the output file is not
+  // overwritten.
   if (!/\.html?$/iu.test(file)) {
     throw new CommandError(
       "usage",
@@ -59,14 +60,17 @@ async function report(
     );
   }
   checkOutputs([file], true, flags.from);
-  const path = flags.from ?? scratch;
+  const path = flags.from ?? scratchPath;
   if (flags.from === undefined) await recordTo(context, path, flags.for);
   context.printer.progress("reading the recording");
   const recorded = new RecordedEpisodes();
   const recording = readRecording(await openInput(context, path), path, recorded);
   const run = await summarize(recording, flags.at ?? []);
-  const write = await recorded.find("write", Infinity);
-  const episodes = [...recorded.elections, ...(typeof write === "string" ? [] : [write])];
+  const writeEpisode = await recorded.find("write", Infinity);
+  const episodes = [
+    ...recorded.elections,
+    ...(typeof writeEpisode === "string" ? [] : [writeEpisode]),
+  ];
   withFileErrors(file, "written", () =>
     writePrivateFile(toFsPath(file), reportPage(run, episodes)),
   );
@@ -95,15 +99,15 @@ export function addReportCommand({ program, runAction }: CommandLine): void {
     .option(
       "--at <duration>",
       "draw the logs at this offset in the recording; may be repeated",
-      (text: string, before: readonly number[] | undefined) => [
-        ...(before ?? []),
+      (text: string, earlierOffsets: readonly number[] | undefined) => [
+        ...(earlierOffsets ?? []),
         durationArgument(text),
       ],
     )
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ReportFlags) =>
       runAction((context) =>
-        withScratchFile(context, (scratch) => report(context, file, flags, scratch)),
+        withScratchFile(context, (scratchPath) => report(context, file, flags, scratchPath)),
       ),
     );
 }

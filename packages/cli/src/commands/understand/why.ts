@@ -31,10 +31,10 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const { target, report } = await observeTarget(context);
   await requireMonitor(target, "why");
   await using client = await createNodeClient({ context, target, report });
-  const answering = report.nodes.filter(
+  const directlyReachable = report.nodes.filter(
     (node) => statusOf(node) !== null && relayEndpoint(node) === null,
   );
-  const events = answering.map(
+  const events = directlyReachable.map(
     async ({ id, address }) => [id, await pastEvents(client, address)] as const,
   );
   return {
@@ -44,24 +44,27 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   };
 }
 
-function print({ printer }: CommandContext, { isSo, verdict, causes, facts }: Answer): void {
+function print(
+  { printer }: CommandContext,
+  { isSo: hasProblem, verdict, causes, facts }: Answer,
+): void {
   const { paint, hints } = printer;
-  const sign = isSo
+  const sign = hasProblem
     ? paint("bad", "✗")
     : causes.length > 0
       ? paint("warning", "!")
       : paint("good", "✓");
   printer.line(`${sign} ${hints.rewrite(verdict)}`);
-  for (const [at, { text, remedy }] of causes.entries()) {
-    printer.line(`${at + 1}. ${text}.\n   do: ${paint("strong", hints.rewrite(remedy))}`);
+  for (const [index, { text, remedy }] of causes.entries()) {
+    printer.line(`${index + 1}. ${text}.\n   do: ${paint("strong", hints.rewrite(remedy))}`);
   }
   if (facts.length > 0) printer.line(paint("dim", ["The nodes report:", ...facts].join("\n  ")));
-  const listed = causes.map(({ code, text, remedy }) => ({
+  const causeFields = causes.map(({ code, text, remedy }) => ({
     code,
     text,
     try: hints.rewrite(remedy),
   }));
-  printer.document("WhyResult", { isSo, verdict, causes: listed, facts });
+  printer.document("WhyResult", { isSo: hasProblem, verdict, causes: causeFields, facts });
 }
 
 export function addWhyCommand({ program, runAction }: CommandLine): void {

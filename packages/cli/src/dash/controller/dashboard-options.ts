@@ -22,6 +22,7 @@ export interface DashboardOptions extends TaskOptions {
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly hint: (text: string) => string;
   readonly readOnly: boolean;
+  /** Whether keyboard input is available. */
   readonly hasKeys: boolean;
   readonly nowMs: () => number;
   /** Called when the user quits or starts the tour. */

@@ -32,7 +32,10 @@ import { controlPlayback, Player } from "../slow-motion/player.ts";
 import { TaskRunner } from "../controls/task-runner.ts";
 import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
 
-/** Maximum length of key=value at the prompt. For more, `quorate put` reads from a file. */
+/**
+ * Maximum length of the key=value text at the prompt. Longer values need `quorate put`, which can
+ * read them from a file.
+ */
 const DRAFT_MAX_LENGTH = 4_096;
 
 /** The number of past cluster states kept for rewinding: about a quarter of an hour under load. */
@@ -101,8 +104,8 @@ export class Dashboard {
   setLookups(lookups: Lookups): void {
     this.#lookups = lookups;
     const keys = this.#ui.page === "keys" ? (lookups.keys ?? []) : [];
-    const marked = keys[rowOfKey(keys, this.#ui.selectedKey)];
-    if (marked !== undefined) this.#ui = { ...this.#ui, selectedKey: marked.bytes };
+    const selectedRecord = keys[rowOfKey(keys, this.#ui.selectedKey)];
+    if (selectedRecord !== undefined) this.#ui = { ...this.#ui, selectedKey: selectedRecord.bytes };
     this.#notifyListeners();
   }
 
@@ -125,15 +128,17 @@ export class Dashboard {
     this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
   }
 
-  /** A click selects a node, and a second one opens it. */
-  point(at: MouseTarget): void {
+  /** Handles the mouse. A click on a node selects it, and a second click opens it. */
+  point(target: MouseTarget): void {
     const { view, selected, ui } = this.model();
-    if ("key" in at) this.#pressKey(at.key);
-    else if (at.nodeId === selected?.id && ui.mode === "browse") this.#pressKey("enter");
-    else if (view.rows.some(({ id }) => id === at.nodeId)) this.#setUi({ selectedId: at.nodeId });
+    if ("key" in target) this.#pressKey(target.key);
+    else if (target.nodeId === selected?.id && ui.mode === "browse") this.#pressKey("enter");
+    else if (view.rows.some(({ id }) => id === target.nodeId)) {
+      this.#setUi({ selectedId: target.nodeId });
+    }
   }
 
-  /** What to draw: the current state, or the frozen moment. */
+  /** What to draw: the live state or, while the screen is frozen, the past state that it shows. */
   model(): ScreenModel {
     const { cluster, atMs } = this.#shownMoment();
     const view = selectView(cluster, atMs);
@@ -165,7 +170,7 @@ export class Dashboard {
     for (const character of input) {
       const isTyping = this.#ui.mode === "write" || this.#ui.mode === "filter";
       if (isTyping && character !== "\r" && character !== "\n") {
-        this.#type(character);
+        this.#appendToDraft(character);
       } else {
         this.#pressKey(character === "\r" ? "enter" : characterKeyName(character));
       }
@@ -173,8 +178,8 @@ export class Dashboard {
   }
 
   /**
-   * Pasted text must not act as key presses: the "d" and "y" of "body" would remove a node. An open
-   * prompt receives its first line.
+   * Sends the first line of pasted text to the open prompt, if there is one. Pasted text must never
+   * act as shortcuts: in "body", "d" would ask to remove a node and "y" would confirm.
    */
   paste(text: string): void {
     const { mode } = this.#ui;
@@ -198,20 +203,20 @@ export class Dashboard {
     const binding = bindingOf(this.#ui.mode, name);
     if (binding === null) {
       // Any key other than "y" cancels, so that nothing is confirmed by accident.
-      if (this.#ui.mode === "confirm") this.#act("cancel", name);
+      if (this.#ui.mode === "confirm") this.#runAction("cancel", name);
       return;
     }
     const { action, changes } = binding;
-    // A running load can be stopped even while the screen is frozen.
-    const isStop = action === "demoLoad" && this.#ui.isLoadRunning;
-    const why = changes && !isStop ? checkChangesAllowed(this.#permissions()) : null;
-    if (why !== null) this.#applyPlan({ kind: "refuse", why });
+    // The demo load can be stopped even while the screen is frozen.
+    const stopsDemoLoad = action === "demoLoad" && this.#ui.isLoadRunning;
+    const refusal = changes && !stopsDemoLoad ? checkChangesAllowed(this.#permissions()) : null;
+    if (refusal !== null) this.#applyPlan({ kind: "refuse", why: refusal });
     else if (isFaultAction(action)) this.#startFault(action);
-    else if (isPlaybackAction(action)) this.#control(action, name);
-    else this.#act(action, name);
+    else if (isPlaybackAction(action)) this.#controlPlayback(action, name);
+    else this.#runAction(action, name);
   }
 
-  #act(action: Exclude<KeyAction, FaultAction | PlaybackAction>, key: string): void {
+  #runAction(action: Exclude<KeyAction, FaultAction | PlaybackAction>, key: string): void {
     const model = this.model();
     switch (action) {
       case "write":
@@ -253,7 +258,7 @@ export class Dashboard {
     this.player.onViewChange(action, model.ui, this.#shownMoment().atMs);
   }
 
-  #control(action: PlaybackAction, key: string): void {
+  #controlPlayback(action: PlaybackAction, key: string): void {
     const { playback } = this.#ui;
     this.player.cancel();
     if (playback !== null) this.#setUi(controlPlayback(action, key, playback));
@@ -286,7 +291,7 @@ export class Dashboard {
     else if (task !== null) void this.tasks.runFault(task);
   }
 
-  #type(character: string): void {
+  #appendToDraft(character: string): void {
     if (this.#ui.draft.length < DRAFT_MAX_LENGTH) {
       this.#setUi({ draft: this.#ui.draft + character });
     }

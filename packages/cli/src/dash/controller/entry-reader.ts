@@ -1,6 +1,6 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { leaderStatus } from "../../cluster/health/node-health.ts";
-import { unknownEntries } from "../../dash-state/recent-entries.ts";
+import { countUncachedEntries } from "../../dash-state/recent-entries.ts";
 import { entriesPerCell } from "../log-grid/logs.ts";
 import type { Dashboard } from "./dashboard.ts";
 
@@ -23,7 +23,10 @@ export class EntryReader {
     this.#nowMs = nowMs;
   }
 
-  /** Fetches unknown entries, if there are any. Call after every change of the dashboard's state. */
+  /**
+   * Fetches the entries that the dashboard has not cached yet, if any. Call after every change of
+   * the dashboard's state.
+   */
   observe(): void {
     const { report, entries } = this.#dashboard.cluster;
     const status = leaderStatus(report);
@@ -32,7 +35,7 @@ export class EntryReader {
     if (report.leader === null || status === null || status.security?.isAuthEnabled === true) {
       return;
     }
-    const count = unknownEntries(entries, status);
+    const count = countUncachedEntries(entries, status);
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
     // Under heavy load individual entries are not drawn, so do not fetch them.
     if (entriesPerCell(this.#dashboard.model().view.scale, 1) > 1) this.#pause(RETRY_MS);

@@ -1,4 +1,7 @@
-/* Keeps the UI state from pointing at something that is gone. Pure. */
+/*
+ * Pure functions that reset the UI state when the node, key or cluster that it refers to no longer
+ * exists.
+ */
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import type { UiState } from "../controls/ui-state.ts";
 

@@ -1,4 +1,4 @@
-/* Handles the keys that change only the view. Pure. */
+/* Pure handlers for the keyboard shortcuts that change only the view, not the cluster. */
 import { SIDES } from "../controls/cluster-actions.ts";
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
@@ -11,14 +11,14 @@ import type { ScreenModel } from "../screens/model.ts";
 import { stepBy } from "../controls/playback.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
 
-type Change = Partial<UiState>;
+type UiChange = Partial<UiState>;
 
 /** A key press and its context. */
 export interface Press {
   readonly key: string;
   readonly model: ScreenModel;
   readonly past: RewindBuffer;
-  /** The moment that is shown. */
+  /** The cluster state that is on the screen, with its time. */
   readonly shown: ClusterMoment;
 }
 
@@ -35,7 +35,7 @@ const STEPS: Readonly<Record<string, number>> = {
   home: -Infinity,
 };
 
-export function navigate(action: ViewAction, press: Press): Change {
+export function navigate(action: ViewAction, press: Press): UiChange {
   const { key, model, past, shown } = press;
   const { ui } = model;
   const steps = STEPS[key] ?? 1;
@@ -89,7 +89,7 @@ export function navigate(action: ViewAction, press: Press): Change {
   }
 }
 
-function openHistory(model: ScreenModel): Change {
+function openHistory(model: ScreenModel): UiChange {
   const { ui, lookups } = model;
   const keys = whyNoContents(model) === null ? (lookups.keys ?? []) : [];
   const selectedKey = keys[rowOfKey(keys, ui.selectedKey)]?.bytes;
@@ -100,51 +100,51 @@ function openHistory(model: ScreenModel): Change {
  * Opens the selected node's page. On the sequence page, instead replays the election or write from
  * the selected step.
  */
-function inspect({ page, playback }: UiState): Change {
+function inspect({ page, playback }: UiState): UiChange {
   if (page === "history") return {};
   if (page !== "sequence" || playback === null) return { page: "node", anchor: null };
   const playing = { ...playback, elapsed: 0, motion: "playing" } as const;
   return { mode: "slow", page: "nodes", playback: playing, isPlaying: false, message: null };
 }
 
-function warn(text: string): Change {
+function warn(text: string): UiChange {
   return { message: { severity: "warning", text } };
 }
 
-function freezeAt(frozen: ClusterMoment | null): Change {
+function freezeAt(frozen: ClusterMoment | null): UiChange {
   return frozen === null
     ? warn("no leader change in that direction")
     : { frozen, isPlaying: false, anchor: null, message: null };
 }
 
-function freeze({ model: { ui, permissions }, shown }: Press): Change {
+function freeze({ model: { ui, permissions }, shown }: Press): UiChange {
   if (permissions.isReplay === true) return { isPlaying: !ui.isPlaying, message: null };
   return { frozen: ui.frozen === null ? shown : null, message: null };
 }
 
-function cancel({ mode }: UiState): Change {
-  const back = { mode: "browse", confirmation: null, draft: "" } as const;
-  if (mode === "help" || mode === "filter") return { ...back, anchor: null };
-  return { ...back, message: { severity: "info", text: "cancelled" } };
+function cancel({ mode }: UiState): UiChange {
+  const browseState = { mode: "browse", confirmation: null, draft: "" } as const;
+  if (mode === "help" || mode === "filter") return { ...browseState, anchor: null };
+  return { ...browseState, message: { severity: "info", text: "cancelled" } };
 }
 
-function clamp(value: number, least: number, most: number): number {
-  return Math.max(least, Math.min(value, most));
+function clamp(value: number, min: number, max: number): number {
+  return Math.max(min, Math.min(value, max));
 }
 
-function select({ view: { rows }, selected }: ScreenModel, steps: number): Change {
+function select({ view: { rows }, selected }: ScreenModel, steps: number): UiChange {
   const position = rows.findIndex((row) => row.id === selected?.id);
   return { selectedId: rows[clamp(position + steps, 0, rows.length - 1)]?.id ?? null };
 }
 
-function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
+function changeSide({ ui, selected }: ScreenModel, steps: number): UiChange {
   if (selected === null) return {};
   const side = clamp((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
   return { sides: new Map(ui.sides).set(selected.id, side), message: null };
 }
 
 /** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
-function move(model: ScreenModel, steps: number): Change {
+function move(model: ScreenModel, steps: number): UiChange {
   const { ui } = model;
   if (ui.mode === "help") return { anchor: clamp((ui.anchor ?? 0) + steps, 0, HELP_ROWS - 1) };
   if (ui.mode === "partition") return select(model, steps);
@@ -168,19 +168,19 @@ function move(model: ScreenModel, steps: number): Change {
   }
 }
 
-function moveInKeys({ ui, lookups }: ScreenModel, steps: number): Change {
+function moveInKeys({ ui, lookups }: ScreenModel, steps: number): UiChange {
   const keys = lookups.keys ?? [];
   const key = keys[clamp(rowOfKey(keys, ui.selectedKey) + steps, 0, keys.length - 1)];
   return key === undefined ? {} : { selectedKey: key.bytes };
 }
 
-function moveInHistory({ ui, lookups }: ScreenModel, steps: number): Change {
+function moveInHistory({ ui, lookups }: ScreenModel, steps: number): UiChange {
   const changes = lookups.history?.changes ?? [];
   const row = clamp(rowOfChange(changes, ui.anchor) + steps, 0, changes.length - 1);
   return { anchor: row === 0 ? null : (changes[row]?.revision ?? null) };
 }
 
-function moveInEvents({ ui, view }: ScreenModel, steps: number): Change {
+function moveInEvents({ ui, view }: ScreenModel, steps: number): UiChange {
   const lines = filterFeed(view.feed, ui.filter);
   const position = indexInFeed(lines, ui.anchor) + steps;
   return {

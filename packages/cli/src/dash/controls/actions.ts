@@ -63,30 +63,34 @@ export function planFault(
   switch (action) {
     case "kill":
     case "killLeader":
-      return ask({ kind: "kill", nodeId }, `kill ${nodeId} with SIGKILL`, row, view);
+      return askToConfirm({ kind: "kill", nodeId }, `kill ${nodeId} with SIGKILL`, row, view);
     case "startOrRestart":
       return state === "stopped"
         ? { kind: "run", task: { kind: "start", nodeId } }
-        : ask({ kind: "restart", nodeId }, `restart ${nodeId}`, row, view);
+        : askToConfirm({ kind: "restart", nodeId }, `restart ${nodeId}`, row, view);
     case "pauseOrResume":
       return state === "paused"
         ? { kind: "run", task: { kind: "resume", nodeId } }
-        : ask({ kind: "pause", nodeId }, `pause ${nodeId}`, row, view);
+        : askToConfirm({ kind: "pause", nodeId }, `pause ${nodeId}`, row, view);
   }
 }
 
-function ask(fault: Fault, what: string, row: NodeRow, view: ClusterView): Plan {
-  const leads = row.condition === "leader" ? ", the leader" : "";
-  return { kind: "ask", task: fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
+function askToConfirm(fault: Fault, actionText: string, row: NodeRow, view: ClusterView): Plan {
+  const leaderSuffix = row.condition === "leader" ? ", the leader" : "";
+  return {
+    kind: "ask",
+    task: fault,
+    question: `${actionText}${leaderSuffix}? ${effectOfLosing(row, view)}`,
+  };
 }
 
 /** The cluster's fault tolerance without `row`: "leaves 2/3 up: tolerates no failure". */
 export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
   const { up, size, lossesSafe } = withoutNode(report, row.id);
-  const leaves = `leaves ${up}/${size} up`;
-  if (lossesSafe < 0) return `${leaves}: no quorum, writes stop`;
-  if (lossesSafe === 0) return `${leaves}: tolerates no failure`;
-  return `${leaves}: ${lossesSafe} more ${lossesSafe === 1 ? "loss is" : "losses are"} safe`;
+  const remainingText = `leaves ${up}/${size} up`;
+  if (lossesSafe < 0) return `${remainingText}: no quorum, writes stop`;
+  if (lossesSafe === 0) return `${remainingText}: tolerates no failure`;
+  return `${remainingText}: ${lossesSafe} more ${lossesSafe === 1 ? "loss is" : "losses are"} safe`;
 }
 
 /** Executes `fault` and describes the result. Never rejects. */
@@ -106,20 +110,23 @@ function describe(fault: Fault, result: LocalActionResult): StatusMessage {
     return { severity: "bad", text: `could not ${kind} ${nodeId}: ${result.why}${remedy}` };
   }
   const pid = result.pid === null ? "" : `pid ${result.pid}`;
-  const facts = (more: string) => [pid, more].filter((fact) => fact !== "").join(", ");
+  const formatDetails = (signalName: string) =>
+    [pid, signalName].filter((fact) => fact !== "").join(", ");
   switch (kind) {
     case "kill":
       return successMessage(
-        `killed ${nodeId} (${facts("SIGKILL")}); r on ${nodeId} starts it again`,
+        `killed ${nodeId} (${formatDetails("SIGKILL")}); r on ${nodeId} starts it again`,
       );
     case "start":
-      return successMessage(`started ${nodeId} (${facts("")})`);
+      return successMessage(`started ${nodeId} (${formatDetails("")})`);
     case "restart":
-      return successMessage(`restarted ${nodeId} (${facts("")})`);
+      return successMessage(`restarted ${nodeId} (${formatDetails("")})`);
     case "pause":
-      return successMessage(`paused ${nodeId} (${facts("SIGSTOP")}); p on ${nodeId} resumes it`);
+      return successMessage(
+        `paused ${nodeId} (${formatDetails("SIGSTOP")}); p on ${nodeId} resumes it`,
+      );
     case "resume":
-      return successMessage(`resumed ${nodeId} (${facts("SIGCONT")})`);
+      return successMessage(`resumed ${nodeId} (${formatDetails("SIGCONT")})`);
   }
 }
 
@@ -129,7 +136,7 @@ function successMessage(text: string): StatusMessage {
 
 /** Splits `key=value` at the first "=". */
 export function parseAssignment(draft: string): { key: string; value: string } | null {
-  const at = draft.indexOf("=");
-  const key = draft.slice(0, at).trim();
-  return at <= 0 || key === "" ? null : { key, value: draft.slice(at + 1) };
+  const equalsIndex = draft.indexOf("=");
+  const key = draft.slice(0, equalsIndex).trim();
+  return equalsIndex <= 0 || key === "" ? null : { key, value: draft.slice(equalsIndex + 1) };
 }

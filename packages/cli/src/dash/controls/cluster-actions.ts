@@ -29,11 +29,11 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
   if (selected === null) return refuse("no node is known");
   switch (action) {
     case "heal":
-      return ask(["heal"], "heal? clears all partitions, link and disk faults, and gates");
+      return askToConfirm(["heal"], "heal? clears all partitions, link and disk faults, and gates");
     case "applyPartition": {
       const groups = partitionGroups(context).map((group) => group.join(","));
       if (groups.length < 2) return refuse("all nodes are on one side; → moves the selected node");
-      // No confirmation: the editor has already shown the effect.
+      // Do not ask for confirmation, because the partition editor has already shown the effect.
       return { kind: "run", task: { kind: "command", words: ["partition", "--", ...groups] } };
     }
     case "moveLeader":
@@ -57,7 +57,8 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
  * nodes within one message delay and cause a split vote.
  */
 function planTimeOut({ id, address, status, local }: NodeRow): Plan {
-  // A node that has just been started may reply before its status arrives.
+  // A stale status is enough here: a node that has just been restarted may accept the request
+  // before its new status arrives.
   if (status === null || (local !== null && local.state !== "running")) {
     return refuse(`${id} is not running, so it cannot time out`);
   }
@@ -69,13 +70,13 @@ function planMove({ id, condition, lag }: NodeRow): Plan {
   if (condition !== "follower") {
     return refuse(`${id} is not a follower, so it cannot become the leader`);
   }
-  return ask(
+  return askToConfirm(
     ["move-leader", "--", id],
     `make ${id} the leader? ${lag === 0 ? "its log is up to date" : `it is ${lag ?? "some"} entries behind`}`,
   );
 }
 
-function ask(words: readonly string[], question: string): Plan {
+function askToConfirm(words: readonly string[], question: string): Plan {
   return { kind: "ask", task: { kind: "command", words }, question };
 }
 
@@ -93,20 +94,20 @@ function planMembers(
   }
   const [voters = []] = votingGroups(report.members);
   const working = workingIds(report);
-  const effectOf = (after: readonly NodeId[], available: readonly NodeId[]): string => {
-    const safe = safeLosses([after], available, report.cuts);
-    const up = after.filter((one) => available.includes(one)).length;
-    return `then ${up}/${after.length} up, ${safe < 0 ? "no quorum" : `${safe} may fail`}`;
+  const effectOf = (newVoters: readonly NodeId[], available: readonly NodeId[]): string => {
+    const toleratedFailures = safeLosses([newVoters], available, report.cuts);
+    const up = newVoters.filter((voterId) => available.includes(voterId)).length;
+    return `then ${up}/${newVoters.length} up, ${toleratedFailures < 0 ? "no quorum" : `${toleratedFailures} may fail`}`;
   };
   if (action === "removeNode") {
-    const left = voters.filter((one) => one !== id);
-    return ask(
+    const remainingVoters = voters.filter((voterId) => voterId !== id);
+    return askToConfirm(
       [...(hasLocalActions ? ["remove-node"] : ["member", "remove"]), "--", id],
-      `remove ${id} permanently? ${effectOf(left, working)}`,
+      `remove ${id} permanently? ${effectOf(remainingVoters, working)}`,
     );
   }
   if (!hasLocalActions) return refuse("start the node on its host, then: quorate member add");
-  return ask(
+  return askToConfirm(
     ["add-node"],
     `add a node? ${effectOf([...voters, NEW_NODE_ID], [...working, NEW_NODE_ID])}`,
   );

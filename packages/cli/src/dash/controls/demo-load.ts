@@ -1,13 +1,13 @@
 import { type Lease, type QuorateClient, RequestError } from "@quorate/client/lib";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
-/** Keys are `PREFIX/LEASE-ID/NUMBER`. The id is random, so no existing key is overwritten. */
+/** Keys are `PREFIX/LEASE-ID/NUMBER`. The lease id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";
 
 /** Writes per second, and as many reads. Low enough for the log to be drawn entry by entry. */
 export const LOAD_RATE = 15;
 
-const KEYS = 16;
+const KEY_COUNT = 16;
 
 /** Bounds the requests that wait while there is no leader. */
 const IN_FLIGHT_MAX = 4;
@@ -19,7 +19,7 @@ const LEASE_TTL_MS = 10_000;
  * The request timeout, which is longer than a failover. It also bounds how long quitting waits for
  * the lease to be revoked.
  */
-const limits = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_000) });
+const requestOptions = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_000) });
 
 /** One period of load, from its start to its stop. */
 class LoadRun {
@@ -40,7 +40,7 @@ class LoadRun {
     clearInterval(this.#timer);
     this.#stopped.abort();
     await this.#granting;
-    await this.#lease?.revoke(limits()).catch(ignoreFailure);
+    await this.#lease?.revoke(requestOptions()).catch(ignoreFailure);
   }
 
   async #send(): Promise<void> {
@@ -52,8 +52,8 @@ class LoadRun {
     if (this.#inFlight >= IN_FLIGHT_MAX) return;
     this.#inFlight += 1;
     this.#sent += 1;
-    const key = `${LOAD_PREFIX}${lease.id}/${String(this.#sent % KEYS).padStart(2, "0")}`;
-    const options = { ...limits(), signal: this.#stopped.signal };
+    const key = `${LOAD_PREFIX}${lease.id}/${String(this.#sent % KEY_COUNT).padStart(2, "0")}`;
+    const options = { ...requestOptions(), signal: this.#stopped.signal };
     await this.#client
       .put(key, String(this.#sent), { ...options, lease })
       .then(() => this.#client.get(key, options))
@@ -67,8 +67,9 @@ class LoadRun {
    */
   async #grant(): Promise<void> {
     this.#lease =
-      (await this.#client.grantLease(scaleIfSlow(LEASE_TTL_MS), limits()).catch(ignoreFailure)) ??
-      null;
+      (await this.#client
+        .grantLease(scaleIfSlow(LEASE_TTL_MS), requestOptions())
+        .catch(ignoreFailure)) ?? null;
     this.#granting = null;
   }
 }
@@ -92,8 +93,8 @@ export class DemoLoad {
     this.#client = client;
   }
 
-  setRunning(isWanted: boolean): void {
-    if (isWanted && !this.#isClosed) this.#run ??= new LoadRun(this.#client());
+  setRunning(shouldRun: boolean): void {
+    if (shouldRun && !this.#isClosed) this.#run ??= new LoadRun(this.#client());
     else if (this.#run !== null) {
       this.#stopping = Promise.all([this.#stopping, this.#run.stop()]).then(() => undefined);
       this.#run = null;

@@ -70,7 +70,10 @@ export interface Binding {
   /** Names as {@link specialKeyName} returns them. The footer shows the first. */
   readonly keys: readonly string[];
   readonly action: KeyAction;
-  /** Footer label. "": shares the label of the next binding. Null: listed only on the help page. */
+  /**
+   * The label in the footer. An empty string shares the next binding's label, and null keeps the
+   * binding out of the footer.
+   */
   readonly footer: string | null;
   /** Description on the help page. */
   readonly help: string;
@@ -82,8 +85,8 @@ function viewBinding(keys: string, action: KeyAction, footer: string | null, hel
   return { keys: keys.split(" "), action, footer, help, changes: false };
 }
 
-function changeBinding(...given: Parameters<typeof viewBinding>): Binding {
-  return { ...viewBinding(...given), changes: true };
+function changeBinding(...args: Parameters<typeof viewBinding>): Binding {
+  return { ...viewBinding(...args), changes: true };
 }
 
 /** All key bindings, by mode. The footer has room for the first few. */

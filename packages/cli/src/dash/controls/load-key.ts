@@ -5,7 +5,7 @@ import type { UiState } from "./ui-state.ts";
 import type { KeyContext } from "./cluster-actions.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
-/** Why the key is disabled, or null. A running load can always be stopped. */
+/** Why the demo load cannot be toggled now, or null if it can. A running load can always be stopped. */
 export function checkLoadAllowed({ ui, view, permissions }: KeyContext): string | null {
   if (ui.isLoadRunning) return null;
   const reason = checkChangesAllowed(permissions);

@@ -32,7 +32,8 @@ interface ShownHistory {
 }
 
 /**
- * Data that the streams do not carry. It is requested from the selected node while a page shows it.
+ * Log entries, keys and key history, which the nodes' status streams do not include. They are
+ * requested from the selected node while a page shows them.
  */
 export interface Lookups {
   readonly nodeId: NodeId | null;
@@ -50,7 +51,7 @@ const ROWS = 56;
 export const KEYS_MAX = 1000;
 const HISTORY_TIMEOUT_MS = 1_000;
 const SHOWN_MAX_BYTES = 200;
-/** Limit on the values that one lookup fetches. The next lookup fetches the rest. */
+/** The most bytes of values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
 /** The row of `key` or, if it is gone, of the key after it. */
@@ -80,10 +81,10 @@ export class LookupClient {
   }
 
   clientFor({ address, status }: NodeRow): QuorateClient {
-    const process = [address, status?.bootId].join();
-    if (this.#current?.process !== process) {
+    const processKey = [address, status?.bootId].join();
+    if (this.#current?.process !== processKey) {
       void this.#current?.client.close();
-      this.#current = { process, client: this.#connect() };
+      this.#current = { process: processKey, client: this.#connect() };
       if (this.#isClosed) void this.close();
     }
     return this.#current.client;
@@ -100,7 +101,7 @@ export async function lookUp(
   client: QuorateClient,
   ui: UiState,
   { id, address, status }: NodeRow,
-  before: Lookups,
+  previous: Lookups,
 ): Promise<Lookups> {
   const base = { ...NO_LOOKUPS, nodeId: id };
   try {
@@ -108,7 +109,7 @@ export async function lookUp(
       return { ...base, history: await lookUpHistory(client, ui.selectedKey, ui.anchor) };
     }
     return ui.page === "keys"
-      ? { ...base, keys: await lookUpKeys(client, ui, address, before.keys ?? []) }
+      ? { ...base, keys: await lookUpKeys(client, ui, address, previous.keys ?? []) }
       : {
           ...base,
           entries: await client.inspect(address).log(ROWS, ui.anchor ?? status?.lastLogIndex),
@@ -149,9 +150,9 @@ async function lookUpKeys(
   client: QuorateClient,
   ui: UiState,
   endpoint: string,
-  before: readonly ShownKey[],
+  previous: readonly ShownKey[],
 ): Promise<ShownKey[]> {
-  const limit = Math.min(KEYS_MAX, rowOfKey(before, ui.selectedKey) + 1 + ROWS);
+  const limit = Math.min(KEYS_MAX, rowOfKey(previous, ui.selectedKey) + 1 + ROWS);
   let listed = await listKeys(client, ui, endpoint, limit);
   if (listed.length > limit && limit < KEYS_MAX) {
     listed = await listKeys(client, ui, endpoint, KEYS_MAX);
@@ -161,10 +162,11 @@ async function lookUpKeys(
   let fetchedBytes = 0;
   for (const record of listed.slice(0, row + ROWS)) {
     const { bytes, modRevision } = record;
-    const isSame = (old: ShownKey): boolean =>
+    const isSameKeyAndRevision = (old: ShownKey): boolean =>
       old.modRevision === modRevision && Buffer.compare(old.bytes, bytes) === 0;
-    let value = before.find(isSame)?.value ?? null;
-    // Fetch values up to one screen above the selected key, which may be shown in any row.
+    let value = previous.find(isSameKeyAndRevision)?.value ?? null;
+    // Fetch values from one screen above the selected key onwards, because the selected key may be
+    // at the bottom of the screen.
     if (value === null && keys.length >= row - ROWS && fetchedBytes < FETCHED_MAX_BYTES) {
       const { found } = await client.get(bytes, { consistency: "stale", endpoint });
       if (found === null) continue;

@@ -17,19 +17,22 @@ export function mouseTargets(input: string, lines: readonly string[]): MouseTarg
     const key = WHEEL[button];
     if (key !== undefined) return { key };
     return button === "0"
-      ? clickTargets(lines.map(byCell), Number(column) - 1, Number(row) - 1)
+      ? clickTargets(lines.map(toOneCharPerCell), Number(column) - 1, Number(row) - 1)
       : [];
   });
 }
 
-/** A line with one code unit per cell, so that a column is an index. */
-function byCell(line: string): string {
+/**
+ * Rewrites a line so that each terminal cell is exactly one UTF-16 code unit. A column number is
+ * then a string index.
+ */
+function toOneCharPerCell(line: string): string {
   return cellsOf(stripVTControlCharacters(line))
     .map((cell) => (cell.length === 1 ? cell : "?"))
     .join("");
 }
 
-/** Includes the ASCII forms of the labels. */
+/** Maps the key labels in the footer, in both Unicode and ASCII forms, to key names. */
 const KEYS_BY_LABEL: Readonly<Record<string, string>> = {
   Enter: "enter",
   Esc: "escape",
@@ -60,7 +63,10 @@ function clickTargets(lines: readonly string[], column: number, row: number): Mo
   return [{ key: KEYS_BY_LABEL[label] ?? label }];
 }
 
-/** A table's row starts at its panel's left edge, with the selection marker and the node's name. */
+/**
+ * Finds the node whose table row was clicked. A row starts at its panel's left edge, with the
+ * selection marker and the node's name.
+ */
 function nodeOfRow(lines: readonly string[], column: number, row: number): string | undefined {
   const line = lines[row] ?? "";
   const start = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
@@ -75,7 +81,10 @@ const NODE_BOX = /[╭╔+#][ ▸>](\S+) [^╮╗+#]*[╮╗+#]/gu;
 const NODE_BOX_MAX_ROWS = 6;
 const NODE_CHIP = /[ ▸>][^\s▸>](\S+) T\d+/gu;
 
-/** The diagram draws a node as a box with its name in the top edge, or as a one-line chip. */
+/**
+ * Finds the node that was clicked in the diagram. A node is drawn as a box with its name in the top
+ * edge, or as a one-line label (a "chip").
+ */
 function nodeOfDiagram(lines: readonly string[], column: number, row: number): string | undefined {
   const line = lines[row] ?? "";
   const matchAtColumn = (text: string, pattern: RegExp) =>

@@ -1,17 +1,20 @@
 /*
- * The playback position in a slow-motion replay of an election or write (an episode), or in a
- * scripted lab scenario, and how it advances. Pure.
+ * Pure functions that track and advance a playback position. What is played is a slow-motion replay
+ * of an election or write (an "episode"), or a scripted lab scenario.
  */
 import type { Episode } from "../../playback/episode.ts";
 import { foldEpisode } from "../../playback/folded-steps.ts";
 import type { KeyAction } from "./keymap.ts";
 
-/** Duration of a step at normal speed: enough to follow its message and to skim its sentence. */
+/**
+ * Duration of a step at normal speed: long enough to watch its message travel and to skim its
+ * caption.
+ */
 const STEP_MS = { least: 2000, perCharacter: 35 } as const;
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 8] as const;
 
-const STEPS: Readonly<Record<string, number>> = {
+const STEPS_BY_KEY: Readonly<Record<string, number>> = {
   left: -1,
   up: -1,
   k: -1,
@@ -31,7 +34,7 @@ export interface Playback<Shown extends Playable = Episode> {
   readonly episode: Shown;
   /** Index of the current step. */
   readonly step: number;
-  /** The part of the step's time that has passed, from 0 to 1. */
+  /** The fraction of the step's duration that has passed, from 0 to 1. */
   readonly elapsed: number;
   /** `stepping` plays the current step to its end and then pauses. */
   readonly motion: "playing" | "stepping" | "paused";
@@ -79,19 +82,22 @@ function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playbac
 }
 
 /**
- * Switches between the folded steps, which group related messages, and one step per message. Keeps
- * the current time in the episode.
+ * Switches between the folded view, where a step groups related messages, and the unfolded view,
+ * with one step per message. Stays at the same time in the episode.
  */
 export function toggleFolding(playback: Playback): Playback {
   const episode = playback.episode.unfolded ?? foldEpisode(playback.episode);
   const { offsetMs = 0, sentence, message } = playback.episode.steps[playback.step] ?? {};
-  const same = episode.steps.findIndex(
-    (one) =>
-      one.offsetMs === offsetMs &&
-      (message === null ? one.sentence === sentence : one.message === message),
+  const matchingIndex = episode.steps.findIndex(
+    (candidate) =>
+      candidate.offsetMs === offsetMs &&
+      (message === null ? candidate.sentence === sentence : candidate.message === message),
   );
-  const earlier = episode.steps.findLastIndex((one) => (one.offsetMs ?? 0) <= (offsetMs ?? 0));
-  const step = playback.step === 0 ? 0 : Math.max(0, same < 0 ? earlier : same);
+  const precedingIndex = episode.steps.findLastIndex(
+    (candidate) => (candidate.offsetMs ?? 0) <= (offsetMs ?? 0),
+  );
+  const step =
+    playback.step === 0 ? 0 : Math.max(0, matchingIndex < 0 ? precedingIndex : matchingIndex);
   return { ...playback, episode, step };
 }
 
@@ -101,13 +107,13 @@ function changeSpeed<Shown extends Playable>(
 ): Playback<Shown> {
   const speed =
     direction > 0
-      ? SPEEDS.find((one) => one > playback.speed)
-      : SPEEDS.findLast((one) => one < playback.speed);
+      ? SPEEDS.find((candidate) => candidate > playback.speed)
+      : SPEEDS.findLast((candidate) => candidate < playback.speed);
   return { ...playback, speed: speed ?? playback.speed };
 }
 
 export function stepsOfKey(key: string): number {
-  return STEPS[key] ?? 1;
+  return STEPS_BY_KEY[key] ?? 1;
 }
 
 /** Handles the keys that pause, step, restart and change the speed, and ignores all others. */
@@ -130,10 +136,13 @@ export function movePlayback<Shown extends Playable>(
   }
 }
 
-/** The part of a step's time in which its message travels. The rest is for reading. */
-const TRAVEL_PART = 0.6;
+/**
+ * The fraction of a step's duration in which its message travels. The rest is for reading the
+ * caption.
+ */
+const TRAVEL_FRACTION = 0.6;
 
 /** How far the current step's message has travelled, from 0 to 1. */
 export function messageProgress({ elapsed }: Playback<Playable>): number {
-  return Math.min(1, elapsed / TRAVEL_PART);
+  return Math.min(1, elapsed / TRAVEL_FRACTION);
 }

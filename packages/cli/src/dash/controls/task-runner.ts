@@ -64,14 +64,14 @@ export class TaskRunner {
    */
   enqueueCommand(words: readonly string[]): void {
     const category = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
-    const before = this.#commands.get(category);
-    if (before !== undefined && category === "members") {
+    const previousCommand = this.#commands.get(category);
+    if (previousCommand !== undefined && category === "members") {
       const text = "not started: the previous change is still running";
       this.#showStatus({ severity: "warning", text });
       return;
     }
-    const running = Promise.resolve(before).then(async () => {
-      await this.#command(words);
+    const running = Promise.resolve(previousCommand).then(async () => {
+      await this.#runCommand(words);
       if (this.#commands.get(category) === running) this.#commands.delete(category);
     });
     this.#commands.set(category, running);
@@ -113,7 +113,7 @@ export class TaskRunner {
     this.#showStatus(await this.#options.write(assignment.key, assignment.value));
   }
 
-  async #command(words: readonly string[]): Promise<void> {
+  async #runCommand(words: readonly string[]): Promise<void> {
     const { runCommand } = this.#options;
     if (runCommand === undefined) return;
     const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;

@@ -42,7 +42,7 @@ export interface UiState {
   readonly filter: string;
   /** Prefix filter of the keys page. */
   readonly prefix: string;
-  /** The key that is marked on the keys page, and whose changes the history page lists. */
+  /** The key that is selected on the keys page, and whose changes the history page lists. */
   readonly selectedKey: Uint8Array | null;
   /** The moment shown while the screen is frozen. */
   readonly frozen: ClusterMoment | null;
@@ -72,7 +72,7 @@ export interface UiState {
   readonly isLoadRunning: boolean;
 }
 
-/** The UI state, for the parts of the dashboard that change it asynchronously. */
+/** Access to the UI state, for the parts of the dashboard that change it asynchronously. */
 export interface Screen {
   ui(): UiState;
   setUi(changes: Partial<UiState>): void;

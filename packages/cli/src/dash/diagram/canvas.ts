@@ -27,7 +27,7 @@ export function cellsOf(text: string): readonly string[] {
   if (isNarrow(text)) return text.split("");
   return graphemesOf(printable(text)).flatMap((glyph) => {
     const width = widthOf(glyph);
-    // A combining mark would merge with the cell before it.
+    // Replace a combining mark with "?", because it would merge with the cell before it.
     if (width === 0 || graphemesOf(`a${glyph}a`).length !== 3) return ["?"];
     return [glyph, ...Array.from({ length: width - 1 }, () => "")];
   });
@@ -54,8 +54,8 @@ export class Canvas {
     const cells = cellsOf(text);
     if (!this.#contains({ x, y }, cells.length)) return x;
     if (cells.length > 0) {
-      this.#cutAt(y * this.width + x);
-      this.#cutAt(y * this.width + x + cells.length);
+      this.#eraseWideCharAt(y * this.width + x);
+      this.#eraseWideCharAt(y * this.width + x + cells.length);
     }
     for (const [offset, glyph] of cells.entries()) {
       this.#glyphs[y * this.width + x + offset] = glyph;
@@ -68,18 +68,19 @@ export class Canvas {
   plot(dot: Point, style: CellStyle): void {
     const cell = cellAt(dot);
     if (!this.isFree(cell, 1)) return;
-    const at = cell.y * this.width + cell.x;
-    const kept = this.#styles[at] === style ? (this.#dots[at] ?? 0) : 0;
-    this.#dots[at] = kept | (BRAILLE_BITS[(dot.y % DOTS.y) * DOTS.x + (dot.x % DOTS.x)] ?? 0);
-    this.#styles[at] = style;
+    const index = cell.y * this.width + cell.x;
+    const existingDots = this.#styles[index] === style ? (this.#dots[index] ?? 0) : 0;
+    this.#dots[index] =
+      existingDots | (BRAILLE_BITS[(dot.y % DOTS.y) * DOTS.x + (dot.x % DOTS.x)] ?? 0);
+    this.#styles[index] = style;
   }
 
   /** Whether `length` cells from `start` are on the canvas and hold no text. */
   isFree(start: Point, length: number): boolean {
     if (!this.#contains(start, length)) return false;
     const first = start.y * this.width + start.x;
-    for (let at = first; at < first + length; at++) {
-      if (this.#glyphs[at] !== undefined) return false;
+    for (let index = first; index < first + length; index++) {
+      if (this.#glyphs[index] !== undefined) return false;
     }
     return true;
   }
@@ -89,12 +90,12 @@ export class Canvas {
   }
 
   /**
-   * Erases a wide character that spans the boundary before cell `at`, so that new text does not
+   * Erases a wide character that spans the boundary before cell `index`, so that new text does not
    * overwrite only half of it.
    */
-  #cutAt(at: number): void {
-    if (this.#glyphs[at] !== "") return;
-    let [first, end] = [at, at];
+  #eraseWideCharAt(index: number): void {
+    if (this.#glyphs[index] !== "") return;
+    let [first, end] = [index, index];
     while (this.#glyphs[first] === "") first -= 1;
     while (this.#glyphs[end] === "") end += 1;
     this.#glyphs.fill(" ", first, end);
@@ -110,14 +111,14 @@ export class Canvas {
     let style: CellStyle = "plain";
     const painted = (): string =>
       typeof style === "string" ? paint.tone(style, run) : paint.term(style.term, run, style.fill);
-    for (let at = y * this.width; at < (y + 1) * this.width; at++) {
-      const next = this.#styles[at] ?? "plain";
+    for (let index = y * this.width; index < (y + 1) * this.width; index++) {
+      const next = this.#styles[index] ?? "plain";
       if (next !== style) {
         line += painted();
         [run, style] = ["", next];
       }
-      const dots = this.#dots[at] ?? 0;
-      run += this.#glyphs[at] ?? (dots === 0 ? " " : String.fromCodePoint(BRAILLE_BLANK + dots));
+      const dots = this.#dots[index] ?? 0;
+      run += this.#glyphs[index] ?? (dots === 0 ? " " : String.fromCodePoint(BRAILLE_BLANK + dots));
     }
     return line + painted();
   }

@@ -34,11 +34,13 @@ export function diagramLines(
   const lines = drawLinks(canvas, scene, layout);
   const arrows = scene.messages.flatMap((message) => arrowFor(message, layout));
   for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
-  const taken = arrows.flatMap(({ path }) => path.map(cellAt));
-  if (scene.isMoving === true && layout.client !== null) taken.push(...cellsAround(layout.client));
+  const reservedCells = arrows.flatMap(({ path }) => path.map(cellAt));
+  if (scene.isMoving === true && layout.client !== null) {
+    reservedCells.push(...cellsAround(layout.client));
+  }
   // Place labels before arrowheads: the arrowheads move, and would make the labels jump between
   // frames.
-  for (const arrow of arrows) labelArrow(canvas, arrow, taken);
+  for (const arrow of arrows) labelArrow(canvas, arrow, reservedCells);
   for (const arrow of arrows) drawArrow(canvas, arrow);
   labelLinks(canvas, lines);
   return canvas.lines(paint);
@@ -56,8 +58,10 @@ function cellsAround({ x, y, width }: Rect): Point[] {
 function drawSides(canvas: Canvas, scene: Scene, { regions }: Layout): void {
   if (regions.length === 0) return drawSummary(canvas, scene.sides);
   for (const [at, { x, width, side }] of regions.entries()) {
-    const before = regions[at - 1];
-    if (before !== undefined) drawWall(canvas, Math.floor((before.x + before.width + x) / 2));
+    const previousRegion = regions[at - 1];
+    if (previousRegion !== undefined) {
+      drawWall(canvas, Math.floor((previousRegion.x + previousRegion.width + x) / 2));
+    }
     if (side === null) continue;
     const texts = side.hasQuorum
       ? ["this side has a quorum", "quorum"]
@@ -122,19 +126,19 @@ function drawArrow(canvas: Canvas, { message, path, tone }: Arrow): void {
 function labelArrow(
   canvas: Canvas,
   { message, middle, tone }: Arrow,
-  taken: readonly Point[],
+  reservedCells: readonly Point[],
 ): void {
-  const sign = message.verdict === "lost" ? "lost: " : "";
-  const short = sign + (message.shortLabel ?? message.label);
+  const prefix = message.verdict === "lost" ? "lost: " : "";
+  const short = prefix + (message.shortLabel ?? message.label);
   const attempts = [
-    { text: sign + message.label, reach: LABEL_REACH },
+    { text: prefix + message.label, reach: LABEL_REACH },
     ...[canvas.width - 2, 24, 14, 8].map((width) => ({
       text: shortenLabel(short, width),
       reach: Infinity,
     })),
   ];
   for (const { text, reach } of attempts) {
-    const spot = nearestSpot(canvas, { ...middle, reach }, cellsOf(text).length + 2, taken);
+    const spot = nearestSpot(canvas, { ...middle, reach }, cellsOf(text).length + 2, reservedCells);
     if (spot === null) continue;
     canvas.write(spot, ` ${text} `, tone);
     return;
@@ -146,20 +150,21 @@ function nearestSpot(
   canvas: Canvas,
   anchor: Point & { readonly reach: number },
   length: number,
-  arrow: readonly Point[],
+  arrowCells: readonly Point[],
 ): Point | null {
   let best: Point | null = null;
-  let least = anchor.reach;
+  let bestDistance = anchor.reach;
   for (let y = 0; y < canvas.height; y++) {
-    const crossed = arrow.filter((cell) => cell.y === y);
+    const arrowCellsInRow = arrowCells.filter((cell) => cell.y === y);
     for (let x = 0; x + length <= canvas.width; x++) {
-      const beside = Math.max(0, x - anchor.x, anchor.x - (x + length - 1));
+      const horizontalGap = Math.max(0, x - anchor.x, anchor.x - (x + length - 1));
       const offCentre = Math.abs(x + length / 2 - anchor.x);
-      const inward = Math.abs(x + length / 2 - canvas.width / 2);
-      const distance = beside + 2.5 * Math.abs(y - anchor.y) + offCentre / 8 + inward / 100;
-      if (distance >= least || !canvas.isFree({ x, y }, length)) continue;
-      if (crossed.some((cell) => cell.x >= x && cell.x < x + length)) continue;
-      [best, least] = [{ x, y }, distance];
+      const fromCanvasCentre = Math.abs(x + length / 2 - canvas.width / 2);
+      const distance =
+        horizontalGap + 2.5 * Math.abs(y - anchor.y) + offCentre / 8 + fromCanvasCentre / 100;
+      if (distance >= bestDistance || !canvas.isFree({ x, y }, length)) continue;
+      if (arrowCellsInRow.some((cell) => cell.x >= x && cell.x < x + length)) continue;
+      [best, bestDistance] = [{ x, y }, distance];
     }
   }
   return best;

@@ -15,7 +15,10 @@ interface Lane {
   readonly peers: string[];
 }
 
-/** The least distance that a label must be able to move. */
+/**
+ * A message's label slides along its lane. If the full label could move fewer columns than this,
+ * the short label is used.
+ */
 const TRAVEL_MIN = 3;
 
 /**
@@ -31,12 +34,12 @@ export function assignLanes(
   const place = (message: SceneMessage, isIncoming: boolean): boolean => {
     const [id, peer] = isIncoming ? [message.to, message.from] : [message.from, message.to];
     if (id === null) return false;
-    const own = lanes.get(id) ?? [];
-    if (own.length < perNode) {
-      lanes.set(id, [...own, { message, isIncoming, peers: [peer ?? "client"] }]);
+    const nodeLanes = lanes.get(id) ?? [];
+    if (nodeLanes.length < perNode) {
+      lanes.set(id, [...nodeLanes, { message, isIncoming, peers: [peer ?? "client"] }]);
       return true;
     }
-    const matching = own.find(
+    const matching = nodeLanes.find(
       (lane) =>
         lane.isIncoming === isIncoming &&
         lane.message.label === message.label &&
@@ -60,20 +63,20 @@ function belongsToReceiver({ from, to, verdict }: SceneMessage): boolean {
 export function drawLane(canvas: Canvas, { x, y }: Point, width: number, lane: Lane): void {
   const { message, isIncoming } = lane;
   const peers = shorten([...new Set(lane.peers)].join(","), Math.floor(width / 2));
-  const track = width - cellsOf(peers).length - 1;
+  const trackWidth = width - cellsOf(peers).length - 1;
   const isLost = message.verdict === "lost";
   const prefix = isLost ? "lost: " : "";
-  const fits = cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN <= track;
+  const fits = cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN <= trackWidth;
   const label = shortenLabel(
     prefix + (fits ? message.label : (message.shortLabel ?? message.label)),
-    track - 1,
+    trackWidth - 1,
   );
-  const distance = track - 1 - cellsOf(label).length;
+  const distance = trackWidth - 1 - cellsOf(label).length;
   const share = Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_AT : 1);
   const trail = "─".repeat(Math.round(share * distance));
   const tip = isLost && message.progress >= 1 ? "✗" : isIncoming ? "◄" : "►";
   const arrow = isIncoming ? tip + label + trail : trail + label + tip;
-  canvas.write({ x, y }, "╌".repeat(track), "frame");
+  canvas.write({ x, y }, "╌".repeat(trackWidth), "frame");
   canvas.write({ x: isIncoming ? x + distance - trail.length : x, y }, arrow, messageTone(message));
-  canvas.write({ x: x + track + 1, y }, peers, "bold");
+  canvas.write({ x: x + trackWidth + 1, y }, peers, "bold");
 }

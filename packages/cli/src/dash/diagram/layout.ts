@@ -25,7 +25,7 @@ const BOXES: readonly BoxSize[] = [
  * The box sizes for the animated view of a cluster in slow mode (`up --slow`). These boxes must
  * have room for a count of votes or acknowledgements, so the gaps shrink before the widths do.
  */
-const MOVING_BOXES: readonly BoxSize[] = [
+const ANIMATED_BOXES: readonly BoxSize[] = [
   { width: 29, height: 4, gap: { x: 12, y: 3 } },
   { width: 27, height: 3, gap: { x: 12, y: 2 } },
   { width: 21, height: 3, gap: { x: 6, y: 2 } },
@@ -33,13 +33,19 @@ const MOVING_BOXES: readonly BoxSize[] = [
   ...BOXES.filter(({ height }) => height < 4),
 ];
 
-/** A ring is at most this many columns wide per row. Cells are about twice as high as wide. */
+/**
+ * The nodes are arranged in a ring. This is the largest ratio of its width in columns to its height
+ * in rows. A terminal cell is about twice as high as wide.
+ */
 const RING_ASPECT_MAX = 4.2;
 /** From this height on, an empty row separates the headings of a partition from its nodes. */
 const HEADING_GAP_MIN_ROWS = 22;
-/** Boxes shrink by up to this many sizes, if that keeps all links from passing behind a third node. */
+/**
+ * If a link passes behind a third node's box, up to this many smaller box sizes are tried to avoid
+ * that.
+ */
 const SHRINKS_MAX = 2;
-/** Rows between two boxes in which a message can be seen to travel. */
+/** In the animated view, the rows left between two boxes, so that a message can be seen to travel. */
 const FLIGHT_ROWS = 4;
 const CLIENT_WIDTH = 10;
 const CURVE_SAMPLES = 240;
@@ -69,11 +75,12 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
   const headingRows = height >= HEADING_GAP_MIN_ROWS ? 2 : 1;
   const top = scene.sides.length > 0 ? headingRows : 0;
   const area = { x: 0, y: top, width, height: height - top };
-  const whole = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
-  // Drawing the sides apart matters more than large boxes.
-  for (const groups of scene.sides.length > 0 ? [groupsOf(scene), whole] : [whole]) {
+  const singleGroup = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
+  // In a partition, first try one ring per side, even if that needs smaller boxes. Fall back to one
+  // ring for all nodes.
+  for (const groups of scene.sides.length > 0 ? [groupsOf(scene), singleGroup] : [singleGroup]) {
     const fitting: Layout[] = [];
-    for (const box of scene.isMoving === true ? MOVING_BOXES : BOXES) {
+    for (const box of scene.isMoving === true ? ANIMATED_BOXES : BOXES) {
       // Do not shrink to one-row boxes just to unhide links: they have no room for the node's role.
       if (fitting.length > 0 && box.height === 1) break;
       const layout = place(groups, area, box, scene);
@@ -95,18 +102,18 @@ function groupsOf({ nodes, sides }: Scene): Group[] {
 function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene): Layout | null {
   const regions = regionsOf(groups, area, box);
   const boxes = new Map<NodeId, Rect>();
-  let hidden = 0;
+  let hiddenLinkCount = 0;
   for (const [at, { ids }] of groups.entries()) {
     const ring = layOutRing(regions[at] ?? area, ids.length, box, scene.isMoving === true);
     if (ring === null) return null;
     for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
-    hidden += hiddenLinks(ring);
+    hiddenLinkCount += hiddenLinks(ring);
   }
   const layout = {
     boxes,
     client: null,
     regions: groups.length > 1 ? regions : [],
-    hiddenLinks: hidden,
+    hiddenLinks: hiddenLinkCount,
   };
   if (!scene.hasClient) return layout;
   if (scene.isMoving === true) {
@@ -128,10 +135,10 @@ function servesClient({ ids }: Group, { messages }: Scene): boolean {
  * Places the client as near to the middle of the ring as possible, where lines to all nodes are
  * unobstructed.
  */
-function placeClientInMiddle(area: Rect, taken: readonly Rect[]): Rect | null {
+function placeClientInMiddle(area: Rect, nodeBoxes: readonly Rect[]): Rect | null {
   const middle = middleOf(area);
   // With only two nodes, their link runs through the middle, so put the client at the left edge.
-  const isPair = taken.filter(({ x }) => x >= area.x && x < area.x + area.width).length === 2;
+  const isPair = nodeBoxes.filter(({ x }) => x >= area.x && x < area.x + area.width).length === 2;
   const x = isPair ? area.x : Math.round(middle.x - CLIENT_WIDTH / 2);
   const spots = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5].map((down) => ({
     x,
@@ -139,20 +146,21 @@ function placeClientInMiddle(area: Rect, taken: readonly Rect[]): Rect | null {
     width: CLIENT_WIDTH,
     height: 1,
   }));
-  const clearBy = (y: number) => spots.find((spot) => isClear(spot, taken, { x: 2, y }));
-  return clearBy(1) ?? clearBy(0) ?? null;
+  const findSpotWithRowGap = (y: number) =>
+    spots.find((spot) => isClear(spot, nodeBoxes, { x: 2, y }));
+  return findSpotWithRowGap(1) ?? findSpotWithRowGap(0) ?? null;
 }
 
 /** Divides the width: each side gets room for one box, and a share of the rest by its size. */
 function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[] {
-  const wall = box.height > 2 ? 3 : 1;
-  const spare = area.width + wall - groups.length * (box.width + wall);
+  const dividerWidth = box.height > 2 ? 3 : 1;
+  const spare = area.width + dividerWidth - groups.length * (box.width + dividerWidth);
   const total = groups.reduce((sum, group) => sum + weightOf(group), 0);
   let x = area.x;
   return groups.map((group) => {
     const width = box.width + Math.floor((spare * weightOf(group)) / total);
     const region = { ...area, x, width, side: group.side };
-    x += width + wall;
+    x += width + dividerWidth;
     return region;
   });
 }
@@ -172,9 +180,14 @@ function layOutRing(area: Rect, count: number, box: BoxSize, isWide: boolean): R
     area.height,
     Math.max(2, count) * (box.height + (isWide ? FLIGHT_ROWS : box.gap.y)),
   );
-  const round = Math.min(area.width, Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)));
+  const roundedRingWidth = Math.min(
+    area.width,
+    Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)),
+  );
   let fallback: Rect[] | null = null;
-  for (const width of isWide ? [Math.min(area.width, 4 * box.width)] : [round, area.width]) {
+  for (const width of isWide
+    ? [Math.min(area.width, 4 * box.width)]
+    : [roundedRingWidth, area.width]) {
     const extent = { x: width - box.width, y: height - box.height };
     const left = area.x + Math.floor((area.width - width) / 2);
     const top = area.y + Math.floor((area.height - height) / 2);
@@ -235,9 +248,10 @@ function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number
 function stretch(points: readonly Point[], extent: Point): Point[] {
   const scale = (axis: "x" | "y", value: number): number => {
     const values = points.map((point) => point[axis]);
-    const [least, most] = [Math.min(...values), Math.max(...values)];
-    const share = most - least < 1e-6 ? 0.5 : (value - least) / (most - least);
-    // Mirrored points must round alike, although their coordinates differ in the last digits.
+    const [min, max] = [Math.min(...values), Math.max(...values)];
+    const share = max - min < 1e-6 ? 0.5 : (value - min) / (max - min);
+    // Round to six digits first, so that floating-point error does not make mirrored points round
+    // differently.
     return Math.round(Number(share.toFixed(6)) * extent[axis]);
   };
   return points.map(({ x, y }) => ({ x: scale("x", x), y: scale("y", y) }));
@@ -249,17 +263,17 @@ function stretch(points: readonly Point[], extent: Point): Point[] {
  */
 function placeClientInCorner(
   area: Rect,
-  taken: readonly Rect[],
+  nodeBoxes: readonly Rect[],
   leader: Rect | undefined,
   box: BoxSize,
 ): Rect | null {
   const size = { width: CLIENT_WIDTH, height: box.height >= 3 ? 3 : 1 };
   const extent = { x: area.width - size.width, y: area.height - size.height };
   if (extent.x < 0 || extent.y < 0) return null;
-  const left = Math.max(0, Math.min(extent.x, ...taken.map(({ x }) => x - size.width)));
+  const left = Math.max(0, Math.min(extent.x, ...nodeBoxes.map(({ x }) => x - size.width)));
   const top = Math.max(
     area.y,
-    Math.min(area.y + extent.y, ...taken.map(({ y }) => y - size.height)),
+    Math.min(area.y + extent.y, ...nodeBoxes.map(({ y }) => y - size.height)),
   );
   const spots = [
     { x: left, y: top },
@@ -273,9 +287,11 @@ function placeClientInCorner(
       : []),
   ].map(({ x, y }) => ({ x, y, width: size.width, height: size.height }));
   const gap = { x: box.gap.x, y: Math.min(1, box.gap.y) };
-  const free = spots.filter((spot) => isClear(spot, taken, gap));
-  const inSight = free.find((spot) => leader !== undefined && !isHidden(spot, leader, taken));
-  return inSight ?? free[0] ?? null;
+  const free = spots.filter((spot) => isClear(spot, nodeBoxes, gap));
+  const unobstructedSpot = free.find(
+    (spot) => leader !== undefined && !isHidden(spot, leader, nodeBoxes),
+  );
+  return unobstructedSpot ?? free[0] ?? null;
 }
 
 function isClear(rect: Rect, others: readonly Rect[], gap: Point): boolean {
@@ -311,13 +327,13 @@ function middleOf({ x, y, width, height }: Rect): Point {
 function crosses(start: Point, end: Point, box: Rect): boolean {
   const inset = box.height >= 3 ? { x: 0.5, y: 0.5 } : { x: 2, y: 0.25 };
   // Where the line enters and leaves the box on one axis, as fractions of the line's length.
-  const within = (axis: "x" | "y", size: number): number[] =>
+  const entryAndExit = (axis: "x" | "y", size: number): number[] =>
     [box[axis] + inset[axis], box[axis] + size - inset[axis]]
       .map((edge) => (edge - start[axis]) / (end[axis] - start[axis]))
       .toSorted((a, b) => (a < b ? -1 : 1));
   const [[left = 0, right = 0], [top = 0, bottom = 0]] = [
-    within("x", box.width),
-    within("y", box.height),
+    entryAndExit("x", box.width),
+    entryAndExit("y", box.height),
   ];
   return Math.max(0, left, top) < Math.min(1, right, bottom);
 }

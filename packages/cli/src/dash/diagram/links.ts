@@ -47,7 +47,7 @@ const RANKS = { idle: 0, traffic: 1, vote: 2, weak: 3, cut: 4, oneWayCut: 5 } as
 
 const IDLE: LineStyle = { rank: RANKS.idle, stroke: "dotted", tone: "frame", labels: [] };
 
-/** With more nodes than this, the idle links would hide the others. */
+/** With more nodes than this, idle links are not drawn, because they would obscure the active ones. */
 const IDLE_LINKS_NODES_MAX = 7;
 
 /** From this rate on, a link carries more than heartbeats and is drawn thick. */
@@ -75,7 +75,7 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
   for (const { path, to, labels, tone, towards, rank } of lines.toReversed()) {
     const spots = [...spotsOn(path), ...(rank >= RANKS.weak ? spotsBeside(path) : [])];
-    // The arrowhead comes first, or a label could take its cell.
+    // Draw the arrowhead first, so that the label cannot take its cell.
     if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
     label(canvas, spots, labels, tone);
   }
@@ -138,18 +138,21 @@ function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
       ? { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
       : IDLE;
   }
-  const weak = links.filter((link) => describeImpairment(link, "") !== "");
-  const [first] = weak;
+  const impairedLinks = links.filter((link) => describeImpairment(link, "") !== "");
+  const [first] = impairedLinks;
   if (first === undefined) return null;
   const isSymmetric =
-    weak.length === 2 && new Set(weak.map((link) => describeImpairment(link, ""))).size === 1;
-  const describe = (loss: string): string =>
+    impairedLinks.length === 2 &&
+    new Set(impairedLinks.map((link) => describeImpairment(link, ""))).size === 1;
+  const describe = (lossSuffix: string): string =>
     isSymmetric
-      ? describeImpairment(first, loss)
-      : weak.map((link) => `→${link.to} ${describeImpairment(link, loss)}`).join(" ");
+      ? describeImpairment(first, lossSuffix)
+      : impairedLinks
+          .map((link) => `→${link.to} ${describeImpairment(link, lossSuffix)}`)
+          .join(" ");
   return {
     rank: RANKS.weak,
-    stroke: weak.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
+    stroke: impairedLinks.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
     ...(forward?.isReplicating === true ? { towards: b } : {}),
     ...(back?.isReplicating === true ? { towards: a } : {}),
@@ -158,10 +161,10 @@ function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
 }
 
 /** For example `+50ms 10% loss`; empty for a healthy link. */
-function describeImpairment({ delayMs, lossRate }: SceneLink, loss: string): string {
+function describeImpairment({ delayMs, lossRate }: SceneLink, lossSuffix: string): string {
   return [
     ...(delayMs !== null && delayMs > 0 ? [`+${Math.round(delayMs)}ms`] : []),
-    ...(lossRate > 0 ? [`${Number((100 * lossRate).toPrecision(2))}%${loss}`] : []),
+    ...(lossRate > 0 ? [`${Number((100 * lossRate).toPrecision(2))}%${lossSuffix}`] : []),
   ].join(" ");
 }
 

@@ -45,7 +45,7 @@ const NOTES: Partial<Readonly<Record<NodeCondition, string>>> = {
 function toSceneNode(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNode {
   const status = currentStatus(row);
   const role = roleOf(row, view);
-  const known = {
+  const baseNode = {
     id: row.id,
     role,
     member: memberOf(view.report.members.find(({ id }) => id === row.id)),
@@ -55,11 +55,11 @@ function toSceneNode(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNo
     note: NOTES[row.condition] ?? noteOf(row, role),
     isFocus,
   };
-  if (status === null) return { ...known, votedFor: null, votes: null, electionTimer: null };
-  // Only voters campaign, so nothing happens when the timer of another node expires.
+  if (status === null) return { ...baseNode, votedFor: null, votes: null, electionTimer: null };
+  // Show the election timer only for voters: a non-voter does nothing when its timer expires.
   const canCampaign = status.members.some(({ id, voter }) => voter && id === row.id);
   return {
-    ...known,
+    ...baseNode,
     votedFor: status.votedFor,
     votes: votesOf(status, view),
     electionTimer: canCampaign ? status.electionTimerLeft : null,
@@ -95,19 +95,26 @@ function memberOf(member: MemberStatus | undefined): SceneNode["member"] {
   return member.voter ? "leaving" : "learner";
 }
 
-/** A candidate reports how many votes it has, and each voter reports who got its vote. */
+/**
+ * The votes that a candidate has. The total comes from its own status, and the names from each
+ * voter's `votedFor`.
+ */
 function votesOf(candidate: NodeStatus, { rows }: ClusterView): SceneNode["votes"] {
   const { votesGranted, nodeId, currentTerm, role, members } = candidate;
   if (votesGranted === null) return null;
   // Granting a pre-vote does not set `votedFor`, so only real votes can be attributed to other
   // nodes.
-  const isVoter = (row: NodeRow): boolean =>
+  const hasVotedForCandidate = (row: NodeRow): boolean =>
     row.id === nodeId ||
     (role === "candidate" &&
       row.status?.votedFor === nodeId &&
       row.status.currentTerm === currentTerm);
   const needed = Math.floor((votingGroups(members)[0]?.length ?? 0) / 2) + 1;
-  return { from: rows.filter(isVoter).map(({ id }) => id), needed, granted: votesGranted };
+  return {
+    from: rows.filter(hasVotedForCandidate).map(({ id }) => id),
+    needed,
+    granted: votesGranted,
+  };
 }
 
 function toSceneLink(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): SceneLink[] {
@@ -122,7 +129,7 @@ function toSceneLink(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): Scen
       to: to.id,
       state: isCut ? "cut" : peer?.connected === true ? "up" : "down",
       delayMs: faults.length === 0 ? null : faults.reduce((sum, one) => sum + one.delayMs, 0),
-      lossRate: 1 - faults.reduce((passed, { dropRate }) => passed * (1 - dropRate), 1),
+      lossRate: 1 - faults.reduce((deliveryRate, { dropRate }) => deliveryRate * (1 - dropRate), 1),
       perSecond: receiver?.peers.find(({ id }) => id === from.id)?.receivedPerSecond ?? null,
       roundTripMs: peer?.roundTripMs ?? null,
       isReplicating: leads(sender, receiver),

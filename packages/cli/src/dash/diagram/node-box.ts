@@ -7,10 +7,10 @@ import type { SceneNode, NodeInternals } from "./scene.ts";
 
 interface RoleStyle {
   readonly glyph: string;
-  /** Longest first. */
+  /** Alternative names for the role, longest first. The first that fits is used. */
   readonly words: readonly string[];
   readonly tone: Tone;
-  /** The four corners, then the horizontal and the vertical edge. */
+  /** Six box-drawing characters: the four corners, then the horizontal and the vertical edge. */
   readonly frame: string;
 }
 
@@ -144,10 +144,11 @@ function drawFrame(
 }
 
 function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void {
-  const name = cellsOf(node.id).length;
-  const number = node.term === null ? null : compactCount(node.term, 4);
-  const terms = number === null ? [] : [` term ${number} `, ` T${number} `];
-  const term = terms.find((text) => text.length + name + 7 <= width) ?? terms[1]?.trim() ?? "";
+  const nameWidth = cellsOf(node.id).length;
+  const termNumber = node.term === null ? null : compactCount(node.term, 4);
+  const termLabels = termNumber === null ? [] : [` term ${termNumber} `, ` T${termNumber} `];
+  const term =
+    termLabels.find((text) => text.length + nameWidth + 7 <= width) ?? termLabels[1]?.trim() ?? "";
   const title = `${node.isFocus ? "▸" : " "}${shortenName(node, width - term.length - 4)} `;
   canvas.write({ x: x + 1, y }, title, node.isFocus ? "accent" : "bold");
   canvas.write({ x: x + width - 1 - term.length, y }, term, termStyle(node));
@@ -193,8 +194,8 @@ function detailSpans({ note, votes, votedFor, id }: SceneNode, width: number): S
   if (note !== null) return [[note, "warning"]];
   if (votes === null) {
     if (votedFor === null) return [];
-    const long = `voted for ${votedFor === id ? "self" : votedFor}`;
-    return [[long.length <= width ? long : `voted ${votedFor}`, "dim"]];
+    const longText = `voted for ${votedFor === id ? "self" : votedFor}`;
+    return [[longText.length <= width ? longText : `voted ${votedFor}`, "dim"]];
   }
   const granted = votes.granted ?? votes.from.length;
   const ballots: Span[] = [
@@ -210,16 +211,16 @@ function detailSpans({ note, votes, votedFor, id }: SceneNode, width: number): S
 function logSpans({ lastIndex, commitIndex }: SceneNode, width: number): Span[] {
   if (lastIndex === null || commitIndex === null) return [];
   const [last, commit] = [compactCount(lastIndex, 6), compactCount(commitIndex, 6)];
-  const long = `log ${last} commit ${commit}`;
-  return [[long.length <= width ? long : `commit ${commit}`, "dim"]];
+  const longText = `log ${last} commit ${commit}`;
+  return [[longText.length <= width ? longText : `commit ${commit}`, "dim"]];
 }
 
 function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: CellStyle): Span[] {
   if (electionTimer === null) return [];
-  const left = Math.ceil(Math.min(1, Math.max(0, electionTimer)) * width);
+  const remainingCells = Math.ceil(Math.min(1, Math.max(0, electionTimer)) * width);
   return [
-    ["━".repeat(left), electionTimer < TIMER_LOW ? "warning" : "good"],
-    ["─".repeat(width - left), elapsedStyle],
+    ["━".repeat(remainingCells), electionTimer < TIMER_LOW ? "warning" : "good"],
+    ["─".repeat(width - remainingCells), elapsedStyle],
   ];
 }
 
@@ -257,6 +258,6 @@ export function shortenName({ id }: SceneNode, width: number): string {
   const cells = cellsOf(id);
   if (cells.length <= width) return id;
   const tail = cells.slice(-Math.max(2, Math.floor(width / 2)));
-  const head = width - tail.length;
-  return (head > 0 ? shorten(id, head) : "") + tail.join("");
+  const headWidth = width - tail.length;
+  return (headWidth > 0 ? shorten(id, headWidth) : "") + tail.join("");
 }

@@ -8,7 +8,10 @@ import {
   type Rect,
 } from "./canvas.ts";
 
-/** The braille dots of a straight line, in order. */
+/**
+ * A straight line, as an ordered list of dots. Lines are drawn with braille characters, which have
+ * 2×4 dots per terminal cell.
+ */
 export type Path = readonly Point[];
 
 /** The line between the middles of two boxes, without the parts inside them. */
@@ -42,8 +45,8 @@ export type Stroke = "dotted" | "dashed" | "solid" | "thick";
 
 /** Draws a line behind all text. */
 export function drawPath(canvas: Canvas, path: Path, stroke: Stroke, style: CellStyle): void {
-  const { x: across, y: down } = directionOf(path);
-  const isFlat = Math.abs(across) > Math.abs(down);
+  const { x: dx, y: dy } = directionOf(path);
+  const isFlat = Math.abs(dx) > Math.abs(dy);
   for (const [at, dot] of path.entries()) {
     if ((stroke === "dotted" && at % 4 !== 0) || (stroke === "dashed" && at % 6 > 2)) continue;
     canvas.plot(dot, style);

@@ -18,8 +18,8 @@ const NAMES = new WeakMap<DescribedEntry, string>();
 const FIGURE_ENTRY = /^put log=\d/u;
 
 /**
- * How many terms to search back for the joint configuration (C_old,new), since a later leader may
- * append C_new.
+ * How many terms `followsJoint` searches back for the joint configuration (C_old,new). It may be
+ * from an earlier term, because a later leader can append the C_new that ends it.
  */
 const TERMS_SEARCHED = 20;
 
@@ -32,7 +32,10 @@ interface StoredEntry {
 
 type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
 
-/** An entry of one node's log. It counts as applied only if a node has reported that outcome. */
+/**
+ * Converts an entry of one node's log for drawing. It is shown as applied only if some node has
+ * reported the outcome of applying it.
+ */
 export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntry {
   const { index, term } = stored;
   const entry = entryAt(index, term);
@@ -60,6 +63,6 @@ function followsJoint(stored: StoredEntry, entryAt: EntryLookup): boolean {
 
 function stageOf({ isCommitted, isApplied }: StoredEntry, outcome?: string): SceneEntry["stage"] {
   if (!isCommitted) return "stored";
-  const isKnown = outcome === "applied" || outcome === "duplicate" || outcome === "refused";
-  return isApplied && isKnown ? outcome : "committed";
+  const isOutcomeKnown = outcome === "applied" || outcome === "duplicate" || outcome === "refused";
+  return isApplied && isOutcomeKnown ? outcome : "committed";
 }

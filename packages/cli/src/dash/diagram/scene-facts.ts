@@ -24,10 +24,10 @@ export function networkFault({ sides, links }: Scene): string | null {
     return `partitioned: ${names.join(" ╏ ")}`;
   }
   const cuts = links.filter(({ state }) => state === "cut");
-  const weak = links.filter(({ delayMs, lossRate }) => (delayMs ?? 0) > 0 || lossRate > 0);
-  const faulty = cuts.length > 0 ? cuts : weak;
+  const impairedLinks = links.filter(({ delayMs, lossRate }) => (delayMs ?? 0) > 0 || lossRate > 0);
+  const faulty = cuts.length > 0 ? cuts : impairedLinks;
   const names = faulty.map(({ from, to }) =>
-    faulty.some((back) => back.from === to && back.to === from)
+    faulty.some((reverse) => reverse.from === to && reverse.to === from)
       ? [from, to].toSorted().join("–")
       : `${from}→${to}`,
   );

@@ -53,11 +53,9 @@ export interface SceneNode {
   readonly isLogFirst?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocus: boolean;
-  /**
-   * The terms of the node's latest entries. Used in a replay, where the internal state in
-   * `workings` is absent.
-   */
+  /** The terms of the node's latest entries. Used in a replay, where `workings` (below) is absent. */
   readonly logTail?: NodeStatus["logTail"] | undefined;
+  /** The node's internal Raft state: its log, election timer and progress towards a majority. */
   readonly workings?: NodeInternals;
 }
 
@@ -69,7 +67,10 @@ export interface NodeInternals {
   readonly snapshot?: { readonly index: number; readonly term: number } | null;
   /** Only on a leader: the next entry that it will send to each follower. */
   readonly nextIndex?: ReadonlyMap<NodeId, number>;
-  /** All timers are drawn to the scale of the longest timeout, so the shortest bar expires first. */
+  /**
+   * The election timer. Every node's bar is scaled to `longestMs`, the longest possible timeout, so
+   * the node with the shortest bar times out first.
+   */
   readonly timer: { readonly leftMs: number; readonly longestMs: number } | null;
   readonly tally: Tally | null;
 }
@@ -138,7 +139,7 @@ export interface SceneSide {
   readonly hasQuorum: boolean;
 }
 
-/** A message in flight. A null end is the client. */
+/** A message in flight. If `from` or `to` is null, that end is the client. */
 export interface SceneMessage extends StepMessage {
   /** 0: at the sender. 1: at the receiver. */
   readonly progress: number;

@@ -15,8 +15,8 @@ export function shorten(text: string, width: number): string {
 }
 
 /**
- * Shortens a label's words before its trailing number, because a truncated number would read as a
- * different one.
+ * Shortens a label such as "AppendEntries 123" by cutting its words, never the digits of its
+ * trailing number: a truncated number would read as a different one.
  */
 export function shortenLabel(label: string, width: number): string {
   const [, words, number = ""] = /^(.*?)(\d[\d-]*)$/u.exec(label) ?? [];

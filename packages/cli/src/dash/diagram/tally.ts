@@ -8,7 +8,7 @@ import type { Span } from "./spans.ts";
 
 export const SINGULAR = { votes: "vote", copies: "copy", confirmations: "confirmation" } as const;
 
-function ballots({ count, needed }: Majority): Span[] {
+function progressSquares({ count, needed }: Majority): Span[] {
   return [
     ["■".repeat(count), "good"],
     ["□".repeat(Math.max(0, needed - count)), "dim"],
@@ -24,42 +24,47 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
   const subject =
     of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNew === undefined) {
-    const counted = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
-    // Say "known", because the screen may show more copies of the entry than have been acknowledged
-    // to the leader.
+    const countText = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
+    // The text says "known", because more nodes on the screen may hold the entry than have
+    // acknowledged it to the leader.
     const texts =
       index === undefined
-        ? [counted + subject + majorityText(tally), counted + majorityText(tally), counted, ""]
+        ? [
+            countText + subject + majorityText(tally),
+            countText + majorityText(tally),
+            countText,
+            "",
+          ]
         : [
-            ` knows of${counted}${subject}${majorityText(tally)}`,
+            ` knows of${countText}${subject}${majorityText(tally)}`,
             ` entry ${index}: ${count} known`,
             ` #${index}: ${count} known`,
             ` entry ${index}`,
             ` #${index}`,
             "",
           ];
-    return texts.map((text) => ballots(tally).concat([[text, "bold"]]));
+    return texts.map((text) => progressSquares(tally).concat([[text, "bold"]]));
   }
   const jointSpans = (oldName: string, newName: string, showsMajority: boolean): Span[] => [
     [`${oldName} `, "bold"],
-    ...ballots(tally),
+    ...progressSquares(tally),
     [`${showsMajority ? ` ${count}${majorityText(tally)};` : ""} ${newName} `, "bold"],
-    ...ballots(inNew),
+    ...progressSquares(inNew),
     [showsMajority ? ` ${inNew.count}${majorityText(inNew)}` : "", "bold"],
   ];
-  const start = `${of === "copies" ? "known " : ""}${of}${subject} in C_old`;
+  const oldConfigLabel = `${of === "copies" ? "known " : ""}${of}${subject} in C_old`;
   return [
     ...(joint === null
       ? []
       : [
           jointSpans(
-            `${start} (${joint.old.join(" ")})`,
+            `${oldConfigLabel} (${joint.old.join(" ")})`,
             `in C_new (${joint.new.join(" ")})`,
             true,
           ),
         ]),
-    jointSpans(start, "in C_new", true),
-    jointSpans(start, "in C_new", false),
+    jointSpans(oldConfigLabel, "in C_new", true),
+    jointSpans(oldConfigLabel, "in C_new", false),
     index === undefined
       ? jointSpans("C_old", "C_new", false)
       : jointSpans(`#${index}: old`, "new", false),
@@ -68,8 +73,9 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
 }
 
 /**
- * One line with every node's progress towards a majority. If no node has any, the old and new
- * voters of a joint configuration.
+ * Wordings of one line that shows every node's progress towards a majority. If no node is
+ * collecting a majority, the line lists the old and new voters of the joint configuration, if there
+ * is one.
  */
 export function countingVariants({ nodes, joint = null }: Scene): Span[][] {
   const counts = nodes.flatMap(({ id, workings: internals }) => {

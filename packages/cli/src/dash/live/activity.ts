@@ -25,13 +25,18 @@ export interface Activity {
   readonly problem: string | null;
 }
 
-/** Whether this is a heartbeat, or a reply to one, that brings no news and changes nothing. */
+/**
+ * Whether this event is a heartbeat, or a reply to one, that only repeats the previous message and
+ * leaves the node's state unchanged.
+ */
 export function isIdle(event: TraceEvent): boolean {
   const { before, after, detail, detailBefore, previous } = event;
-  // A heartbeat with a new round number is significant only if a read is waiting for it, which only
-  // the leader's events show.
-  const isReading = (detail?.round ?? detailBefore?.round ?? null) !== null;
-  if (!isMessageEvent(event) || !repeats(event.fact.message, previous, isReading)) return false;
+  // A heartbeat with a new ReadIndex round number still counts as a repeat, unless a read is
+  // waiting for that round. Only the leader's events show whether one is waiting.
+  const hasPendingRead = (detail?.round ?? detailBefore?.round ?? null) !== null;
+  if (!isMessageEvent(event) || !repeatsPrevious(event.fact.message, previous, hasPendingRead)) {
+    return false;
+  }
   return (
     before.role === after.role &&
     before.term === after.term &&
@@ -40,18 +45,22 @@ export function isIdle(event: TraceEvent): boolean {
   );
 }
 
-function repeats(message: Message, previous: Message | undefined, isReading: boolean): boolean {
+function repeatsPrevious(
+  message: Message,
+  previous: Message | undefined,
+  hasPendingRead: boolean,
+): boolean {
   if (message.type === "AppendEntries" && previous?.type === message.type) {
     return (
       message.lastIndex === message.prevLogIndex &&
       message.leaderCommit === previous.leaderCommit &&
-      (!isReading || previous.round === message.round)
+      (!hasPendingRead || previous.round === message.round)
     );
   }
   if (message.type !== "AppendEntriesReply" || previous?.type !== message.type) return false;
   return (
     message.success &&
     message.matchIndex <= previous.matchIndex &&
-    (!isReading || previous.round === message.round)
+    (!hasPendingRead || previous.round === message.round)
   );
 }

@@ -69,8 +69,9 @@ export function committedBy(event: LiveEvent): LoggedEntry[] {
   const { before, after, fact } = event;
   // Check the role before the event: a leader that commits its own removal steps down in the same
   // event.
-  const isOwn = before.role === "leader" && before.term === after.term && fact.kind !== "snapshot";
-  return isOwn ? entriesBetween(event, before.commitIndex, after.commitIndex) : [];
+  const isLeaderCommit =
+    before.role === "leader" && before.term === after.term && fact.kind !== "snapshot";
+  return isLeaderCommit ? entriesBetween(event, before.commitIndex, after.commitIndex) : [];
 }
 
 /** The entries that a leader appends in this event. */

@@ -4,7 +4,10 @@ import type { Majority, Tally } from "../diagram/scene.ts";
 import { type Activity, isIdle, type LiveEvent } from "./activity.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 
-/** How long an event counts as recent and may be narrated, in message delays. */
+/**
+ * How long an event counts as recent and may be narrated, as a multiple of the time that one
+ * message takes to arrive.
+ */
 const RECENT_MESSAGE_DELAYS = 12;
 
 /**
@@ -82,8 +85,8 @@ export function hasEntry({ detail }: LiveEvent, { index, term }: EntryId): boole
 /** The nodes that a leader knows to have stored its entry `index`. */
 export function knownCopies({ nodeId, detail }: LiveEvent, index: number): NodeId[] {
   const { peers = [], durableIndex = 0 } = detail ?? {};
-  const all = [{ id: nodeId, matchIndex: durableIndex }, ...peers];
-  return all.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);
+  const replicas = [{ id: nodeId, matchIndex: durableIndex }, ...peers];
+  return replicas.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);
 }
 
 export function isClientRead(requestId: number, { events }: LiveContext): boolean {
@@ -102,18 +105,18 @@ export function confirmers(
   return requestIds.some((id) => isClientRead(id, context)) ? confirmedBy : null;
 }
 
-/** How many of `ids` are voters: of C_old and of C_new, in a joint configuration. */
+/** Counts the voters among `ids`. In a joint configuration, C_old and C_new are counted separately. */
 export function countVoters(
   { voters, votersOutgoing }: Configuration,
   ids: readonly NodeId[],
 ): Omit<Tally, "of"> {
-  const among = (group: readonly NodeId[]): Majority => ({
+  const countIn = (group: readonly NodeId[]): Majority => ({
     count: group.filter((id) => ids.includes(id)).length,
     needed: majorityOf(group.length),
   });
   return votersOutgoing.length === 0
-    ? among(voters)
-    : { ...among(votersOutgoing), inNew: among(voters) };
+    ? countIn(voters)
+    : { ...countIn(votersOutgoing), inNew: countIn(voters) };
 }
 
 /** Whether `peer` may be running, and the link between the two is cut in neither direction. */

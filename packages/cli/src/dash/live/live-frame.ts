@@ -37,10 +37,12 @@ function needsLogs(context: LiveContext): boolean {
   const { states, running, recent } = context;
   const minCommitIndex = Math.min(...running.map(({ after }) => after.commitIndex));
   const entries = [
-    ...[...states.values()].flatMap((one) =>
-      entriesBetween(one, Math.min(minCommitIndex, one.after.commitIndex)),
+    ...[...states.values()].flatMap((event) =>
+      entriesBetween(event, Math.min(minCommitIndex, event.after.commitIndex)),
     ),
-    ...recent.flatMap((one) => entriesBetween(one, one.before.commitIndex, one.after.commitIndex)),
+    ...recent.flatMap((event) =>
+      entriesBetween(event, event.before.commitIndex, event.after.commitIndex),
+    ),
   ];
   return (
     namedEntries(entries, context).length > 0 ||

@@ -10,8 +10,8 @@ import { type Inspector, TraceTailer } from "./trace-tailer.ts";
 const WINDOW_MS = 30_000;
 const RETRY_MS = 1000;
 /**
- * A smaller estimated clock skew is ignored: it may only reflect the age of the node's last trace
- * record.
+ * An estimated clock skew below this is ignored, because it may only reflect the age of the node's
+ * last trace record.
  */
 const SKEW_MIN_MS = 200;
 
@@ -44,7 +44,10 @@ export class LiveTraces {
     return this.#nodes.size > 0;
   }
 
-  /** Reads what is new, from each node that is not being read already. Call it for every frame. */
+  /**
+   * Fetches new trace records from each node that has no request in flight. Call it for every
+   * frame.
+   */
   poll({ links, generation }: ClusterState): void {
     if (generation !== this.#generation) {
       this.#generation = generation;
@@ -105,8 +108,12 @@ export class LiveTraces {
 function eventsUntil({ events, aheadMs }: NodeRecord, nowMs: number): TraceEvent[] {
   if (aheadMs === null) return [];
   const skewMs = Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
-  const lastBy = (ms: number): number => events.findLastIndex(({ atMs }) => atMs - skewMs <= ms);
-  const recent = events.slice(Math.max(0, lastBy(nowMs - WINDOW_MS)), lastBy(nowMs) + 1);
+  const lastIndexAtOrBefore = (ms: number): number =>
+    events.findLastIndex(({ atMs }) => atMs - skewMs <= ms);
+  const recent = events.slice(
+    Math.max(0, lastIndexAtOrBefore(nowMs - WINDOW_MS)),
+    lastIndexAtOrBefore(nowMs) + 1,
+  );
   const shifted = (event: TraceEvent): TraceEvent => ({ ...event, atMs: event.atMs - skewMs });
   return skewMs === 0 ? recent : recent.map(shifted);
 }

@@ -63,11 +63,11 @@ function appendLabels(message: Append, event: TraceEvent, context: LiveContext):
   }
   // Match the term too: a receiver that rejected the message may have a different entry at that
   // index.
-  const carried = entriesBetween(event, prevLogIndex, lastIndex).filter(
+  const sentEntries = entriesBetween(event, prevLogIndex, lastIndex).filter(
     (one) => one.term === lastTerm,
   );
-  const [{ name } = { name: carried[0]?.kind === "noop" ? "no-op" : null }] = namedEntries(
-    carried,
+  const [{ name } = { name: sentEntries[0]?.kind === "noop" ? "no-op" : null }] = namedEntries(
+    sentEntries,
     context,
   );
   if (name !== null) return nonRoutineLabels(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
@@ -89,9 +89,9 @@ function heartbeatLabels(message: Append, event: TraceEvent, context: LiveContex
       context,
     ).at(-1);
     if (committed !== undefined) {
-      const isLast = committed.isWrite && committed.index === message.leaderCommit;
+      const isWriteAtCommitIndex = committed.isWrite && committed.index === message.leaderCommit;
       return nonRoutineLabels(
-        `commit ${isLast ? committed.name : `up to ${message.leaderCommit}`}`,
+        `commit ${isWriteAtCommitIndex ? committed.name : `up to ${message.leaderCommit}`}`,
         "commit",
       );
     }
@@ -110,22 +110,22 @@ function successLabels(
     return nonRoutineLabels(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
   }
   const { previous } = event;
-  const isEcho =
+  const confirmsReadRound =
     previous?.type === reply.type && round > previous.round && isReadRound(reply, context);
-  if (isEcho) return nonRoutineLabels("confirmed");
-  const peer = context.events.findLast(
+  if (confirmsReadRound) return nonRoutineLabels("confirmed");
+  const peerState = context.events.findLast(
     ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,
   );
   // If either log goes beyond matchIndex, avoid the label "ok", which would suggest that the logs
   // are equal.
-  return matchIndex < Math.max(event.after.lastIndex, peer?.after.lastIndex ?? 0)
+  return matchIndex < Math.max(event.after.lastIndex, peerState?.after.lastIndex ?? 0)
     ? { label: `matches up to ${matchIndex}`, shortLabel: `matches ${matchIndex}`, isRoutine: true }
     : { label: "ok", isRoutine: true };
 }
 
 /**
- * Whether all these entries are internal ones, rather than users' writes, that the leader of `term`
- * appended after its no-op.
+ * Whether all these entries are internal (not users' writes), belong to `term`, and do not include
+ * the no-op that began it.
  */
 function isBookkeeping(
   entries: readonly LoggedEntry[],

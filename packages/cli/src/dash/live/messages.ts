@@ -18,17 +18,22 @@ import { type LiveContext, stillLeading } from "./live-context.ts";
 
 /** Durations, as multiples of the message delay. */
 const DURATION_FACTORS = {
+  /** How long an arrow stays on screen after its message has arrived. */
   linger: 0.3,
+  /** After this long, a message that has not arrived is overdue. */
   overdue: 1.5,
+  /** Messages older than this, plus any injected link delay, are no longer drawn. */
   missed: 3,
+  /** How long an arrow between the client and the leader takes to move. */
   client: 0.4,
+  /** How long that arrow stays on screen. */
   clientShown: 4,
 } as const;
 
-/** How far an arrow gets while its arrival is unknown. */
+/** The fraction of its path that an arrow travels while the message's arrival is unconfirmed. */
 const UNCONFIRMED_PROGRESS = 0.75;
 
-type Exchange = LiveEvent & TraceEvent<MessageFact>;
+type MessageTraceEvent = LiveEvent & TraceEvent<MessageFact>;
 
 /**
  * At most one message for each pair of nodes: the latest, except that a heartbeat never replaces a
@@ -36,50 +41,52 @@ type Exchange = LiveEvent & TraceEvent<MessageFact>;
  */
 export function messagesInFlight(context: LiveContext): SceneMessage[] {
   const { events, nodes, nowMs, messageDelayMs, links } = context;
-  const longestMs =
+  const maxAgeMs =
     DURATION_FACTORS.missed * messageDelayMs +
     Math.max(0, ...links.map(({ delayMs }) => delayMs ?? 0));
-  const exchanges: Exchange[] = events
-    .filter(({ atMs, arrivesAtMs }) => nowMs - (arrivesAtMs ?? atMs) < longestMs)
+  const messageEvents: MessageTraceEvent[] = events
+    .filter(({ atMs, arrivesAtMs }) => nowMs - (arrivesAtMs ?? atMs) < maxAgeMs)
     .filter(isMessageEvent);
-  const copies = Map.groupBy(exchanges, messageKey);
-  const byLine = new Map<string, SceneMessage>();
-  for (const event of exchanges) {
+  const eventsByMessage = Map.groupBy(messageEvents, messageKey);
+  const messageByNodePair = new Map<string, SceneMessage>();
+  for (const event of messageEvents) {
     const ends = [event.nodeId, event.fact.peer].toSorted();
     if (!ends.every((end) => nodes.some(({ id }) => id === end))) continue;
     const draw = event.fact.kind === "send" ? inFlightArrow : arrivedArrow;
-    const message = draw(event, copies.get(messageKey(event)) ?? [], context);
-    const existing = byLine.get(ends.join());
+    const message = draw(event, eventsByMessage.get(messageKey(event)) ?? [], context);
+    const existing = messageByNodePair.get(ends.join());
     if (message === null || (existing !== undefined && rankOf(existing) > rankOf(message))) {
       continue;
     }
-    byLine.set(ends.join(), message);
+    messageByNodePair.set(ends.join(), message);
   }
-  return [...byLine.values()];
+  return [...messageByNodePair.values()];
 }
 
 function rankOf({ isRoutine, progress }: SceneMessage): number {
   return (isRoutine === true ? 0 : 2) + (progress < 1 ? 1 : 0);
 }
 
-function arrowOf(event: Exchange, progress: number, context: LiveContext): SceneMessage {
+function arrowOf(event: MessageTraceEvent, progress: number, context: LiveContext): SceneMessage {
   const verdict = classifyMessage(event.fact.message);
   return { ...messageEndpoints(event), verdict, progress, ...messageLabels(event, context) };
 }
 
 function arrivedArrow(
-  receipt: Exchange,
-  copies: readonly Exchange[],
+  receipt: MessageTraceEvent,
+  sameMessageEvents: readonly MessageTraceEvent[],
   context: LiveContext,
 ): SceneMessage | null {
   if (context.nowMs - receipt.atMs >= DURATION_FACTORS.linger * context.messageDelayMs) return null;
-  const send = copies.findLast(({ fact, atMs }) => fact.kind === "send" && atMs < receipt.atMs);
+  const send = sameMessageEvents.findLast(
+    ({ fact, atMs }) => fact.kind === "send" && atMs < receipt.atMs,
+  );
   return arrowOf(send ?? receipt, 1, context);
 }
 
 function inFlightArrow(
-  send: Exchange,
-  copies: readonly Exchange[],
+  send: MessageTraceEvent,
+  sameMessageEvents: readonly MessageTraceEvent[],
   context: LiveContext,
 ): SceneMessage | null {
   const { nowMs, messageDelayMs, links, nodes } = context;
@@ -94,12 +101,12 @@ function inFlightArrow(
   const { state = "up", delayMs = null } =
     links.find((one) => one.from === from && one.to === to) ?? {};
   if (arrivesAtMs === null) return lostArrow(send, context);
-  if (copies.some((one) => one.fact.kind === "receive" && one.atMs > atMs)) return null;
+  if (sameMessageEvents.some((one) => one.fact.kind === "receive" && one.atMs > atMs)) return null;
   if (state === "cut") return lostArrow(send, context);
   return state === "up" ? unconfirmedArrow(send, messageDelayMs + (delayMs ?? 0), context) : null;
 }
 
-function lostArrow(send: Exchange, context: LiveContext): SceneMessage | null {
+function lostArrow(send: MessageTraceEvent, context: LiveContext): SceneMessage | null {
   const progress = (context.nowMs - send.atMs) / context.messageDelayMs;
   const arrow = arrowOf(send, progress, context);
   return progress > DURATION_FACTORS.overdue || arrow.isRoutine === true
@@ -112,7 +119,7 @@ function lostArrow(send: Exchange, context: LiveContext): SceneMessage | null {
  * received" rather than lost, because it may only be delayed.
  */
 function unconfirmedArrow(
-  send: Exchange,
+  send: MessageTraceEvent,
   tripMs: number,
   context: LiveContext,
 ): SceneMessage | null {

@@ -76,10 +76,10 @@ function isOutdated(term: number | null, { states }: LiveContext): boolean {
     const knowsLeader =
       after.role === "leader" ||
       (after.role === "follower" && typeof detail?.leaderId === "string");
-    const ledTerm = knowsLeader
+    const lastTermWithLeader = knowsLeader
       ? after.term
       : detail?.log.findLast(({ index }) => index <= after.lastIndex)?.term;
-    return (ledTerm ?? 0) > (term ?? Infinity);
+    return (lastTermWithLeader ?? 0) > (term ?? Infinity);
   });
 }
 
@@ -109,17 +109,17 @@ function nodeInternals(
 ): NodeInternals {
   const { id, absence, timer = null, reportedLog = NO_LOG } = node;
   const state = context.states.get(id);
-  const end = state?.detail ?? reportedLog;
-  // `detail` is the state after a whole input to the Raft core, which may produce several events.
-  // So cut its log at this event's last index.
+  const logEnd = state?.detail ?? reportedLog;
+  // One input to the Raft core can produce several trace events, and `detail` is the state after
+  // all of them. Drop the entries that were appended after this event.
   const lastIndex = state?.after.lastIndex ?? Infinity;
-  const log = sceneLog(end, commitIndex ?? 0, context).filter(({ index }) => index <= lastIndex);
-  const kept = { log, snapshot: end.snapshot };
-  if (absence !== null) return { ...kept, timer: null, tally: null };
-  if (state === undefined) return { ...kept, timer, tally: null };
+  const log = sceneLog(logEnd, commitIndex ?? 0, context).filter(({ index }) => index <= lastIndex);
+  const durableState = { log, snapshot: logEnd.snapshot };
+  if (absence !== null) return { ...durableState, timer: null, tally: null };
+  if (state === undefined) return { ...durableState, timer, tally: null };
   const tally = tallyOf(state, context);
-  if (state.after.role !== "leader") return { ...kept, timer, tally };
+  if (state.after.role !== "leader") return { ...durableState, timer, tally };
   const followers = state.detail?.peers.filter(({ isDeparting }) => !isDeparting);
   const nextIndex = new Map(followers?.map((peer) => [peer.id, peer.nextIndex]));
-  return { ...kept, timer: null, tally, nextIndex };
+  return { ...durableState, timer: null, tally, nextIndex };
 }

@@ -28,6 +28,7 @@ export interface ObservedFacts {
 
 export interface ObservedNode {
   readonly id: NodeId;
+  /** Why the node is unavailable. Null if it is running and replies. */
   readonly absence: (typeof ABSENCES)[number] | null;
   readonly note?: string | null;
   readonly timer?: NodeInternals["timer"];

@@ -15,23 +15,26 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   if (after.role !== "leader" || detail === undefined) return null;
   const confirmedBy = confirmers(detail, context);
   if (confirmedBy !== null) return confirmationsTally(state, confirmedBy);
-  const own = context.recent.filter(
+  const leaderEvents = context.recent.filter(
     (one) => one.nodeId === nodeId && one.after.term === after.term,
   );
   const pending = entriesBetween(state, after.commitIndex);
-  const awaited = namedEntries(pending, context).at(-1);
-  const win = own.find((event) => isTransition(event, "won"));
-  if (awaited !== undefined && (awaited.term === after.term || context.lacksCommitRule === true)) {
-    return copiesTally(state, awaited.index);
+  const awaitedEntry = namedEntries(pending, context).at(-1);
+  const win = leaderEvents.find((event) => isTransition(event, "won"));
+  if (
+    awaitedEntry !== undefined &&
+    (awaitedEntry.term === after.term || context.lacksCommitRule === true)
+  ) {
+    return copiesTally(state, awaitedEntry.index);
   }
-  // An older term's entry is not committed by counting its replicas (Raft §5.4.2), so count those
-  // of the leader's first own entry.
-  const first = pending.find(({ term }) => term === after.term);
+  // An entry from an older term cannot be committed by counting its replicas (Raft §5.4.2). Count
+  // the replicas of the first uncommitted entry from the leader's current term instead.
+  const firstEntryOfTerm = pending.find(({ term }) => term === after.term);
   const hasJustWon = win !== undefined && context.nowMs - win.atMs < context.messageDelayMs;
-  if (awaited !== undefined && first !== undefined && !hasJustWon) {
-    return copiesTally(state, first.index);
+  if (awaitedEntry !== undefined && firstEntryOfTerm !== undefined && !hasJustWon) {
+    return copiesTally(state, firstEntryOfTerm.index);
   }
-  return lastMajority(state, own, context);
+  return lastMajority(state, leaderEvents, context);
 }
 
 /**
@@ -40,26 +43,26 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
  */
 function lastMajority(
   state: LiveEvent,
-  own: readonly LiveEvent[],
+  leaderEvents: readonly LiveEvent[],
   context: LiveContext,
 ): Tally | null {
-  for (const event of own.toReversed()) {
+  for (const event of leaderEvents.toReversed()) {
     const { fact, detail, detailBefore, after, configuration } = event;
     if (isTransition(event, "won")) {
-      return { of: "votes", ...countVoters(configuration, votersOf(event, own)) };
+      return { of: "votes", ...countVoters(configuration, votersOf(event, leaderEvents)) };
     }
     const committed = committedBy(event);
     if (namedEntries(committed, context).length > 0) return copiesTally(state, after.commitIndex);
-    const earlier = confirmers(detailBefore, context);
-    if (fact.kind === "receive" && earlier !== null && detail?.round === null) {
-      return confirmationsTally(event, [...earlier, fact.peer]);
+    const earlierConfirmers = confirmers(detailBefore, context);
+    if (fact.kind === "receive" && earlierConfirmers !== null && detail?.round === null) {
+      return confirmationsTally(event, [...earlierConfirmers, fact.peer]);
     }
   }
   return null;
 }
 
-function votersOf({ before }: LiveEvent, own: readonly LiveEvent[]): NodeId[] {
-  const late = own
+function votersOf({ before }: LiveEvent, leaderEvents: readonly LiveEvent[]): NodeId[] {
+  const grantedReplies = leaderEvents
     .filter(isMessageEvent)
     .filter(
       ({ fact: { kind, message } }) =>
@@ -68,7 +71,7 @@ function votersOf({ before }: LiveEvent, own: readonly LiveEvent[]): NodeId[] {
         message.voteGranted &&
         message.term === before.term,
     );
-  return [...(before.votes?.from ?? []), ...late.map(({ fact }) => fact.peer)];
+  return [...(before.votes?.from ?? []), ...grantedReplies.map(({ fact }) => fact.peer)];
 }
 
 function copiesTally(state: LiveEvent, index: number): Tally {

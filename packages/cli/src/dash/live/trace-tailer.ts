@@ -12,10 +12,10 @@ import type { Activity } from "./activity.ts";
  * (`up --slow`).
  */
 const EVENTS_MAX = 2000;
-const DESCRIBED_MAX = 5000;
+const CACHED_ENTRIES_MAX = 5000;
 /**
- * Bounds one read, because a busy node may write trace pages as fast as they are fetched. It is
- * more pages than a node retains.
+ * The most trace pages that one read fetches. Without a limit a read might never end, because a
+ * busy node can write pages as fast as they are fetched. A node retains fewer pages than this.
  */
 const PAGES_MAX = 48;
 
@@ -24,22 +24,25 @@ export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "lo
 /** Fetches what is new in the nodes' traces, and the contents of the entries that they mention. */
 export class TraceTailer {
   readonly #nowMs: () => number;
-  readonly #isWhole: boolean;
+  readonly #keepsFullTrace: boolean;
   readonly #traces: ClusterTraces;
   readonly #cursors = new Map<NodeId, Pick<TracePage, "bootId" | "position">>();
-  readonly #reading = new Map<NodeId, Promise<void>>();
+  readonly #lastReadByNode = new Map<NodeId, Promise<void>>();
   /**
    * The contents of entries, by index and term, and then by node. They are fetched separately,
    * because traces hold no keys or values.
    */
-  readonly #described = new Map<string, Map<NodeId, DescribedEntry>>();
+  readonly #entryContents = new Map<string, Map<NodeId, DescribedEntry>>();
   /** The state of each node's log when its entries were last fetched. */
-  readonly #describedAt = new Map<NodeId, string>();
+  readonly #logStateAtLastFetch = new Map<NodeId, string>();
 
-  /** With `isWhole`, it starts at each node's oldest page and keeps every event. */
+  /**
+   * With `isWhole`, the tailer reads each node's whole trace, from its oldest page, and keeps every
+   * event. Otherwise it starts at the latest page and keeps only recent events.
+   */
   constructor(nowMs: () => number, { isWhole = false }: { readonly isWhole?: boolean } = {}) {
     this.#nowMs = nowMs;
-    this.#isWhole = isWhole;
+    this.#keepsFullTrace = isWhole;
     this.#traces = new ClusterTraces(isWhole ? Infinity : EVENTS_MAX);
   }
 
@@ -47,16 +50,22 @@ export class TraceTailer {
     return this.#traces.records;
   }
 
+  /** Each node's events. */
   get lanes(): EventsByNode {
     return new Map(this.records.map(({ nodeId, events }) => [nodeId, events]));
   }
 
   readonly entryAt: Activity["entryAt"] = (index, term, nodeId) => {
-    const byNode = this.#described.get(`${index}@${term}`);
-    const all = [...(byNode?.values() ?? [])];
-    const own = byNode?.get(nodeId) ?? all.at(-1);
-    // An entry has the same outcome everywhere, but not every node has reported it.
-    return all.find(({ text, outcome }) => text === own?.text && outcome !== undefined) ?? own;
+    const byNode = this.#entryContents.get(`${index}@${term}`);
+    const reports = [...(byNode?.values() ?? [])];
+    const preferredReport = byNode?.get(nodeId) ?? reports.at(-1);
+    // Applying an entry has the same outcome on every node, so use the report of any node that
+    // already knows the outcome.
+    return (
+      reports.find(
+        ({ text, outcome }) => text === preferredReport?.text && outcome !== undefined,
+      ) ?? preferredReport
+    );
   };
 
   /**
@@ -66,20 +75,20 @@ export class TraceTailer {
   read(id: NodeId, inspector: Inspector): Promise<void> {
     const read = async (): Promise<void> => {
       await this.#readPages(id, inspector);
-      await this.#describe(id, inspector);
+      await this.#fetchEntryContents(id, inspector);
     };
-    const reading = this.#reading.get(id)?.then(read, read) ?? read();
-    this.#reading.set(id, reading);
+    const reading = this.#lastReadByNode.get(id)?.then(read, read) ?? read();
+    this.#lastReadByNode.set(id, reading);
     return reading;
   }
 
   async #readPages(id: NodeId, inspector: Inspector): Promise<void> {
     const traces = this.#traces;
     for (let pages = 0; pages < PAGES_MAX; pages++) {
-      const after = this.#cursors.get(id) ?? (this.#isWhole ? null : FROM_LATEST);
+      const after = this.#cursors.get(id) ?? (this.#keepsFullTrace ? null : FROM_LATEST);
       const { line, bootId, position, hasMore } = await inspector.trace(after);
-      const isOwn = traces.addLine(Buffer.from(line).toString(), id);
-      const problem = isOwn ? traces.problems.get(id) : "it comes from another node";
+      const isFromExpectedNode = traces.addLine(Buffer.from(line).toString(), id);
+      const problem = isFromExpectedNode ? traces.problems.get(id) : "it comes from another node";
       if (problem !== undefined) {
         this.#cursors.delete(id);
         throw new Error(problem);
@@ -89,7 +98,7 @@ export class TraceTailer {
     }
   }
 
-  async #describe(id: NodeId, inspector: Inspector): Promise<void> {
+  async #fetchEntryContents(id: NodeId, inspector: Inspector): Promise<void> {
     const { after, detail } = this.lanes.get(id)?.at(-1) ?? {};
     if (after === undefined) return;
     const state = [
@@ -98,18 +107,23 @@ export class TraceTailer {
       detail?.log.at(-1)?.term,
       detail?.lastApplied,
     ].join();
-    if (this.#describedAt.get(id) === state) return;
-    const described = this.#described;
+    if (this.#logStateAtLastFetch.get(id) === state) return;
+    const entryContents = this.#entryContents;
     for (const entry of await inspector.log(ENTRIES_SHOWN)) {
       const key = `${entry.index}@${entry.term}`;
-      const byNode = described.get(key) ?? new Map<NodeId, DescribedEntry>();
-      const known = byNode.get(id);
-      described.set(
+      const byNode = entryContents.get(key) ?? new Map<NodeId, DescribedEntry>();
+      const cached = byNode.get(id);
+      entryContents.set(
         key,
-        byNode.set(id, known?.text === entry.text && known.outcome !== undefined ? known : entry),
+        byNode.set(
+          id,
+          cached?.text === entry.text && cached.outcome !== undefined ? cached : entry,
+        ),
       );
     }
-    this.#describedAt.set(id, state);
-    for (const key of [...described.keys()].slice(0, -DESCRIBED_MAX)) described.delete(key);
+    this.#logStateAtLastFetch.set(id, state);
+    for (const key of [...entryContents.keys()].slice(0, -CACHED_ENTRIES_MAX)) {
+      entryContents.delete(key);
+    }
   }
 }

@@ -11,7 +11,9 @@ export type Detail = "all" | "commands" | "terms";
 
 export interface Cell {
   readonly text: string;
+  /** The cell's colour. */
   readonly ink: CellStyle;
+  /** The symbols in this cell that the legend must explain. */
   readonly signs: readonly Sign[];
 }
 
@@ -25,10 +27,11 @@ const KIND_NAMES = {
 
 const OUTCOMES = { applied: "✓", duplicate: " skipped", refused: " refused" } as const;
 
+/** The cell that stands for a run of omitted entries. */
 export const FOLDED: Cell = { text: "…", ink: "dim", signs: ["folded"] };
 const UNKNOWN: Cell = { text: "?", ink: "dim", signs: ["unknown"] };
 
-/** Whether it is a user's command or a step of a membership change. */
+/** Whether the entry is a user's command or a step of a membership change. */
 export function isNamed({ name, kind }: SceneEntry): boolean {
   return name !== null || kind === "joint" || kind === "new";
 }

@@ -3,10 +3,11 @@ import { cellsOf } from "../diagram/canvas.ts";
 import { type Cell, type Detail, entryCell, FOLDED, isNamed } from "./cells.ts";
 import { type GridLog, isConflict } from "./logs.ts";
 
-/** The entries `from` to `to` of every log; usually just one. */
+/** A column of the grid. It covers the log indexes `from` to `to`, usually a single index. */
 export interface Column {
   readonly from: number;
   readonly to: number;
+  /** Whether the column stands for omitted entries, and is drawn as "…". */
   readonly isFolded: boolean;
   /** Excluding its vertical borders. */
   readonly width: number;
@@ -22,12 +23,12 @@ interface Style {
   readonly isPadded: boolean;
 }
 
-/** The last border, and a mark for nextIndex after it. */
+/** The width needed after the last column: its right border, and the nextIndex mark. */
 const END_WIDTH = 2;
 const FOLD_WIDTH = 2;
 const SNAPSHOT_WIDTH = "snapshot".length;
 
-/** A narrower grid shows only terms. */
+/** A grid narrower than this shows only the entries' terms. */
 const WORDS_MIN_WIDTH = 24;
 
 export function gridWidth(columns: readonly Column[]): number {
@@ -62,17 +63,17 @@ export function latestColumns(
  */
 export function mostRelevantColumns(logs: readonly GridLog[], width: number): Column[] {
   const ranked = rankIndexes(logs, width);
-  const block = Math.min(
+  const lowestSnapshotIndex = Math.min(
     ...logs.map(({ snapshotIndex }) => snapshotIndex).filter((index) => index > 0),
   );
   const build = (index: number, style: Style): Column => {
     const column = columnAt(logs, index, index, style);
-    const hasLabel = index === block && width >= WORDS_MIN_WIDTH;
+    const hasLabel = index === lowestSnapshotIndex && width >= WORDS_MIN_WIDTH;
     return hasLabel ? { ...column, width: Math.max(column.width, SNAPSHOT_WIDTH) } : column;
   };
   for (const detail of ["all", "commands"] as const) {
-    const all = ranked.map((index) => build(index, { detail, isPadded: true }));
-    if (foldedWidth(all) <= width) return withFolds(logs, all);
+    const allColumns = ranked.map((index) => build(index, { detail, isPadded: true }));
+    if (foldedWidth(allColumns) <= width) return withFolds(logs, allColumns);
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
@@ -87,8 +88,8 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
     if (fitting !== undefined) chosen.push(fitting);
   }
   for (const [at, { to }] of chosen.entries()) {
-    const named = build(to, { detail: "all", isPadded: false });
-    if (foldedWidth(chosen.with(at, named)) <= width) chosen[at] = named;
+    const detailedColumn = build(to, { detail: "all", isPadded: false });
+    if (foldedWidth(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
   }
   return withFolds(logs, chosen);
 }
@@ -101,36 +102,36 @@ function isEssential(log: GridLog, index: number): boolean {
 /** The indexes that could be shown, the most important first. */
 function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   const ends = logs.flatMap((log) => [log.lastIndex, log.snapshotIndex]).toSorted((a, b) => b - a);
-  const near = [...new Set(ends)].flatMap((end) =>
+  const indexesNearEnds = [...new Set(ends)].flatMap((end) =>
     Array.from({ length: width }, (_, back) => end - back),
   );
-  const stored = [...new Set(near)].filter((index) =>
+  const storedIndexes = [...new Set(indexesNearEnds)].filter((index) =>
     logs.some((log) => index > log.snapshotIndex && log.entryAt(index) !== null),
   );
-  const where = (matches: typeof isConflict): number[] =>
-    stored.filter((index) =>
+  const indexesMatching = (matches: typeof isConflict): number[] =>
+    storedIndexes.filter((index) =>
       logs.some((log) => {
         const entry = log.entryAt(index);
         return entry !== null && matches(log, entry);
       }),
     );
-  const named = where((_, entry) => isNamed(entry));
-  const bare = where((_, { kind }) => kind === "bare");
-  const noops = where((_, { kind }) => kind === "noop");
-  const conflicts = where(isConflict);
-  const marked = stored.filter((index) =>
+  const named = indexesMatching((_, entry) => isNamed(entry));
+  const termOnlyIndexes = indexesMatching((_, { kind }) => kind === "bare");
+  const noops = indexesMatching((_, { kind }) => kind === "noop");
+  const conflicts = indexesMatching(isConflict);
+  const markedIndexes = storedIndexes.filter((index) =>
     logs.some((log) => log.nextIndex === index + 1 || log.commitIndex === index),
   );
   const order = [
     ends,
     conflicts.slice(-1),
     named.slice(0, 2),
-    marked,
+    markedIndexes,
     conflicts,
     named,
-    bare,
+    termOnlyIndexes,
     noops.slice(0, 1),
-    stored,
+    storedIndexes,
   ];
   return [...new Set(order.flat())].filter((index) => index > 0);
 }
@@ -148,8 +149,8 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };
   });
   const widths = cells.map((cell) => cellsOf(cell?.text ?? "").length);
-  const heading = to < 100 ? String(to).length : 1;
-  return { from, to, isFolded: false, width: Math.max(heading, ...widths), cells };
+  const headingWidth = to < 100 ? String(to).length : 1;
+  return { from, to, isFolded: false, width: Math.max(headingWidth, ...widths), cells };
 }
 
 function foldedWidth(columns: readonly Column[]): number {

@@ -47,20 +47,20 @@ export function gridLines(
 /** Draws the grid from the top of the canvas. Returns the symbols that it used, for the legend. */
 export function drawGrid(canvas: Canvas, left: number, { logs, columns, pitch }: Grid): Set<Sign> {
   let end = left;
-  const placed = columns.map((column) => {
+  const placedColumns = columns.map((column) => {
     end += column.width + 1;
     return { ...column, x: end - column.width - 1 };
   });
-  drawIndexes(canvas, placed, left + gridWidth(columns));
+  drawIndexes(canvas, placedColumns, left + gridWidth(columns));
   const signs = new Set<Sign>();
   const borders = logs.map((log, row) => {
     const y = lineOfLog(row, pitch);
-    const occupied = placed.filter(({ from }) => from <= log.lastIndex);
-    const own = occupied.length === 0 ? [] : [left];
-    const block = occupied.findLast(({ cells }) => cells[row] === null);
-    if (block !== undefined) {
-      own.push(rightBorder(block));
-      drawSnapshot(canvas, { x: left + 1, y }, rightBorder(block) - left - 1, log);
+    const occupied = placedColumns.filter(({ from }) => from <= log.lastIndex);
+    const borderXs = occupied.length === 0 ? [] : [left];
+    const lastSnapshotColumn = occupied.findLast(({ cells }) => cells[row] === null);
+    if (lastSnapshotColumn !== undefined) {
+      borderXs.push(rightBorder(lastSnapshotColumn));
+      drawSnapshot(canvas, { x: left + 1, y }, rightBorder(lastSnapshotColumn) - left - 1, log);
       signs.add("snapshot");
     }
     for (const column of occupied) {
@@ -68,17 +68,17 @@ export function drawGrid(canvas: Canvas, left: number, { logs, columns, pitch }:
       if (cell === null) continue;
       const padding = " ".repeat(column.width - cellsOf(cell.text).length);
       canvas.write({ x: column.x + 1, y }, cell.text + padding, cell.ink);
-      own.push(rightBorder(column));
+      borderXs.push(rightBorder(column));
       for (const sign of cell.signs) signs.add(sign);
     }
-    for (const x of own) canvas.write({ x, y }, "│", "dim");
-    for (const sign of drawMarks(canvas, y, log, placed)) signs.add(sign);
-    return own;
+    for (const x of borderXs) canvas.write({ x, y }, "│", "dim");
+    for (const sign of drawMarks(canvas, y, log, placedColumns)) signs.add(sign);
+    return borderXs;
   });
-  for (const [row, own] of pitch === 1 ? [] : borders.entries()) {
+  for (const [row, borderXs] of pitch === 1 ? [] : borders.entries()) {
     const [above = [], below = []] = pitch === 2 ? [borders[row - 1], borders[row + 1]] : [];
-    drawEdge(canvas, lineOfLog(row, pitch) - 1, above, own);
-    drawEdge(canvas, lineOfLog(row, pitch) + 1, own, below);
+    drawEdge(canvas, lineOfLog(row, pitch) - 1, above, borderXs);
+    drawEdge(canvas, lineOfLog(row, pitch) + 1, borderXs, below);
   }
   return signs;
 }
@@ -92,23 +92,25 @@ function rightBorder({ x, width }: PlacedColumn): number {
  * column is labelled, with a tick mark.
  */
 function drawIndexes(canvas: Canvas, columns: readonly PlacedColumn[], end: number): void {
-  let free = 0;
+  let firstFreeX = 0;
   for (const { from, to, x, width, isFolded } of columns) {
     const fits = String(to).length <= width;
     const text = fits ? String(to) : `╷${to}`;
     const start = x + (text.length + 2 <= width ? 2 : 1);
-    const isRound = to % (5 * (to - from + 1)) === 0;
-    if (isFolded && start >= free) canvas.write({ x: x + 1, y: 0 }, "…", "dim");
-    if (isFolded || start < free || start + text.length > end || !(fits || isRound)) continue;
-    free = canvas.write({ x: start, y: 0 }, text, "dim") + 1;
+    const isFifthColumn = to % (5 * (to - from + 1)) === 0;
+    if (isFolded && start >= firstFreeX) canvas.write({ x: x + 1, y: 0 }, "…", "dim");
+    if (isFolded || start < firstFreeX || start + text.length > end || !(fits || isFifthColumn)) {
+      continue;
+    }
+    firstFreeX = canvas.write({ x: start, y: 0 }, text, "dim") + 1;
   }
 }
 
 function drawSnapshot(canvas: Canvas, start: Point, width: number, log: GridLog): void {
   const range = ` snapshot of 1–${log.snapshotIndex}`;
-  const long =
+  const longLabels =
     log.snapshotTerm === null ? [] : [`${range}, term ${log.snapshotTerm} `, `${range} `];
-  const label = [...long, "snapshot"].find(({ length }) => length <= width) ?? "";
+  const label = [...longLabels, "snapshot"].find(({ length }) => length <= width) ?? "";
   canvas.write(start, "░".repeat(width), "dim");
   const x = start.x + Math.floor((width - label.length) / 2);
   canvas.write({ x, y: start.y }, label, log.isStale ? "dim" : "bold");
@@ -150,8 +152,8 @@ function nextMarkColumn(
   const next = columns.find(({ from }) => from === nextIndex);
   if (next === undefined && nextIndex !== last.to + 1) return null;
   const x = next?.x ?? rightBorder(last);
-  const isBeside = nextIndex > lastIndex || (x === commitX && nextIndex > 1);
-  return isBeside ? x + 1 : x;
+  const isRightOfBorder = nextIndex > lastIndex || (x === commitX && nextIndex > 1);
+  return isRightOfBorder ? x + 1 : x;
 }
 
 /** A horizontal edge that joins the vertical borders above it and below it. */

@@ -34,16 +34,16 @@ export function legendLines(
   const used = SIGNS.filter(([sign]) => signs.has(sign));
   for (let longCount = used.length; ; longCount--) {
     const lines: string[][] = [];
-    let free = 0;
+    let freeColumns = 0;
     for (const [at, [, symbol, tone, long, short]] of used.entries()) {
       const meaning = at < longCount ? long : short;
       const width = symbol.length + 1 + meaning.length;
-      if (width > free) {
+      if (width > freeColumns) {
         lines.push([]);
-        free = columns;
+        freeColumns = columns;
       }
       lines.at(-1)?.push(`${paint.tone(tone, symbol)} ${paint.tone("dim", meaning)}`);
-      free -= width + 2;
+      freeColumns -= width + 2;
     }
     if (lines.length <= rows || longCount === 0) {
       return lines.slice(0, rows).map((line) => line.join("  "));

@@ -6,7 +6,10 @@ import { sceneEntry } from "../diagram/scene-entry.ts";
 import { isAvailable, leadersIn } from "../diagram/scene-facts.ts";
 import type { Scene, SceneEntry, SceneNode } from "../diagram/scene.ts";
 
-/** Entries are looked up on demand, so the cost of drawing does not depend on a log's length. */
+/**
+ * One node's log, as the grid draws it. Entries are looked up on demand, so the cost of drawing
+ * does not depend on the log's length.
+ */
 export interface GridLog {
   readonly lastIndex: number;
   readonly commitIndex: number;
@@ -25,8 +28,8 @@ interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
   /**
-   * Absent if the terms of the leader's committed entries are partly inferred, and so cannot prove
-   * a conflict with a committed entry.
+   * The leader's commit index. Omitted if the terms of the leader's committed entries are partly
+   * inferred. Another node's committed entry is then never marked as a conflict.
    */
   readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;
@@ -46,24 +49,27 @@ export function isConflict({ leader, commitIndex }: GridLog, { index, term }: Sc
 
 export function sceneLogs(scene: Scene): GridLog[] {
   const leaders = leadersIn(scene);
-  const newest = leaders.find(({ role }) => role === "leader");
+  const currentLeader = leaders.find(({ role }) => role === "leader");
   const leader =
-    newest === undefined
+    currentLeader === undefined
       ? null
       : {
-          term: newest.term ?? 0,
-          lastIndex: newest.lastIndex ?? Infinity,
-          commitIndex: newest.commitIndex ?? 0,
-          termAt: (index: number) => entryIn(newest, index)?.term ?? null,
+          term: currentLeader.term ?? 0,
+          lastIndex: currentLeader.lastIndex ?? Infinity,
+          commitIndex: currentLeader.commitIndex ?? 0,
+          termAt: (index: number) => entryIn(currentLeader, index)?.term ?? null,
         };
   return scene.nodes.map((node) => {
-    const followed = leaders.find(({ term }) => term === node.term) ?? newest;
+    const followedLeader = leaders.find(({ term }) => term === node.term) ?? currentLeader;
     return {
       lastIndex: node.lastIndex ?? 0,
       commitIndex: node.commitIndex ?? 0,
       snapshotIndex: node.workings?.snapshot?.index ?? 0,
       snapshotTerm: node.workings?.snapshot?.term ?? null,
-      nextIndex: followed === node ? null : (followed?.workings?.nextIndex?.get(node.id) ?? null),
+      nextIndex:
+        followedLeader === node
+          ? null
+          : (followedLeader?.workings?.nextIndex?.get(node.id) ?? null),
       isStale: !isAvailable(node),
       entryAt: (index) => entryIn(node, index),
       leader,
@@ -80,14 +86,14 @@ function entryIn(node: SceneNode, index: number): SceneEntry | null {
 }
 
 export function statusLogs(rows: readonly NodeRow[], scale: LogScale): GridLog[] {
-  const newest = scale.leader;
+  const currentLeader = scale.leader;
   const leader =
-    newest === null
+    currentLeader === null
       ? null
       : {
-          term: newest.currentTerm,
-          lastIndex: newest.lastLogIndex,
-          termAt: (index: number) => termIn(newest, index, scale),
+          term: currentLeader.currentTerm,
+          lastIndex: currentLeader.lastLogIndex,
+          termAt: (index: number) => termIn(currentLeader, index, scale),
         };
   return rows.map(({ status, progress, isStale }) => ({
     lastIndex: status?.lastLogIndex ?? 0,
@@ -116,7 +122,8 @@ export function termIn(status: NodeStatus, index: number, { termStarts }: LogSca
   if (index > status.lastLogIndex || index < status.firstLogIndex) return null;
   const reported = reportedTermAt(status, index);
   if (reported !== null) return reported;
-  // Committed entries are the same in every log.
+  // Committed entries are the same in every log, so their terms can be inferred from the known
+  // first index of each term.
   return index > status.commitIndex
     ? null
     : (termStarts.findLast((known) => known.index <= index)?.term ?? null);
@@ -131,7 +138,7 @@ const READABLE_ENTRIES_MAX = 200;
  */
 export function entriesPerCell({ recentEntries }: LogScale, width: number): number {
   if (recentEntries <= READABLE_ENTRIES_MAX) return 1;
-  const least = Math.max(2, recentEntries / Math.max(1, width / 2));
-  const unit = 10 ** Math.floor(Math.log10(least));
-  return unit * ([1, 2, 5].find((factor) => factor * unit >= least) ?? 10);
+  const minPerCell = Math.max(2, recentEntries / Math.max(1, width / 2));
+  const unit = 10 ** Math.floor(Math.log10(minPerCell));
+  return unit * ([1, 2, 5].find((factor) => factor * unit >= minPerCell) ?? 10);
 }

@@ -7,7 +7,10 @@ export interface Frame {
   readonly durationMs: number;
 }
 
-/** The pieces that are visible in exactly the same frames. */
+/**
+ * A group of screen pieces (words, lines or backgrounds) that are all visible in the same frames,
+ * and so share one CSS animation.
+ */
 interface Layer {
   readonly frames: ReadonlySet<number>;
   readonly pieces: Piece[];
@@ -28,14 +31,14 @@ export function renderAnimatedSvg(
 ): string {
   let totalMs = 0;
   const startsMs = frames.map(({ durationMs }) => (totalMs += durationMs) - durationMs);
-  const starts = startsMs.map((ms) => `${Number(((100 * ms) / totalMs).toFixed(3))}%`);
+  const startPercents = startsMs.map((ms) => `${Number(((100 * ms) / totalMs).toFixed(3))}%`);
   const rules = [
     `svg>g{animation:${totalMs}ms step-end infinite}`,
     "@media(prefers-reduced-motion:reduce){svg>g{animation:none!important}}",
   ];
   const groups = splitIntoLayers(frames).map((layer, at) => {
     if (layer.frames.size === frames.length) return renderPieces(layer.pieces);
-    rules.push(`@keyframes k${at}{${keyframesOf(layer.frames, starts)}}`);
+    rules.push(`@keyframes k${at}{${keyframesOf(layer.frames, startPercents)}}`);
     const hidden = layer.frames.has(still) ? "" : ' visibility="hidden"';
     return `<g style="animation-name:k${at}"${hidden}>${renderPieces(layer.pieces)}</g>`;
   });
@@ -53,18 +56,21 @@ export function renderAnimatedSvg(
  */
 const SHARED_TEXT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
 
-/** Text that scrolls is the same in many rows, so it is defined once and referred to. */
+/**
+ * Deduplicates text elements. Scrolling text appears in many rows, so it is defined once in
+ * `<defs>` and placed with `<use>`.
+ */
 function shareText(groups: readonly string[]): string[] {
   const uses = Map.groupBy(groups.join("").matchAll(SHARED_TEXT), ([, x, , rest]) => `${x}${rest}`);
   const shared = [...uses].filter(([, { length }]) => length > 1);
   const ids = new Map(shared.map(([text], at) => [text, `t${at}`]));
-  const refer = (element: string, x: string, y: string, rest: string): string => {
+  const toReference = (element: string, x: string, y: string, rest: string): string => {
     const id = ids.get(x + rest);
     return id === undefined ? element : `<use href="#${id}" ${y}/>`;
   };
   return [
     `<defs>${[...ids].map(([text, id]) => `<text id="${id}" ${text}</text>`).join("")}</defs>`,
-    ...groups.map((group) => group.replaceAll(SHARED_TEXT, refer)),
+    ...groups.map((group) => group.replaceAll(SHARED_TEXT, toReference)),
   ];
 }
 
@@ -77,9 +83,9 @@ function splitIntoLayers(frames: readonly Frame[]): Layer[] {
   for (const [at, { lines }] of frames.entries()) {
     for (const piece of splitIntoPieces(lines)) {
       const key = JSON.stringify(piece);
-      const known = seen.get(key) ?? { piece, shown: new Set<number>() };
-      seen.set(key, known);
-      known.shown.add(at);
+      const occurrence = seen.get(key) ?? { piece, shown: new Set<number>() };
+      seen.set(key, occurrence);
+      occurrence.shown.add(at);
     }
   }
   const layers = new Map<string, Layer>();
@@ -94,10 +100,13 @@ function splitIntoLayers(frames: readonly Frame[]): Layer[] {
 }
 
 /** A keyframe at the start, and wherever the layer appears or disappears. */
-function keyframesOf(shown: ReadonlySet<number>, starts: readonly string[]): string {
+function keyframesOf(visibleFrames: ReadonlySet<number>, startPercents: readonly string[]): string {
   const changesTo = (isShown: boolean): string =>
-    starts
-      .filter((_, at) => shown.has(at) === isShown && (at === 0 || shown.has(at - 1) !== isShown))
+    startPercents
+      .filter(
+        (_, at) =>
+          visibleFrames.has(at) === isShown && (at === 0 || visibleFrames.has(at - 1) !== isShown),
+      )
       .join();
   return `${changesTo(true)}{visibility:visible}${changesTo(false)}{visibility:hidden}`;
 }

@@ -3,7 +3,10 @@
  * depending on the reader's fonts.
  */
 
-/** The size of a character cell. Braille dots are on a square grid, and all positions are whole. */
+/**
+ * The size of a character cell in pixels. With this size, braille dots fall on a square grid and
+ * all coordinates are integers.
+ */
 export const CELL = { width: 8, height: 16 } as const;
 
 /** The attributes of each kind of path, apart from its colour. */
@@ -25,8 +28,11 @@ export interface Shape {
   readonly data: string;
 }
 
-/** Characters whose repetitions join into one shape. `W` is its width. */
-const BANDS: Readonly<Record<string, readonly [Pen, string]>> = {
+/**
+ * Characters for which a horizontal run is drawn as one shape. In the path data, `W` stands for the
+ * run's width.
+ */
+const RUN_SHAPES: Readonly<Record<string, readonly [Pen, string]>> = {
   "─": ["light", "m0 8hW"],
   "━": ["heavy", "m0 8hW"],
   "═": ["light", "m0 6hWm-W 4hW"],
@@ -40,7 +46,7 @@ const BANDS: Readonly<Record<string, readonly [Pen, string]>> = {
   ),
 };
 
-const SINGLES: Readonly<Record<string, readonly [Pen, string]>> = {
+const SINGLE_CELL_SHAPES: Readonly<Record<string, readonly [Pen, string]>> = {
   "│": ["light", "m4 0v16"],
   "┃": ["heavy", "m4 0v16"],
   "║": ["light", "m2 0v16m4 0v-16"],
@@ -78,14 +84,14 @@ const SINGLES: Readonly<Record<string, readonly [Pen, string]>> = {
 /** The source of a regular expression for one piece of text that {@link shapeOf} can draw. */
 export const SHAPE_PATTERN: string = [
   String.raw`[\u2800-\u28FF]+`,
-  ...Object.keys(BANDS).map((glyph) => `${glyph}+`),
-  `[${Object.keys(SINGLES).join("")}]`,
+  ...Object.keys(RUN_SHAPES).map((glyph) => `${glyph}+`),
+  `[${Object.keys(SINGLE_CELL_SHAPES).join("")}]`,
 ].join("|");
 
 /** The shape of a piece that matches {@link SHAPE_PATTERN}; null for other text. */
 export function shapeOf(piece: string): Shape | null {
   if (/^[\u2800-\u28FF]+$/u.test(piece)) return { pen: "dots", data: dotsOf(piece) };
-  const [pen, data] = BANDS[piece.charAt(0)] ?? SINGLES[piece] ?? [];
+  const [pen, data] = RUN_SHAPES[piece.charAt(0)] ?? SINGLE_CELL_SHAPES[piece] ?? [];
   if (pen === undefined || data === undefined) return null;
   return { pen, data: data.replaceAll("W", String(piece.length * CELL.width)) };
 }
@@ -106,14 +112,14 @@ const DOT_PITCH = 4;
 function dotsOf(piece: string): string {
   const codes = Array.from(piece, (glyph) => glyph.charCodeAt(0));
   let data = "";
-  let pen = { x: 0, y: 0 };
+  let cursor = { x: 0, y: 0 };
   for (const [row, bits] of DOT_ROWS.entries()) {
     const dots = codes.flatMap((code) => bits.map((bit) => ((code & bit) === 0 ? " " : "o")));
     for (const { index, 0: run } of dots.join("").matchAll(/o+/gu)) {
       const [x, y] = [(index + 0.5) * DOT_PITCH, (row + 0.5) * DOT_PITCH];
       const length = (run.length - 1) * DOT_PITCH + 1;
-      data += `m${x - pen.x} ${y - pen.y}h${length}`;
-      pen = { x: x + length, y };
+      data += `m${x - cursor.x} ${y - cursor.y}h${length}`;
+      cursor = { x: x + length, y };
     }
   }
   return data;

@@ -13,13 +13,13 @@ import type { Frame } from "./animation.ts";
 export interface StoryboardInput {
   readonly past: RewindBuffer;
   readonly election: Episode;
-  /** Supplies everything but the cluster's state and the page. */
+  /** The base screen model. Each frame overrides its cluster state and UI state. */
   readonly model: ScreenModel;
   readonly size: ScreenSize;
   readonly ascii: boolean;
 }
 
-/** What one frame shows. */
+/** A shot describes one frame of the animation before it is rendered. */
 interface Shot {
   readonly moment: ClusterMoment;
   readonly ui: Partial<UiState>;
@@ -30,11 +30,11 @@ const BEFORE_MS = 4000;
 const AFTER_MS = 8000;
 const REAL_TIME_FRAME_MS = 500;
 
-/** The last frame stays this much longer, so that the start of the loop is noticed. */
+/** The last frame is shown this much longer, so that the viewer notices when the animation restarts. */
 const END_MS = 1500;
 
 /** How long the first frame without a leader is shown. */
-const LOSS_MS = 2000;
+const NO_LEADER_FRAME_MS = 2000;
 
 /**
  * How long a step is shown. A sentence that differs from an earlier one only in node names and
@@ -59,18 +59,22 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
   // too early.
   const startMs = election.atMs - (election.steps.at(-1)?.offsetMs ?? 0);
   // There may be no leaderless moment, if the next leader was elected between two status updates.
-  const loss = past.moments.find(
+  const leaderlessMoment = past.moments.find(
     ({ atMs, cluster }) =>
       atMs >= startMs &&
       atMs <= election.atMs + REAL_TIME_FRAME_MS &&
       cluster.report.leader === null,
   );
-  const during = loss ?? past.moments[Math.max(0, past.indexAt(election.atMs))];
+  const electionMoment = leaderlessMoment ?? past.moments[Math.max(0, past.indexAt(election.atMs))];
   const afterMs = election.atMs + REAL_TIME_FRAME_MS;
   const chapters = Object.entries({
     "before, in real time": realTime(past, startMs - 1 - BEFORE_MS, startMs),
-    "no leader": loss === undefined ? [] : [{ moment: loss, ui: {}, durationMs: LOSS_MS }],
-    "the election, in slow motion": during === undefined ? [] : slowMotion(input, during),
+    "no leader":
+      leaderlessMoment === undefined
+        ? []
+        : [{ moment: leaderlessMoment, ui: {}, durationMs: NO_LEADER_FRAME_MS }],
+    "the election, in slow motion":
+      electionMoment === undefined ? [] : slowMotion(input, electionMoment),
     "after, in real time": realTime(past, afterMs, afterMs + AFTER_MS),
   }).filter(([, shots]) => shots.length > 0);
   const titles = chapters.map(([title]) => title);
@@ -84,7 +88,7 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
       durationMs: shot.durationMs + (at === shots.length - 1 ? END_MS : 0),
     };
   });
-  return { frames, still: decisiveShot(election, shots) };
+  return { frames, still: stillShotIndex(election, shots) };
 }
 
 /** Evenly spaced shots of the part of this period that was recorded. */
@@ -98,25 +102,30 @@ function realTime(past: RewindBuffer, fromMs: number, toMs: number): Shot[] {
   return shots;
 }
 
-function slowMotion({ election, past }: StoryboardInput, during: ClusterMoment): Shot[] {
-  // The header comes from the statuses, and must not say "no leader" above a diagram that has one.
+function slowMotion({ election, past }: StoryboardInput, electionMoment: ClusterMoment): Shot[] {
+  // The screen's header is drawn from recorded statuses. From the step that wins the election on,
+  // use a status with the new leader, or the header would say "no leader" above a diagram that
+  // shows one.
   const term = Math.max(
     ...Array.from(election.steps.at(-1)?.states.values() ?? [], (one) => one.term),
   );
-  const elected = past.moments.find(({ cluster }) => cluster.report.leader?.term === term);
-  const won = election.steps.findIndex(({ states }) =>
+  const electedMoment = past.moments.find(({ cluster }) => cluster.report.leader?.term === term);
+  const winningStep = election.steps.findIndex(({ states }) =>
     [...states.values()].some((one) => one.role === "leader" && one.term === term),
   );
-  const patterns = election.steps.map(({ sentence }) =>
+  const sentencePatterns = election.steps.map(({ sentence }) =>
     election.nodes.reduce((text, id) => text.replaceAll(id, ""), sentence).replaceAll(/\d/gu, ""),
   );
   return election.steps.flatMap(({ message }, step) => {
     const shot = (elapsed: number, durationMs: number): Shot => ({
-      moment: won >= 0 && step >= won ? (elected ?? during) : during,
+      moment:
+        winningStep >= 0 && step >= winningStep
+          ? (electedMoment ?? electionMoment)
+          : electionMoment,
       ui: { mode: "slow", playback: { ...startPlayback(election), step, elapsed } },
       durationMs,
     });
-    const isRepeated = patterns.indexOf(patterns[step] ?? "") < step;
+    const isRepeated = sentencePatterns.indexOf(sentencePatterns[step] ?? "") < step;
     const flight = message === null ? [] : FLIGHT.elapsed.map((part) => shot(part, FLIGHT.frameMs));
     const restMs = STEP_MS[isRepeated ? "repeated" : "novel"] - flight.length * FLIGHT.frameMs;
     return [...flight, shot(0.9, restMs)];
@@ -127,7 +136,7 @@ function slowMotion({ election, past }: StoryboardInput, during: ClusterMoment):
  * The index of the shot to use as the still image: the end of the last step in which a candidate is
  * collecting votes, or else the first shot.
  */
-function decisiveShot({ steps }: Episode, shots: readonly Shot[]): number {
+function stillShotIndex({ steps }: Episode, shots: readonly Shot[]): number {
   const step = steps.findLastIndex(
     ({ message, states }) =>
       message?.verdict === "granted" &&

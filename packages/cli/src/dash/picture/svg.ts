@@ -42,8 +42,8 @@ export function svgDocument(
 }
 
 /**
- * The SVG elements that draw these pieces: one path for each line style and colour, and then the
- * text.
+ * The SVG elements that draw these pieces of a screen (see {@link Piece}): one path for each line
+ * style and colour, and then the text.
  */
 export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();
@@ -60,7 +60,8 @@ export function renderPieces(pieces: readonly Piece[]): string {
       paths.set(style, (paths.get(style) ?? "") + pathFrom(x, y, shape.data));
     }
   }
-  // Backgrounds are areas, and must come before whatever is drawn on them.
+  // Put filled paths first: they include the backgrounds, which would otherwise cover what is drawn
+  // on them.
   const isArea = ([style]: readonly [string, string]): number => Number(style.startsWith("fill"));
   return [
     ...[...paths]
@@ -82,8 +83,8 @@ function pathFrom(x: number, y: number, data: string): string {
 /** Each group of words gets an explicit position and length, because fonts differ in width. */
 function textMarkup(text: string, x: number, y: number): string {
   const isOneGlyph = text.length === 1 || (text.length === 2 && graphemesOf(text).length === 1);
-  const fitted = isOneGlyph ? "" : ` textLength="${widthOf(text) * CELL.width}"`;
-  return `<text x="${x}" y="${y}"${fitted}>${escapeMarkup(text)}</text>`;
+  const lengthAttribute = isOneGlyph ? "" : ` textLength="${widthOf(text) * CELL.width}"`;
+  return `<text x="${x}" y="${y}"${lengthAttribute}>${escapeMarkup(text)}</text>`;
 }
 
 /** A part of a screen that is drawn in one go: a few words, a symbol, a line or a background. */
@@ -108,7 +109,7 @@ function hexOf(colour: number): string {
   return `#${Buffer.from(levels).toString("hex")}`;
 }
 
-const CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
+const ANSI_STYLE_CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
 
 /** Symbols often come from a fallback font of another width, so each starts a new piece. */
 const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*`;
@@ -118,7 +119,7 @@ const PIECE = new RegExp(`${SHAPE_PATTERN}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, 
 /** Splits lines painted in 256 colours into pieces. */
 export function splitIntoPieces(lines: readonly string[]): Piece[] {
   return lines.flatMap((line, row) => {
-    const parts = ["0", ...line.split(CODE)];
+    const parts = ["0", ...line.split(ANSI_STYLE_CODE)];
     const pieces: Piece[] = [];
     let column = 0;
     for (let at = 0; at < parts.length; at += 2) {
@@ -132,15 +133,15 @@ export function splitIntoPieces(lines: readonly string[]): Piece[] {
 
 function piecesOfRun(codes: readonly string[], run: string, row: number, start: number): Piece[] {
   const colour = codes.at(-2) === "5" ? hexOf(Number(codes.at(-1))) : FOREGROUND;
-  const isSolid = codes.includes("48") && run !== "";
+  const hasBackground = codes.includes("48") && run !== "";
   const pieces = [...run.matchAll(PIECE)].map(({ index, 0: text }) => ({
     row,
     column: start + widthOf(run.slice(0, index)),
     text,
-    colour: isSolid ? BACKGROUND : colour,
+    colour: hasBackground ? BACKGROUND : colour,
     isBold: codes[0] === "1",
   }));
-  if (!isSolid) return pieces;
+  if (!hasBackground) return pieces;
   const background = { row, column: start, text: "█".repeat(widthOf(run)), colour, isBold: false };
   return [background, ...pieces];
 }

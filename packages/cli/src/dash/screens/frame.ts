@@ -115,8 +115,8 @@ function attemptText(link: NodeLink, nowMs: number): string {
 
 function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui } = model;
-  const isAsking = ui.mode !== "browse" || ui.message !== null;
-  const status = isAsking ? bottomLines(model, size, paint).slice(0, 1) : [];
+  const hasPromptOrMessage = ui.mode !== "browse" || ui.message !== null;
+  const status = hasPromptOrMessage ? bottomLines(model, size, paint).slice(0, 1) : [];
   const rows = size.rows - status.length;
   const { columns } = size;
   const hint = `enlarge to ${TABLE_MIN.columns}x${TABLE_MIN.rows} for the table; q quits`;
@@ -154,8 +154,8 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const isTall = size.rows >= SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
   if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
-  // Leave the line empty during a slow-motion replay: it describes a single moment, and would
-  // contradict most of the replay's steps.
+  // Leave the summary empty during a slow-motion replay. The summary describes a single moment, so
+  // it would contradict most of the replay's steps.
   if (ui.mode === "slow") return [""];
   const scene = shownScene(model);
   if (scene !== null) return [sceneSummary(scene, size.columns, paint)];
@@ -204,7 +204,7 @@ function tabsLine({ mode, page }: UiState, columns: number, paint: Paint): strin
   const names = ` ${tabs.join("  ")} `;
   const labelled = paint.tone("dim", " Pages ") + names;
   const text = paintedWidthOf(labelled) < columns ? labelled : names;
-  const rest = columns - 1 - paintedWidthOf(text);
-  if (mode !== "browse" || rest < 0) return paint.tone("frame", "─".repeat(columns));
-  return paint.tone("frame", "─") + text + paint.tone("frame", "─".repeat(rest));
+  const remainingColumns = columns - 1 - paintedWidthOf(text);
+  if (mode !== "browse" || remainingColumns < 0) return paint.tone("frame", "─".repeat(columns));
+  return paint.tone("frame", "─") + text + paint.tone("frame", "─".repeat(remainingColumns));
 }

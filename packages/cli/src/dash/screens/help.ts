@@ -71,7 +71,7 @@ const SYMBOLS: readonly Section[] = [
  */
 const SIGN_COLUMNS = 8;
 
-/** From this width, the symbols are beside the keys. */
+/** On screens at least this wide, the symbols and the keys are shown in two panels side by side. */
 const TWO_PANELS_MIN_COLUMNS = 118;
 const SYMBOLS_COLUMNS = 49;
 
@@ -88,10 +88,10 @@ export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonl
   if (size.columns < TWO_PANELS_MIN_COLUMNS) {
     return draw("Keys and symbols", [KEYS, ...SYMBOLS], size.columns, caption);
   }
-  const right = Math.max(SYMBOLS_COLUMNS, splitEvenly(size.columns, 3)[0] ?? 0);
+  const symbolsColumns = Math.max(SYMBOLS_COLUMNS, splitEvenly(size.columns, 3)[0] ?? 0);
   return sideBySide(
-    draw("Keys", [KEYS], size.columns - right, ""),
-    draw("Symbols", SYMBOLS, right, caption),
+    draw("Keys", [KEYS], size.columns - symbolsColumns, ""),
+    draw("Symbols", SYMBOLS, symbolsColumns, caption),
   );
 }
 

@@ -41,12 +41,13 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
     caption: "Enter history, / prefix, Tab node",
   };
   const keys = lookups.keys ?? [];
-  const none = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
-  const why = whyNoContents(model) ?? (keys.length === 0 ? none : null);
+  const emptyText = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
+  const why = whyNoContents(model) ?? (keys.length === 0 ? emptyText : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
     if (why !== null) return [noteLine(why, columns)];
     const row = rowOfKey(keys, ui.selectedKey);
-    // The headings and the note take a row each.
+    // Scroll so that the selected key is visible, leaving one row for the headings and one for the
+    // note below the table.
     const first = Math.max(0, row - Math.max(0, rows - 3));
     const lines = keys
       .slice(first, first + rows)

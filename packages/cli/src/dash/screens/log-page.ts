@@ -82,7 +82,8 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
       .filter((row) => row.status !== null && termIn(row.status, index, view.scale) === term)
       .map(({ id }) => id)
       .join(" ");
-  // Entries are always fetched live. For a past moment, keep those whose index and term match.
+  // Entries are always fetched from the live node. If the screen shows a past moment, keep only the
+  // entries that were in the node's log then, going by index and term.
   const entries = (lookups.entries ?? [])
     .filter(({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term)
     .slice(-Math.max(1, rows - 1));
@@ -111,18 +112,22 @@ export function comparePage(
   paint: Paint,
 ): string[] {
   const marked = ui.mark === null ? view : selectView(ui.mark.cluster, ui.mark.atMs);
-  const [first, second] = marked.nowMs <= view.nowMs ? [marked, view] : [view, marked];
-  const ids = new Set([...first.rows, ...second.rows].map(({ id }) => id));
+  const [earlierView, laterView] = marked.nowMs <= view.nowMs ? [marked, view] : [view, marked];
+  const ids = new Set([...earlierView.rows, ...laterView.rows].map(({ id }) => id));
   const lines = Array.from(ids, (id) => {
-    const both = [first, second].map((moment) => moment.rows.find((row) => row.id === id));
+    const nodeRows = [earlierView, laterView].map((moment) =>
+      moment.rows.find((row) => row.id === id),
+    );
     const cells = Object.values(COMPARED_FIELDS).map((getField) =>
-      [...new Set(both.map((row) => (row === undefined ? null : getField(row)) ?? "-"))].join("→"),
+      [...new Set(nodeRows.map((row) => (row === undefined ? null : getField(row)) ?? "-"))].join(
+        "→",
+      ),
     );
     return [id, ...cells];
   });
-  const between = second.feed.filter(({ atMs }) => atMs > first.nowMs);
+  const eventsBetween = laterView.feed.filter(({ atMs }) => atMs > earlierView.nowMs);
   const heading = {
-    title: `${timeOfDay(first.nowMs, "ms")} → ${timeOfDay(second.nowMs, "ms")}`,
+    title: `${timeOfDay(earlierView.nowMs, "ms")} → ${timeOfDay(laterView.nowMs, "ms")}`,
     caption: "←→ step, Esc back",
   };
   const tableRows = Math.min(rows, lines.length + 1 + FRAME_ROWS);
@@ -131,10 +136,10 @@ export function comparePage(
       grid([["NODE", ...Object.keys(COMPARED_FIELDS)], ...lines], inner.columns, paint),
     ),
     ...panel(
-      { title: `Events in between: ${between.length}` },
+      { title: `Events in between: ${eventsBetween.length}` },
       { columns, rows: rows - tableRows },
       paint,
-      (inner) => eventLines(between, inner, paint),
+      (inner) => eventLines(eventsBetween, inner, paint),
     ),
   ];
 }

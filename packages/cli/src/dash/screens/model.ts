@@ -14,7 +14,7 @@ export interface ScreenModel extends KeyContext {
    * to the user.
    */
   readonly caption?: Caption | null;
-  /** Position of the displayed moment among the past ones, such as "12/40". */
+  /** When rewinding, which of the stored past cluster states is displayed, such as "12/40". */
   readonly position: string;
   readonly clusterName: string;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
@@ -34,9 +34,12 @@ export function visibleRows(model: ScreenModel, maxRows: number): readonly NodeR
   const { rows } = model.view;
   if (rows.length <= maxRows) return rows;
   const leader = rows.find((row) => row.condition === "leader");
-  const others = rows.filter((row) => row !== leader);
+  const nonLeaders = rows.filter((row) => row !== leader);
   const available = Math.max(0, maxRows - (leader === undefined ? 0 : 1));
-  const at = others.findIndex((row) => row.id === model.selected?.id);
-  const start = Math.max(0, Math.min(at - Math.floor(available / 2), others.length - available));
-  return [...(leader === undefined ? [] : [leader]), ...others.slice(start, start + available)];
+  const selectedPosition = nonLeaders.findIndex((row) => row.id === model.selected?.id);
+  const start = Math.max(
+    0,
+    Math.min(selectedPosition - Math.floor(available / 2), nonLeaders.length - available),
+  );
+  return [...(leader === undefined ? [] : [leader]), ...nonLeaders.slice(start, start + available)];
 }

@@ -35,11 +35,11 @@ export function nodePage(
     .map((text) => noteLine(` ${text}`, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
   const peers = grid(peerRows(status), columns - 2, paint);
-  const spare = rows - FRAME_ROWS - details.length - peers.length - ENTRIES_MIN_ROWS;
+  const spareRows = rows - FRAME_ROWS - details.length - peers.length - ENTRIES_MIN_ROWS;
   // If the page does not fit, hide the node's details while the user scrolls the entries.
   const lines = [
-    ...(spare < 0 && model.ui.anchor !== null ? [] : details),
-    ...(spare > 2 ? [""] : []),
+    ...(spareRows < 0 && model.ui.anchor !== null ? [] : details),
+    ...(spareRows > 2 ? [""] : []),
     ...peers,
   ];
   const topRows = Math.min(rows, lines.length + FRAME_ROWS);
@@ -71,12 +71,13 @@ function detailLines(status: NodeStatus, { timeline, nowMs }: ClusterView): stri
 function peerRows({ peers }: NodeStatus): (string | number | null)[][] {
   const rows = peers.map((peer) => {
     const { id, matchIndex, nextIndex, inFlightEntries, snapshotOffset, snapshotBytes } = peer;
-    const sent =
+    const snapshotPercent =
       snapshotBytes === null
         ? ""
         : ` ${Math.floor((100 * (snapshotOffset ?? 0)) / snapshotBytes)} %`;
     const state =
-      peer.refusal ?? (peer.connected ? (peer.replication ?? "connected") + sent : "disconnected");
+      peer.refusal ??
+      (peer.connected ? (peer.replication ?? "connected") + snapshotPercent : "disconnected");
     return [
       id,
       matchIndex,

@@ -24,20 +24,23 @@ import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 /** Routine events of one kind are merged into a burst if they occur within this time of the first. */
 const BURST_MS = 2000;
 
-/** The frame and the headings of a table. */
+/** The rows that a table's frame and headings take. */
 const TABLE_ROWS = FRAME_ROWS + 1;
 
 /** The smallest useful panels. */
 const EVENTS_MIN_ROWS = FRAME_ROWS + 2;
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
 
-/** From this size, the diagram has the table and the graphs beside it, and the logs below. */
+/**
+ * On screens at least this large, the table and the graphs are beside the diagram, and the logs are
+ * below.
+ */
 const LARGE: ScreenSize = { columns: 110, rows: 26 };
 
-/** From this width, a small diagram has the table beside it. */
+/** On screens at least this wide, the table is beside a small diagram. */
 const COMPACT = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
 
-/** From this height, a narrow screen gives the diagram its whole width, above the table. */
+/** On narrow screens at least this tall, the diagram takes the full width, above the table. */
 const TALL = { rows: 33, diagramRowsMax: 22 } as const;
 
 /** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
@@ -53,24 +56,34 @@ export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): r
 
 /** Everything above the events, on a large screen. Null if there is no room for the diagram. */
 function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
-  const all = tableRows(model, Infinity);
-  const left = Math.min(size.columns - 62, Math.round(size.columns * 0.48));
-  const right = size.columns - left;
-  const table = tablePanel(model, all, { columns: right, hasLog: false }, paint);
-  const logs = logPanel(model.view, { ...all, hasCommands: model.hasKeys }, size.columns, paint);
+  const allRows = tableRows(model, Infinity);
+  const leftColumns = Math.min(size.columns - 62, Math.round(size.columns * 0.48));
+  const rightColumns = size.columns - leftColumns;
+  const table = tablePanel(model, allRows, { columns: rightColumns, hasLog: false }, paint);
+  const logs = logPanel(
+    model.view,
+    { ...allRows, hasCommands: model.hasKeys },
+    size.columns,
+    paint,
+  );
   const rows = Math.min(
     Math.round(size.rows * 0.56),
     size.rows - logs.length - EVENTS_MIN_ROWS - 1,
   );
   if (rows < table.length) return null;
-  const diagram = diagramPanel(model, { columns: left, rows }, paint);
+  const diagram = diagramPanel(model, { columns: leftColumns, rows }, paint);
   if (diagram === null) return null;
-  const rest = { columns: right, rows: rows - table.length };
-  const activity = activityPanels(model, rest, paint);
+  const spaceBelowTable = { columns: rightColumns, rows: rows - table.length };
+  const activity = activityPanels(model, spaceBelowTable, paint);
   const column =
     activity.length > 0
       ? [...table, ...activity]
-      : tablePanel(model, all, { columns: right, hasLog: false, spare: rest.rows }, paint);
+      : tablePanel(
+          model,
+          allRows,
+          { columns: rightColumns, hasLog: false, spare: spaceBelowTable.rows },
+          paint,
+        );
   return [...sideBySide(diagram, column), ...logs];
 }
 
@@ -93,21 +106,24 @@ function compactLayout(
   paint: Paint,
 ): readonly string[] | null {
   if (size.columns < COMPACT.columns || !model.hasKeys) return null;
-  const left = Math.min(size.columns - COMPACT.tableColumns, Math.round(size.columns * 0.42));
-  const columns = size.columns - left;
-  const all = tableRows(model, Infinity);
-  const tableHeight = all.rows.length + TABLE_ROWS;
+  const leftColumns = Math.min(
+    size.columns - COMPACT.tableColumns,
+    Math.round(size.columns * 0.42),
+  );
+  const columns = size.columns - leftColumns;
+  const allRows = tableRows(model, Infinity);
+  const tableHeight = allRows.rows.length + TABLE_ROWS;
   const rows = Math.max(
     tableHeight + GRAPH_MIN_ROWS,
     Math.round(size.rows * 0.6),
     COMPACT.diagramRows,
   );
   if (size.rows - rows < EVENTS_MIN_ROWS + 2) return null;
-  const diagram = diagramPanel(model, { columns: left, rows }, paint);
+  const diagram = diagramPanel(model, { columns: leftColumns, rows }, paint);
   if (diagram === null) return null;
   const activity = activityPanels(model, { columns, rows: rows - tableHeight }, paint);
   const spare = rows - tableHeight - activity.length;
-  const table = tablePanel(model, all, { columns, hasLog: true, spare }, paint);
+  const table = tablePanel(model, allRows, { columns, hasLog: true, spare }, paint);
   return sideBySide(diagram, [...table, ...activity]);
 }
 
@@ -212,7 +228,10 @@ export function feedPanel(
   );
 }
 
-/** The last `rows` lines, except that the current leader's victory never scrolls away. */
+/**
+ * The last `rows` lines. If the current leader's election win is older than these, it replaces the
+ * first one, so that it stays visible.
+ */
 function withElection(
   feed: readonly FeedLine[],
   leaderId: string | undefined,
@@ -224,8 +243,9 @@ function withElection(
 }
 
 /**
- * The feed for a small panel, where routine events would push an election out of sight: only the
- * last commit, and the first line of each burst, which says how many follow.
+ * Shortens the feed for a small panel, where routine events would push an election out of sight.
+ * Keeps only the last commit line, and reduces each burst of similar events to its first line with
+ * "(+N similar)".
  */
 function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
   const lastCommit = feed.findLast(({ committed }) => committed !== null);
@@ -233,18 +253,18 @@ function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
   const bursts = new Map<string, (typeof shown)[number]>();
   for (const line of feed) {
     if (line.committed !== null && line !== lastCommit) continue;
-    const routine = burstKey(line);
-    const burst = routine === null ? undefined : bursts.get(routine);
+    const key = burstKey(line);
+    const burst = key === null ? undefined : bursts.get(key);
     if (burst !== undefined && line.atMs - burst.line.atMs < BURST_MS) {
       burst.more += line.times;
       continue;
     }
-    const first = { line, more: 0 };
-    shown.push(first);
+    const newBurst = { line, more: 0 };
+    shown.push(newBurst);
     // A disconnect after reconnects starts a new burst, and so does a reconnect after disconnects.
     if (line.kind === "peerConnected") bursts.delete("peerDisconnected");
     if (line.kind === "peerDisconnected") bursts.delete("peerConnected");
-    if (routine !== null) bursts.set(routine, first);
+    if (key !== null) bursts.set(key, newBurst);
   }
   return shown.map(({ line, more }) =>
     more === 0 ? line : { ...line, text: `${line.text} (+${more} similar)` },

@@ -38,11 +38,16 @@ export function sceneLines(
     ),
     ...(problem === null ? [] : [paint.tone("warning", noteLine(problem, size.columns))]),
   ];
-  const available = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
-  const reserved = Math.min(available - 1, Math.ceil(SENTENCE_LENGTH / columns));
-  const extra = Math.max(0, Math.min(available, text.length) - reserved);
+  const maxTextRows = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
+  const reservedTextRows = Math.min(maxTextRows - 1, Math.ceil(SENTENCE_LENGTH / columns));
+  const extraTextRows = Math.max(0, Math.min(maxTextRows, text.length) - reservedTextRows);
   const lines = [
-    ...picture({ scene, needsLogs }, { ...size, rows: size.rows - reserved }, extra, paint),
+    ...picture(
+      { scene, needsLogs },
+      { ...size, rows: size.rows - reservedTextRows },
+      extraTextRows,
+      paint,
+    ),
     ...text,
   ];
   return [...lines, ...blanks(size.rows - lines.length)].slice(0, size.rows);
@@ -59,8 +64,8 @@ function picture(
   paint: Paint,
 ): readonly string[] {
   const { length } = scene.nodes;
-  // With more than five nodes, the ring is drawn only if the log grid can keep its horizontal
-  // edges.
+  // `pitch` is the number of screen lines per log: 2 with horizontal borders, 1 without. With more
+  // than five nodes, the ring is drawn only if the borders fit too.
   for (const pitch of length > 5 ? ([2] as const) : ([2, 1] as const)) {
     const logRows = sceneLogsHeight(scene, pitch);
     if (rows - logRows < ringMinRows(scene, pitch === 1)) continue;

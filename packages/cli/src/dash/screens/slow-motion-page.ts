@@ -35,20 +35,20 @@ function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonl
   const heading = { title: printable(episode.title), caption: motionText(playback) };
   const list = (inner: ScreenSize) => stepList(playback, inner, paint);
   const scene = episodeScene(episode, step, messageProgress(playback));
-  const beside = Math.min(LIST_COLUMNS.max, Math.floor(size.columns * LIST_COLUMNS.share));
+  const sideListColumns = Math.min(LIST_COLUMNS.max, Math.floor(size.columns * LIST_COLUMNS.share));
   const logRows = sceneLogsHeight(scene, 1) - 1;
   const hasLogs = rows - logRows >= DIAGRAM_MIN_ROWS;
-  const top = hasLogs ? rows - logRows : rows;
-  for (const listColumns of beside >= LIST_COLUMNS.min ? [beside, 0] : [0]) {
+  const diagramRows = hasLogs ? rows - logRows : rows;
+  for (const listColumns of sideListColumns >= LIST_COLUMNS.min ? [sideListColumns, 0] : [0]) {
     const columns = size.columns - listColumns;
-    const diagram = diagramLines(scene, { columns: columns - 2, rows: top - 2 }, paint);
+    const diagram = diagramLines(scene, { columns: columns - 2, rows: diagramRows - 2 }, paint);
     if (diagram === null) continue;
     const right =
       listColumns === 0
         ? []
         : panel({ title: "Steps" }, { columns: listColumns, rows }, paint, list);
     const left = [
-      ...panel(heading, { columns, rows: top }, paint, () => diagram),
+      ...panel(heading, { columns, rows: diagramRows }, paint, () => diagram),
       ...(hasLogs
         ? sceneLogsPanel(scene, { columns, rows: logRows, pitch: 1, hasLanes: false }, paint)
         : []),

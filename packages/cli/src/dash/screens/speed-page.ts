@@ -76,15 +76,16 @@ function cellsOf(
   view: ClusterView,
 ): (string | number | null)[] {
   if (status === null || isStale) return [id, condition];
-  const trips = roundTripsTo(id, view);
-  const tripAt = (part: number): number | null => trips[Math.ceil(part * trips.length) - 1] ?? null;
+  const roundTripsMs = roundTripsTo(id, view);
+  const roundTripAt = (quantile: number): number | null =>
+    roundTripsMs[Math.ceil(quantile * roundTripsMs.length) - 1] ?? null;
   return [
     id,
     // Show commit latency only for a leader: a former leader still reports stale values from its
     // term.
     status.role === "leader" ? formatPercentiles(status.commitP50Ms, status.commitP99Ms) : "-",
     formatPercentiles(status.persistP50Ms, status.persistP99Ms),
-    formatPercentiles(tripAt(0.5), tripAt(0.99)),
+    formatPercentiles(roundTripAt(0.5), roundTripAt(0.99)),
     status.watches ?? 0,
     status.leases ?? 0,
     status.clientConnections,

@@ -32,11 +32,11 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
   return {
     nodes: episode.nodes.map((id) => {
       const [state, isDown] = [states.get(id), current?.down?.includes(id) === true];
-      const shown =
+      const appearance =
         state === undefined || isDown
           ? absentNode(episode.absences?.get(id), isDown)
           : tracedNode(state, leaderTerm);
-      return { id, ...shown, electionTimer: null, isFocus: id === current?.nodeId };
+      return { id, ...appearance, electionTimer: null, isFocus: id === current?.nodeId };
     }),
     links: episode.nodes.flatMap((from) =>
       episode.nodes.filter((to) => to !== from).map((to) => plainLink(from, to)),
@@ -47,7 +47,10 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
   };
 }
 
-/** Traces record messages, not links, so a link shows no traffic, delay or cut. */
+/**
+ * A healthy, idle link. Every link in a replay is drawn this way, because traces record messages
+ * but not the state of links.
+ */
 function plainLink(from: NodeId, to: NodeId): SceneLink {
   return { from, to, state: "up", delayMs: null, lossRate: 0, perSecond: null };
 }
@@ -61,12 +64,12 @@ type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
 function absentNode(absence: Unavailability | undefined, isDown: boolean): NodeAppearance {
   const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
   const figures = { term, lastIndex, commitIndex, isLogFirst: term !== null };
-  const last = { ...figures, member: "voter", votedFor: null, votes: null } as const;
+  const lastKnown = { ...figures, member: "voter", votedFor: null, votes: null } as const;
   const note = term === null ? "no trace" : "last reported";
-  if (condition === "killed") return { ...last, role: condition, note };
-  if (isDown || condition === "down") return { ...last, role: "down", note };
-  if (condition === "paused") return { ...last, role: condition, note };
-  return { ...last, role: "unknown", note: condition ?? note };
+  if (condition === "killed") return { ...lastKnown, role: condition, note };
+  if (isDown || condition === "down") return { ...lastKnown, role: "down", note };
+  if (condition === "paused") return { ...lastKnown, role: condition, note };
+  return { ...lastKnown, role: "unknown", note: condition ?? note };
 }
 
 function tracedNode(state: NodeSnapshot, leaderTerm: number): NodeAppearance {

@@ -20,7 +20,7 @@ const SETTLING_MS = 200;
  * pause is ten times its duration.
  */
 const PAUSE_MIN_MS = 1000;
-/** Reads a node's entire trace: the limit is more pages than a node retains. */
+/** Reads a node's entire trace: `pagesMax` is more than the number of pages that a node retains. */
 const WHOLE_TRACE: TraceRange = { start: null, pagesMax: 48 };
 const LATEST_PAGES: TraceRange = { start: FROM_LATEST, pagesMax: 12 };
 
@@ -41,8 +41,8 @@ interface Capture {
 
 /**
  * Finds episodes (an election or a write, as steps to replay) in the traces of a running cluster.
- * It reads traces only after an election and on request, because following them under load would
- * cost more than the rest of the dashboard.
+ * It reads traces only after an election and on request, because reading them continuously under
+ * load would cost more than the rest of the dashboard.
  */
 export class LiveEpisodes implements EpisodeSource {
   readonly #options: LiveEpisodesOptions;
@@ -56,9 +56,9 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   /**
-   * Call whenever the cluster's state changes. Captures each new election at once, while the nodes
-   * that took part are still running, and before a busy node of an older release discards that part
-   * of its trace.
+   * Call whenever the cluster's state changes. Reads the traces of each new election promptly,
+   * because they may be gone later: a node that took part may stop, and a busy node of an older
+   * release soon discards that part of its trace.
    */
   observe(): void {
     this.#forgetOldCluster();
@@ -103,15 +103,15 @@ export class LiveEpisodes implements EpisodeSource {
     const { leaderPeriods } = this.#options.cluster().timeline;
     const leaderPeriod = leaderPeriods.at(-1);
     const term = leaderPeriods.findLast((one) => one.atMs <= atMs)?.term ?? 0;
-    const wanted = (): Episode | null => this.#store.electionAt(atMs, term);
-    const isCached = this.#isCaptured(leaderPeriod) && wanted() !== null;
+    const findStoredElection = (): Episode | null => this.#store.electionAt(atMs, term);
+    const isCached = this.#isCaptured(leaderPeriod) && findStoredElection() !== null;
     const cached = isCached ? await this.#capture?.traces : undefined;
     const traces =
       cached === undefined || endsBeforeCommit(cached, leaderPeriod)
         ? await this.#captureElection(leaderPeriod)
         : cached;
     const what = term === 0 ? "an election" : `the election of term ${term}`;
-    return wanted() ?? this.#explainMissing(traces, what);
+    return findStoredElection() ?? this.#explainMissing(traces, what);
   }
 
   /**
@@ -140,9 +140,9 @@ export class LiveEpisodes implements EpisodeSource {
     this.#nextCaptureMs = Infinity;
     const store = this.#store;
     const traces = this.#fetch({ ...WHOLE_TRACE, start: FROM_ELECTION, isReached })
-      .then((read) => {
-        store.addElections(read, cluster().timeline.leaderPeriods, atMs);
-        return read;
+      .then((fetched) => {
+        store.addElections(fetched, cluster().timeline.leaderPeriods, atMs);
+        return fetched;
       })
       .finally(() => {
         this.#nextCaptureMs = nowMs() + Math.max(PAUSE_MIN_MS, 10 * (nowMs() - atMs));
@@ -159,15 +159,16 @@ export class LiveEpisodes implements EpisodeSource {
       const episode = { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
       return this.#store.outages.annotate(episode);
     };
-    const latest = await this.#fetch(LATEST_PAGES);
-    const recent = episodeIn(latest);
-    const isWhole = recent?.gaps.every(({ nodeId }) => latest.problems.has(nodeId)) === true;
-    if (isWhole && hasClient(recent)) return recent;
-    const whole = await this.#fetch(WHOLE_TRACE);
-    const older = episodeIn(whole);
-    const isBetter = incompleteness(older) < incompleteness(recent);
+    const latestTraces = await this.#fetch(LATEST_PAGES);
+    const recentEpisode = episodeIn(latestTraces);
+    const hasAllReadableTraces =
+      recentEpisode?.gaps.every(({ nodeId }) => latestTraces.problems.has(nodeId)) === true;
+    if (hasAllReadableTraces && hasClient(recentEpisode)) return recentEpisode;
+    const fullTraces = await this.#fetch(WHOLE_TRACE);
+    const fullTraceEpisode = episodeIn(fullTraces);
+    const isBetter = incompleteness(fullTraceEpisode) < incompleteness(recentEpisode);
     const what = isPast ? "a write from before this moment" : "a write";
-    return (isBetter ? older : recent) ?? this.#explainMissing(whole, what);
+    return (isBetter ? fullTraceEpisode : recentEpisode) ?? this.#explainMissing(fullTraces, what);
   }
 
   #fetch(extent: TraceRange): Promise<Traces> {
@@ -185,8 +186,9 @@ export class LiveEpisodes implements EpisodeSource {
 }
 
 /**
- * A score, where lower is better. A client's write beats an entry of unknown origin, however many
- * traces show that entry.
+ * Scores how incomplete a write's episode is; lower is better. Each missing trace adds one. An
+ * episode that does not show the client's request is penalized as if every node's trace were
+ * missing.
  */
 function incompleteness(write: Episode | null): number {
   if (write === null) return Infinity;
@@ -236,7 +238,10 @@ interface TraceRange {
    * can be read.
    */
   readonly pagesMax: number;
-  /** Whether the part of interest has been read. One more page is then read for its aftermath. */
+  /**
+   * Returns true once the wanted events have been read. One more page is then read, for the events
+   * that follow them.
+   */
   readonly isReached?: (record: NodeRecord) => boolean;
 }
 
@@ -261,14 +266,16 @@ async function fetchTraces(
   extent: TraceRange,
 ): Promise<ClusterTraces> {
   const traces = new ClusterTraces();
-  const best = new Map<NodeId, NodeLink>();
+  const linkByNode = new Map<NodeId, NodeLink>();
   for (const link of links) {
-    const other = link.nodeId === null ? undefined : best.get(link.nodeId);
-    if (link.nodeId === null || (other !== undefined && whyUnreadable(other) === null)) continue;
-    best.set(link.nodeId, link);
+    const existing = link.nodeId === null ? undefined : linkByNode.get(link.nodeId);
+    if (link.nodeId === null || (existing !== undefined && whyUnreadable(existing) === null)) {
+      continue;
+    }
+    linkByNode.set(link.nodeId, link);
   }
   await Promise.all(
-    Array.from(best, async ([id, link]) => {
+    Array.from(linkByNode, async ([id, link]) => {
       const problem =
         whyUnreadable(link) ??
         (await fetchTrace(traces, access, { id, address: link.address }, extent));
@@ -301,7 +308,7 @@ async function fetchTrace(
       return describeFailure(error);
     }
     if (wasReached && page.isFresh) break;
-    // A load balancer may answer from any node.
+    // The page came from a different node, as can happen behind a load balancer.
     if (!traces.addLine(Buffer.from(page.line).toString(), id)) return INDIRECT;
     if (!page.hasMore) traces.estimateSkew(nowMs(), id);
     if (!page.hasMore || wasReached) break;

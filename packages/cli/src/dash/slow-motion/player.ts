@@ -10,7 +10,7 @@ import {
   toggleFolding,
 } from "../controls/playback.ts";
 
-const READING = { severity: "info", text: "reading the nodes' traces …" } as const;
+const READING_TRACES_MESSAGE = { severity: "info", text: "reading the nodes' traces …" } as const;
 
 /**
  * Loads episodes (an election or a write, as steps to replay) for slow motion and the sequence
@@ -24,8 +24,8 @@ export class Player {
    * The load request to run after the one in flight. Only the latest is kept, because reading
    * traces puts load on the nodes.
    */
-  #next: (() => Promise<void>) | null = null;
-  #requests = 0;
+  #queuedLoad: (() => Promise<void>) | null = null;
+  #latestRequestId = 0;
 
   constructor(source: EpisodeSource | undefined, screen: Screen) {
     this.#source = source;
@@ -72,12 +72,13 @@ export class Player {
         });
       }
     });
-    screen.setUi({ message: READING });
+    screen.setUi({ message: READING_TRACES_MESSAGE });
   }
 
   /**
-   * Called after a key has changed the view from `before`. The sequence page shows the last episode
-   * at or before the displayed moment, `atMs`.
+   * Call after a key press has changed the view; `before` is the previous UI state. If the sequence
+   * page was opened or moved in time, loads the last episode at or before the displayed time,
+   * `atMs`.
    */
   onViewChange(action: ViewAction, before: UiState, atMs: number): void {
     const screen = this.#screen;
@@ -106,9 +107,9 @@ export class Player {
 
   /** Discards the result of the request in flight. */
   cancel(): void {
-    this.#requests += 1;
-    this.#next = null;
-    if (this.#screen.ui().message === READING) this.#screen.setUi({ message: null });
+    this.#latestRequestId += 1;
+    this.#queuedLoad = null;
+    if (this.#screen.ui().message === READING_TRACES_MESSAGE) this.#screen.setUi({ message: null });
   }
 
   animate(passedMs: number): void {
@@ -130,17 +131,17 @@ export class Player {
 
   #load(kind: Episode["kind"], atMs: number, show: (found: Episode | string) => void): void {
     this.cancel();
-    const request = this.#requests;
-    this.#next = async () => {
+    const request = this.#latestRequestId;
+    this.#queuedLoad = async () => {
       const found = await this.find(kind, atMs);
-      if (request === this.#requests) show(found);
+      if (request === this.#latestRequestId) show(found);
     };
     this.#loading ??= this.#drain();
   }
 
   async #drain(): Promise<void> {
-    for (let next = this.#next; next !== null; next = this.#next) {
-      this.#next = null;
+    for (let next = this.#queuedLoad; next !== null; next = this.#queuedLoad) {
+      this.#queuedLoad = null;
       await next();
     }
     this.#loading = null;

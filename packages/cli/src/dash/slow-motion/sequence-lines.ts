@@ -16,7 +16,10 @@ import {
 const GUTTER = 14;
 const HEAD_ROWS = 2;
 
-/** Wide enough for an arrow with a typical label between two neighbouring lanes. */
+/**
+ * The width of a lane, which is one node's vertical strip in the sequence diagram. `wanted` is
+ * enough for an arrow with a typical label between two neighbouring lanes.
+ */
 const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
 
 /** Sentences are shown beside the lanes only if this many columns remain. */
@@ -59,10 +62,10 @@ class Row {
 
   /** Writes `text` to the right of a span of columns, or to its left if more of it fits there. */
   beside(left: number, right: number, text: string, tone: Tone): void {
-    const [before, after] = [left - 2, this.#cells.length - right - 3];
-    const isAfter = after >= Math.min(before, widthOf(text));
-    const fitted = ` ${truncate(text, isAfter ? after : before)} `;
-    this.put(isAfter ? right + 1 : left - widthOf(fitted), fitted, tone);
+    const [roomLeft, roomRight] = [left - 2, this.#cells.length - right - 3];
+    const goesRight = roomRight >= Math.min(roomLeft, widthOf(text));
+    const fitted = ` ${truncate(text, goesRight ? roomRight : roomLeft)} `;
+    this.put(goesRight ? right + 1 : left - widthOf(fitted), fitted, tone);
   }
 
   painted(paint: Paint): string {
@@ -113,7 +116,10 @@ function headRows(layout: Layout, states: Step["states"] | undefined): readonly 
   return [names, roles];
 }
 
-/** Shortens the role rather than the term. */
+/**
+ * Fits a text such as "candidate T8" into `columns` by shortening the role, so that the term stays
+ * readable.
+ */
 function shortRole(state: NodeSnapshot, columns: number): string {
   const [role = "", term = ""] = roleText(state).split(" ");
   return truncate(`${truncate(role, Math.max(2, columns - term.length - 1))} ${term}`, columns);
@@ -130,14 +136,18 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
   row.put(from, direction > 0 ? "├" : "┤", tone);
   row.put(to - direction, isLost ? "✗" : direction > 0 ? "►" : "◄", tone);
   const label = arrowText(arrow);
-  const inside = right - left - 3;
+  const widthInsideArrow = right - left - 3;
   // A label that is longer than its arrow goes beside it, unless there is even less room there.
-  if (widthOf(label) > inside && Math.max(left, layout.columns - right) - 2 > inside) {
+  if (
+    widthOf(label) > widthInsideArrow &&
+    Math.max(left, layout.columns - right) - 2 > widthInsideArrow
+  ) {
     row.beside(left, right, label, tone);
     return row;
   }
-  const text = widthOf(label) + 2 <= inside ? ` ${label} ` : truncate(label, inside);
-  const gap = 1 + Math.min(1, inside - widthOf(text));
+  const text =
+    widthOf(label) + 2 <= widthInsideArrow ? ` ${label} ` : truncate(label, widthInsideArrow);
+  const gap = 1 + Math.min(1, widthInsideArrow - widthOf(text));
   row.put(direction > 0 ? from + 1 + gap : from - gap - widthOf(text), text, tone);
   return row;
 }
@@ -187,20 +197,20 @@ export function sequenceLines(
   const { lanes, steps } = buildSequence(episode);
   const available = size.columns - GUTTER;
   const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
-  const even = Math.floor(available / Math.max(1, lanes.length));
-  const pitch = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, even);
+  const evenLaneWidth = Math.floor(available / Math.max(1, lanes.length));
+  const pitch = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, evenLaneWidth);
   const layout = {
     lanes,
     pitch,
     hasSentences,
     columns: hasSentences ? pitch * lanes.length : available,
   };
-  const count = Math.max(1, size.rows - HEAD_ROWS);
+  const bodyRows = Math.max(1, size.rows - HEAD_ROWS);
   if (lastDrawn?.episode !== episode || lastDrawn.columns !== size.columns) {
     lastDrawn = { episode, columns: size.columns, rows: steps.map((one) => stepRows(layout, one)) };
   }
   const drawn = lastDrawn.rows;
-  const isSpaced = drawn.flat().length + steps.length <= count;
+  const isSpaced = drawn.flat().length + steps.length <= bodyRows;
   const empty = { row: lifelines(layout), at: -1, step: null };
   const rows = drawn.flatMap((parts, at) => [
     ...(isSpaced ? [empty] : []),
@@ -210,18 +220,19 @@ export function sequenceLines(
       step: part === 0 ? (episode.steps[at] ?? null) : null,
     })),
   ]);
-  while (rows.length < count) rows.push(empty);
-  const middle = rows.findIndex(({ at }) => at === current) - Math.floor((count - 1) / 2);
-  const first = Math.max(0, Math.min(middle, rows.length - count));
-  // The head shows the roles as they are just above the first visible row.
+  while (rows.length < bodyRows) rows.push(empty);
+  const centredFirstRow =
+    rows.findIndex(({ at }) => at === current) - Math.floor((bodyRows - 1) / 2);
+  const first = Math.max(0, Math.min(centredFirstRow, rows.length - bodyRows));
+  // The header shows the roles that the nodes had just before the first visible step.
   const states = statesBefore(episode, (rows[first - 1]?.at ?? -1) + 1);
   const head = headRows(layout, states).map((row) => " ".repeat(GUTTER) + row.painted(paint));
-  const body = rows.slice(first, first + count).map(({ row, at, step }) => {
+  const body = rows.slice(first, first + bodyRows).map(({ row, at, step }) => {
     if (step === null) return " ".repeat(GUTTER) + row.painted(paint);
     const tone = at === current ? "bold" : "dim";
     const gutter = `${at === current ? "▸" : " "}${fit(String(at + 1), 3, "right")} ${fit(offsetText(step), 8, "right")} `;
     const sentence = truncate(` ${printable(step.sentence)}`, available - layout.columns);
     return paint.tone(tone, gutter) + row.painted(paint) + paint.tone(tone, sentence);
   });
-  return { lines: [...head, ...body], isComplete: rows.length <= count };
+  return { lines: [...head, ...body], isComplete: rows.length <= bodyRows };
 }

@@ -35,15 +35,15 @@ export function aboveSentence(
  */
 function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
   const columns = size.columns - 4;
-  const longest = Math.max(
+  const longestSentenceRows = Math.max(
     1,
     ...episode.steps.map(({ sentence }) => wrapped([sentence], columns).length),
   );
   const sentenceRows = Math.max(
     1,
-    Math.min(longest, size.rows - 2 - Math.min(1, episode.gaps.length)),
+    Math.min(longestSentenceRows, size.rows - 2 - Math.min(1, episode.gaps.length)),
   );
-  const gaps = wrapped(
+  const warningLines = wrapped(
     episode.gaps.map(({ text }) => `△ ${text}`),
     columns,
     Math.max(1, size.rows - 2 - sentenceRows),
@@ -58,12 +58,12 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
       "━".repeat(Math.ceil((columns * (step + 1)) / episode.steps.length)),
     ),
   };
-  return panel(heading, { ...size, rows: 2 + sentenceRows + gaps.length }, paint, () => [
+  return panel(heading, { ...size, rows: 2 + sentenceRows + warningLines.length }, paint, () => [
     ...Array.from(
       { length: sentenceRows },
       (_, row) => ` ${paint.tone("bold", sentence[row] ?? "")}`,
     ),
-    ...gaps.map((line) => ` ${paint.tone("warning", line)}`),
+    ...warningLines.map((line) => ` ${paint.tone("warning", line)}`),
   ]);
 }
 
@@ -84,8 +84,9 @@ export function stepList({ episode, step }: Playback, size: Size, paint: Paint):
       return { at, text: fit(number, NUMBER_COLUMNS) + text };
     }),
   );
-  const middle = lines.findIndex(({ at }) => at === step) - Math.floor((size.rows - 1) / 2);
-  const first = Math.max(0, Math.min(middle, lines.length - size.rows));
+  const centredFirstRow =
+    lines.findIndex(({ at }) => at === step) - Math.floor((size.rows - 1) / 2);
+  const first = Math.max(0, Math.min(centredFirstRow, lines.length - size.rows));
   return lines
     .slice(first, first + size.rows)
     .map(({ at, text }) => paint.tone(at === step ? "bold" : at < step ? "plain" : "dim", text));

@@ -51,16 +51,19 @@ export class CourseMenu<Story extends Lesson> extends Page<Story> {
         lines.push(paint.tone(isSelected ? "accent" : "plain", truncate(text, columns)));
       }
     }
-    const shown = Math.max(1, rows - 3);
-    const first = Math.max(0, Math.min(selectedRow - Math.floor(shown / 2), lines.length - shown));
-    const more = (text: string, hasMore: boolean): string =>
+    const visibleCount = Math.max(1, rows - 3);
+    const first = Math.max(
+      0,
+      Math.min(selectedRow - Math.floor(visibleCount / 2), lines.length - visibleCount),
+    );
+    const scrollHint = (text: string, hasMore: boolean): string =>
       hasMore ? paint.tone("dim", truncate(text, columns)) : "";
     const title = ` A course in Raft: ${this.#stories.length} stories, each of which answers one question`;
     return [
       paint.tone("accent", truncate(title, columns)),
-      more("   ↑ more", first > 0),
-      ...lines.slice(first, first + shown),
-      more("   ↓ more", first + shown < lines.length),
+      scrollHint("   ↑ more", first > 0),
+      ...lines.slice(first, first + visibleCount),
+      scrollHint("   ↓ more", first + visibleCount < lines.length),
     ];
   }
 

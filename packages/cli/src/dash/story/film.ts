@@ -12,7 +12,10 @@ export interface Film {
 }
 
 export interface FilmStep {
-  /** The steps of one part of the story share this object. */
+  /**
+   * The text above the diagram. Consecutive steps with the same caption share one object, so
+   * captions can be compared by reference.
+   */
   readonly caption: Caption;
   /** The text that is new in this step. Its length sets the step's duration. */
   readonly sentence: string;

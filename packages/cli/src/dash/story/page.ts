@@ -7,7 +7,10 @@ import { fitPainted } from "../text/format.ts";
 import { createPaint, type Paint } from "../text/paint.ts";
 import { blanks } from "../widgets/layout.ts";
 
-/** A whole screen above one line of key hints. Ctrl-C ends it with the exit code 0. */
+/**
+ * Base class for a full-screen page with one line of key hints at the bottom. Ctrl-C ends the page
+ * with the result 0, which is an exit code.
+ */
 export abstract class Page<Result> implements Interactive {
   readonly #ended = Promise.withResolvers<Result | 0>();
   readonly #listeners = new Set<() => void>();

@@ -16,7 +16,7 @@ import { repaint, type Screen } from "./repaint.ts";
 const HIDE_CURSOR = "\u001B[?25l";
 const SHOW_CURSOR = "\u001B[?25h";
 
-/** As a pid, 0 means every process of this job. */
+/** Passed to `kill` as the pid, 0 signals the whole process group. */
 const PROCESS_GROUP = 0;
 
 /** A terminal, and how to draw on it. */
@@ -74,8 +74,9 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
 }
 
 /**
- * The whole screen. Ink provides the keyboard and the terminal's size, but the lines are written
- * directly: Ink would parse the colours of every cell again, at several times the cost of a frame.
+ * The root component. Ink (the terminal UI library) provides the keyboard input and the terminal's
+ * size, but the lines are written directly to stdout. Rendering them through Ink would re-parse
+ * every cell's colours, which costs several times as much as building the frame.
  */
 function App(
   props: InkScreenOptions & { readonly scheduler: FrameScheduler },
@@ -95,7 +96,8 @@ function App(
     shown.current = screen;
     if (output !== "") stdout.write(output);
   });
-  // A terminal that was resized and resized back may have lost its contents.
+  // Repaint everything after any resize: a terminal that was resized and resized back has the same
+  // size, but may have lost its contents.
   useEffect(() => {
     const invalidate = (): void => {
       shown.current = null;
@@ -122,14 +124,16 @@ function Keys({
   readonly suspend: () => void;
 }): null {
   const { stdin } = useStdin();
-  const drawn = useRef(lines);
-  drawn.current = lines;
+  const drawnLines = useRef(lines);
+  drawnLines.current = lines;
   useInput((input, key) => (key.ctrl && input === "z" ? suspend() : content.press(input, key)));
   usePaste((text) => content.paste?.(text));
   useEffect(() => {
     // Ink ignores mouse reports, but this listener receives the same input.
     const onData = (data: string | Buffer): void => {
-      for (const at of mouseTargets(data.toString(), drawn.current)) content.point?.(at);
+      for (const target of mouseTargets(data.toString(), drawnLines.current)) {
+        content.point?.(target);
+      }
     };
     stdin.on("data", onData);
     return () => void stdin.off("data", onData);
@@ -161,13 +165,15 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
       onResumed();
     };
     const stop = (pid: number): void => {
-      // Without a listener the signal stops the process, and `kill` returns when it continues.
+      // Remove our listener, so that the signal stops the process. `kill` then returns once the
+      // process is continued.
       process.off("SIGTSTP", onStop);
       process.kill(pid, "SIGTSTP");
       process.on("SIGTSTP", onStop);
     };
     const onStop = (): void => void release(() => stop(process.pid));
-    // SIGSTOP cannot be caught, and the shell may have changed the terminal since.
+    // Set the terminal up again on SIGCONT: the process may have been stopped by SIGSTOP, which
+    // cannot be caught, and the shell may have changed the terminal's modes meanwhile.
     const onContinue = (): void => void release();
     stopJob.current = () => void release(() => stop(PROCESS_GROUP));
     process.on("SIGTSTP", onStop).on("SIGCONT", onContinue);

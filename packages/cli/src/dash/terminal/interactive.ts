@@ -13,5 +13,6 @@ export interface Interactive {
   onChange(listener: () => void): () => void;
   press(input: string, key: PressedKey): void;
   paste?(text: string): void;
+  /** Handles a mouse click or wheel step. */
   point?(at: MouseTarget): void;
 }

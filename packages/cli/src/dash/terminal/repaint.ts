@@ -1,6 +1,9 @@
 import { paintedWidthOf } from "../text/format.ts";
 
-/** Synchronized output (mode 2026) avoids tearing. Without autowrap (mode 7), nothing scrolls. */
+/**
+ * Starts a repaint: turns synchronized output (mode 2026) on to avoid tearing, and autowrap (mode
+ * 7) off so that nothing scrolls. `END` undoes both.
+ */
 const BEGIN = "\u001B[?2026h\u001B[?7l";
 const END = "\u001B[H\u001B[?7h\u001B[?2026l";
 const ERASE_SCREEN = "\u001B[2J";
@@ -20,7 +23,8 @@ export function repaint(before: Screen | null, after: Screen): string {
   for (let row = 0; row < after.rows; row += 1) {
     const line = after.lines[row] ?? "";
     if (line === (isSameSize ? (before.lines[row] ?? "") : "")) continue;
-    // After a full line the cursor is still on its last cell, which would be erased.
+    // Do not erase after a full-width line: the cursor is still on its last cell, and that
+    // character would be erased too.
     const erase = paintedWidthOf(line) < after.columns ? ERASE_REST_OF_LINE : "";
     output += `\u001B[${row + 1}H${line}${erase}`;
   }

@@ -90,7 +90,10 @@ function glyphToAscii(glyph: string): string {
 /** The bits of a braille character's four rows of dots, from the top. */
 const BRAILLE_ROWS = [0x09, 0x12, 0x24, 0xc0] as const;
 
-/** Approximates the dots: a filled cell, a steep stroke, or a line at the height of the dots. */
+/**
+ * Approximates a braille character in ASCII: "#" if all dots are set, ":" for a steep stroke, or
+ * else a mark at the height of the topmost dots.
+ */
 function brailleToAscii(glyph: string): string | null {
   const dots = glyph.charCodeAt(0) - 0x2800;
   if (dots < 0 || dots > 0xff) return null;

@@ -77,8 +77,8 @@ export function tail(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   const characters = graphemesOf(text);
   let width = 1;
-  const dropped = characters.findLastIndex((one) => (width += widthOf(one)) > columns);
-  return `…${characters.slice(dropped + 1).join("")}`;
+  const lastDroppedIndex = characters.findLastIndex((one) => (width += widthOf(one)) > columns);
+  return `…${characters.slice(lastDroppedIndex + 1).join("")}`;
 }
 
 /** Truncates `text` to at most `columns`, with an ellipsis if it was too long. */

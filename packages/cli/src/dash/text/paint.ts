@@ -1,10 +1,16 @@
 import type { Term } from "@quorate/wire";
 import { foreground, PALETTE, styled, TONE_CODES } from "../../output/colors.ts";
 
-/** `none` also means no bold. A terminal with fewer colours picks the nearest ones. */
+/**
+ * How many colours to use. `none` also turns off bold text. With `256`, a terminal that has fewer
+ * colours picks the nearest ones.
+ */
 export type ColourDepth = "none" | "256";
 
-/** A text style. A tone never carries information that the glyph or word does not. */
+/**
+ * A text style. Colour is never the only carrier of information: the glyph or word must say the
+ * same.
+ */
 export type Tone =
   | "plain"
   | "bold"

@@ -60,9 +60,9 @@ export function wrapWords(
   for (const text of texts) {
     let line = "";
     for (const word of text.split(" ")) {
-      const longer = line === "" ? word : `${line} ${word}`;
-      if (widthOf(longer) <= size.columns) {
-        line = longer;
+      const extendedLine = line === "" ? word : `${line} ${word}`;
+      if (widthOf(extendedLine) <= size.columns) {
+        line = extendedLine;
         continue;
       }
       if (line !== "") lines.push(line);

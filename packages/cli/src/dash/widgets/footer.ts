@@ -107,14 +107,14 @@ export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   }
   if (ui.mode === "confirm" && ui.confirmation !== null) {
     const keys = "  y/n";
-    const whole = ` ? ${printable(ui.confirmation.question)}`;
-    // On a narrow screen, shorten the question so that the consequence stated after it stays
-    // visible.
-    const fitting =
-      widthOf(whole + keys) <= columns
-        ? whole
-        : whole.replace(/^( \? \S+ [^\s,?]+)[^?]*\?/u, "$1?");
-    const question = truncate(fitting, columns - keys.length);
+    const fullQuestion = ` ? ${printable(ui.confirmation.question)}`;
+    // A prompt is a question followed by its consequence, such as "kill n1 with SIGKILL? leaves 2/3
+    // up". On a narrow screen, cut the question to two words so that the consequence stays visible.
+    const fittedQuestion =
+      widthOf(fullQuestion + keys) <= columns
+        ? fullQuestion
+        : fullQuestion.replace(/^( \? \S+ [^\s,?]+)[^?]*\?/u, "$1?");
+    const question = truncate(fittedQuestion, columns - keys.length);
     return paint.tone("warning", question + keys);
   }
   if (ui.message === null) return "";

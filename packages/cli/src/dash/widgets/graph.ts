@@ -17,7 +17,7 @@ export interface Graph extends PanelHeading {
   readonly spanMs: number;
   /** Where two series share a cell, the cell gets the colour of the earlier series. */
   readonly series: readonly Series[];
-  /** The minimum for the top of the y axis, so that small values look small. */
+  /** The y axis extends at least to this value, so that small values look small. */
   readonly least: number;
   /** Shown if nothing is above zero. */
   readonly idleText: string;
@@ -73,7 +73,10 @@ export function maxValue({ series }: Graph): number {
   return Math.max(0, ...series.flatMap(({ values }) => values.map(Number)));
 }
 
-/** The next round number whose half is round too. */
+/**
+ * Rounds up to 1, 2, 4, 6 or 8 times a power of ten, so that the midpoint of the axis is a round
+ * number too.
+ */
 function roundUp(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(value));
   return unit * ([1, 2, 4, 6, 8].find((step) => step * unit >= value) ?? 10);
@@ -95,9 +98,12 @@ function timeAxis(spanMs: number, columns: number, paint: Paint): string {
   const seconds = spanMs / 1000;
   const labels = [` -${seconds}s `, ...(columns >= 30 ? [` -${seconds / 2}s `] : []), " now "];
   const gaps = splitEvenly(Math.max(0, columns - labels.join("").length), labels.length - 1);
-  const before = [LABEL_COLUMNS - 1, ...gaps];
+  const gapsBeforeLabels = [LABEL_COLUMNS - 1, ...gaps];
   return labels
-    .map((label, at) => paint.tone("frame", "─".repeat(before[at] ?? 0)) + paint.tone("dim", label))
+    .map(
+      (label, at) =>
+        paint.tone("frame", "─".repeat(gapsBeforeLabels[at] ?? 0)) + paint.tone("dim", label),
+    )
     .join("");
 }
 
@@ -118,8 +124,8 @@ function plotLines(graph: Graph, top: number, { columns, rows }: Size, paint: Pa
     for (const [x, height] of heights.entries()) {
       if (height === null) continue;
       // A line is joined to its previous value by a vertical stroke.
-      const other = shape === "area" ? 0 : (heights[x - 1] ?? height);
-      for (let y = Math.min(height, other); y <= Math.max(height, other); y += 1) {
+      const strokeStart = shape === "area" ? 0 : (heights[x - 1] ?? height);
+      for (let y = Math.min(height, strokeStart); y <= Math.max(height, strokeStart); y += 1) {
         const cell = (rows - 1 - (y >> 2)) * columns + (x >> 1);
         bits[cell] = (bits[cell] ?? 0) | (DOT_BITS[x % 2]?.[y % 4] ?? 0);
         tones[cell] ??= tone;

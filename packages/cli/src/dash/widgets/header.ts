@@ -8,7 +8,7 @@ export interface HeaderInfo {
   readonly clusterName: string;
   /** Time of the displayed moment while the screen is frozen. */
   readonly frozenAtMs: number | null;
-  /** Position of the displayed moment among the past ones, such as "12/40". */
+  /** When rewinding, which of the stored past cluster states is displayed, such as "12/40". */
   readonly position: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;
@@ -26,25 +26,29 @@ export function headerLine(
   columns: number,
   paint: Paint,
 ): string {
-  const name = [info.clusterName, info.readOnly ? "read-only" : ""].filter((text) => text !== "");
-  const names = name.map((text): HeaderPart => ({ text, tone: "bold" }));
+  const nameTexts = [info.clusterName, info.readOnly ? "read-only" : ""].filter(
+    (text) => text !== "",
+  );
+  const nameParts = nameTexts.map((text): HeaderPart => ({ text, tone: "bold" }));
   const state = info.state ?? reportedState(view, columns);
   const security = securityParts(view);
   const clock = clockLabel(view, info);
-  const short = info.frozenAtMs === null ? "● LIVE" : `${frozenLabel(info)} ${info.position}`;
-  const shortest = info.frozenAtMs === null ? "" : short;
+  const shortClock = info.frozenAtMs === null ? "● LIVE" : `${frozenLabel(info)} ${info.position}`;
+  const shortestClock = info.frozenAtMs === null ? "" : shortClock;
   // Use the first variant that fits. Each drops less important parts.
   const variants: readonly Variant[] = [
-    [[{ text: "quorate", tone: "accent" }, ...names, ...state, ...security], clock],
-    [[...names, ...state, ...security], clock],
-    [[...names, ...state, ...security], short],
+    [[{ text: "quorate", tone: "accent" }, ...nameParts, ...state, ...security], clock],
+    [[...nameParts, ...state, ...security], clock],
+    [[...nameParts, ...state, ...security], shortClock],
     ...(security.some((part) => part.tone === "warning")
-      ? [[[...state, ...security], shortest] as const]
+      ? [[[...state, ...security], shortestClock] as const]
       : []),
-    [[...names, ...state], clock],
-    [[...names, ...state], short],
+    [[...nameParts, ...state], clock],
+    [[...nameParts, ...state], shortClock],
     [state, clock],
-    ...state.map((_, drop) => [state.slice(0, state.length - drop), shortest] as const),
+    ...state.map(
+      (_, dropCount) => [state.slice(0, state.length - dropCount), shortestClock] as const,
+    ),
   ];
   return firstThatFits(variants, columns, paint);
 }
@@ -90,8 +94,8 @@ function securityParts({ report, nowMs }: ClusterView): HeaderPart[] {
   const [warning] = security?.warnings ?? [];
   if (warning !== undefined) return [{ text: WARNING_LABELS[warning.code], tone: "warning" }];
   if (security === null || security.mode === "plaintext") return [];
-  const required = security.isAuthEnabled ? "TLS+auth" : "TLS";
-  return [{ text: security.mode === "required" ? required : "TLS optional", tone: "dim" }];
+  const tlsRequiredLabel = security.isAuthEnabled ? "TLS+auth" : "TLS";
+  return [{ text: security.mode === "required" ? tlsRequiredLabel : "TLS optional", tone: "dim" }];
 }
 
 function joinParts(

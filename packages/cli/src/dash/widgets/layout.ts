@@ -24,12 +24,12 @@ export function grid(
   gap = 2,
 ): string[] {
   const texts = rows.map((cells) => cells.map((cell) => printable(String(cell ?? "-"))));
-  const needed = (texts[0] ?? []).map((_, at) =>
+  const contentWidths = (texts[0] ?? []).map((_, at) =>
     Math.max(...texts.map((cells) => widthOf(cells[at] ?? ""))),
   );
-  const spare = columns - needed.reduce((sum, width) => sum + width + gap, 0);
+  const spare = columns - contentWidths.reduce((sum, width) => sum + width + gap, 0);
   // A column takes more than a third of the width only if the others do not need it.
-  const widths = needed.map((width) =>
+  const widths = contentWidths.map((width) =>
     Math.min(width, Math.max(Math.floor(columns / 3), width + spare)),
   );
   return texts.map((cells, row) => {
@@ -92,9 +92,11 @@ export function panel(
 }
 
 function bottomBorder({ footer = "" }: PanelHeading, columns: number, paint: Paint): string {
-  const rest = columns - 1 - paintedWidthOf(footer);
-  if (footer === "" || rest < 0) return paint.tone("frame", `╰${"─".repeat(columns)}╯`);
-  return paint.tone("frame", "╰─") + footer + paint.tone("frame", `${"─".repeat(rest)}╯`);
+  const remainingColumns = columns - 1 - paintedWidthOf(footer);
+  if (footer === "" || remainingColumns < 0) return paint.tone("frame", `╰${"─".repeat(columns)}╯`);
+  return (
+    paint.tone("frame", "╰─") + footer + paint.tone("frame", `${"─".repeat(remainingColumns)}╯`)
+  );
 }
 
 function topBorder({ title, caption = "" }: PanelHeading, columns: number, paint: Paint): string {

@@ -5,7 +5,7 @@ import type { Paint } from "../text/paint.ts";
 const TITLE = "leaders ";
 const NOW = " now";
 const SPAN_COLUMNS = 5;
-const SHOWN_MS = { least: 30_000, most: 600_000 } as const;
+const TIME_SPAN_MS = { least: 30_000, most: 600_000 } as const;
 
 /**
  * The leadership timeline, with the present at the right. Even the shortest period without a leader
@@ -19,15 +19,15 @@ export function leaderBand(
   const { leaderPeriods } = timeline;
   const available = columns - TITLE.length - SPAN_COLUMNS - NOW.length;
   const shownMs = Math.min(
-    SHOWN_MS.most,
-    Math.max(SHOWN_MS.least, nowMs - (leaderPeriods[0]?.atMs ?? nowMs)),
+    TIME_SPAN_MS.most,
+    Math.max(TIME_SPAN_MS.least, nowMs - (leaderPeriods[0]?.atMs ?? nowMs)),
   );
   let band = "";
-  let used = 0;
+  let usedColumns = 0;
   for (const { atMs, id, term } of leaderPeriods.toReversed()) {
     const width = Math.min(
-      available - used,
-      Math.max(1, Math.round((available * (nowMs - atMs)) / shownMs) - used),
+      available - usedColumns,
+      Math.max(1, Math.round((available * (nowMs - atMs)) / shownMs) - usedColumns),
     );
     const label =
       [`${id} term ${term} `, `${id} T${term} `, `${id}`].find(({ length }) => length <= width) ??
@@ -36,11 +36,14 @@ export function leaderBand(
       (id === null
         ? paint.tone("bad", "✗".repeat(width))
         : paint.term(term, label.padEnd(width, "━"), "open")) + band;
-    used += width;
+    usedColumns += width;
   }
   return (
     paint.tone("dim", TITLE + fit(`-${compactDuration(shownMs)}`, SPAN_COLUMNS)) +
-    paint.tone("frame", used < available ? `${"─".repeat(available - used - 1)} ` : "") +
+    paint.tone(
+      "frame",
+      usedColumns < available ? `${"─".repeat(available - usedColumns - 1)} ` : "",
+    ) +
     band +
     paint.tone("dim", NOW)
   );

@@ -30,7 +30,10 @@ const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined
 /** A narrower panel omits the index columns, and gives all its width to the logs. */
 const INDEXES_MIN_COLUMNS = 78;
 
-/** All logs aligned by index, below a ruler and above their legend. As tall as it needs to be. */
+/**
+ * A panel with all nodes' logs aligned by index, with the indexes above them and a legend below.
+ * Its height follows from the number of nodes.
+ */
 export function logPanel(
   view: ClusterView,
   shown: LogRows,
@@ -40,10 +43,10 @@ export function logPanel(
   const { rows, selectedId } = shown;
   const nameColumns = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
   const indexFields = columns >= INDEXES_MIN_COLUMNS ? Object.entries(INDEX_FIELDS) : [];
-  const stripColumns = columns - nameColumns - 6 - indexFields.length * INDEX_COLUMNS;
-  const grid = statusGrid(view, shown, stripColumns, paint);
+  const gridColumns = columns - nameColumns - 6 - indexFields.length * INDEX_COLUMNS;
+  const grid = statusGrid(view, shown, gridColumns, paint);
   const headings = indexFields.map(([title]) => title.padStart(INDEX_COLUMNS)).join("");
-  const strips = rows.map((row, at) => {
+  const nodeLines = rows.map((row, at) => {
     const { status, isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
     const name = `${marker}${paint.tone(isStale ? "dim" : "plain", fit(row.id, nameColumns))} `;
@@ -52,14 +55,14 @@ export function logPanel(
       return name + paint.tone("dim", fit(why, columns - nameColumns - 6));
     }
     const cells = indexFields.map(([, getIndex]) => formatIndex(getIndex(row))).join("");
-    const strip = grid.lines[at + 1] ?? "";
-    return name + strip + paint.tone(isStale ? "dim" : "plain", cells);
+    const gridLine = grid.lines[at + 1] ?? "";
+    return name + gridLine + paint.tone(isStale ? "dim" : "plain", cells);
   });
   const lines = [
     paint.tone("dim", "index".padEnd(nameColumns + 3)) +
       (grid.lines[0] ?? "") +
       paint.tone("dim", headings),
-    ...strips,
+    ...nodeLines,
   ];
   const heading = {
     title: "Replicated log",

@@ -74,11 +74,11 @@ export function nodeTable(
   return { ...grid, lines };
 }
 
-function columnsThatFit(all: readonly Column[], columns: number): readonly Column[] {
+function columnsThatFit(allColumns: readonly Column[], columns: number): readonly Column[] {
   return DROP_ORDER.reduce(
     (table, title) =>
       usedColumns(table) <= columns ? table : table.filter((kept) => kept.title !== title),
-    all,
+    allColumns,
   );
 }
 
@@ -95,12 +95,15 @@ function logCell(log: string, row: NodeRow, columns: number, paint: Paint): stri
 }
 
 function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
-  const sized = (title: string, min: number, max: number, text: Column["text"]): Column =>
+  const autoWidthColumn = (title: string, min: number, max: number, text: Column["text"]): Column =>
     column(title, clampedWidth(rows.map(text), min, max), text);
   return [
-    sized("NODE", 4, 12, (row) => row.id),
-    sized("ADDRESS", 14, 21, (row) => printable(row.address)),
-    { ...sized("ROLE", 12, 19, (row) => formatCondition(row, false)), tone: conditionTone },
+    autoWidthColumn("NODE", 4, 12, (row) => row.id),
+    autoWidthColumn("ADDRESS", 14, 21, (row) => printable(row.address)),
+    {
+      ...autoWidthColumn("ROLE", 12, 19, (row) => formatCondition(row, false)),
+      tone: conditionTone,
+    },
     numeric("TERM", 5, (status) => status.currentTerm, false),
     column("VOTE", 5, (row) => markIfStale(row, row.status?.votedFor ?? "-")),
     numeric("COMMIT", 7, (status) => status.commitIndex),
@@ -159,7 +162,7 @@ const TIMER_COLUMNS = 6;
 function timer(status: NodeStatus): string {
   const { electionTimerLeft, heartbeatIntervalMs } = status;
   if (electionTimerLeft !== null) {
-    // Only voters campaign.
+    // Show the election timer only for voters, because other nodes never start an election.
     return ownMember(status)?.voter === true ? gauge(electionTimerLeft, TIMER_COLUMNS) : "-";
   }
   const interval =
@@ -258,7 +261,7 @@ function rowTone(row: NodeRow): Tone {
 }
 
 /** Draws a fraction from 0 to 1 as a bar `columns` wide. */
-function gauge(part: number, columns: number): string {
-  const full = Math.round(Math.min(1, Math.max(0, part)) * columns);
-  return "━".repeat(full) + "─".repeat(columns - full);
+function gauge(fraction: number, columns: number): string {
+  const filledColumns = Math.round(Math.min(1, Math.max(0, fraction)) * columns);
+  return "━".repeat(filledColumns) + "─".repeat(columns - filledColumns);
 }

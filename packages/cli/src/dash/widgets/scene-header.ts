@@ -12,14 +12,14 @@ import { noteLine } from "./layout.ts";
 /** Health, nodes up, leaders and term. */
 export function sceneState(scene: Scene): HeaderPart[] {
   const members = membersIn(scene);
-  const [leader, ...others] = leadersIn(scene);
+  const [leader, ...otherLeaders] = leadersIn(scene);
   const term = leader?.term ?? Math.max(0, ...members.map((node) => node.term ?? 0));
   return [
     health(scene),
     { text: `${members.filter(isAvailable).length}/${members.length} up`, tone: "plain" },
     ...(leader === undefined ? [] : [leaderPart(leader, "")]),
     { text: `term ${term}`, tone: "plain" },
-    ...others.map((other) => leaderPart(other, ` (term ${other.term ?? "?"})`)),
+    ...otherLeaders.map((other) => leaderPart(other, ` (term ${other.term ?? "?"})`)),
   ];
 }
 
@@ -30,9 +30,15 @@ export function sceneHeader(
   paint: Paint,
 ): string {
   const state = sceneState(scene);
-  const named: HeaderPart[] = [{ text: name, tone: "bold" }, ...state];
-  const shorter = state.map((_, drop) => [state.slice(0, state.length - drop), ""] as const);
-  return firstThatFits([[named, right], [state, right], ...shorter], columns, paint);
+  const stateWithName: HeaderPart[] = [{ text: name, tone: "bold" }, ...state];
+  const shorterVariants = state.map(
+    (_, dropCount) => [state.slice(0, state.length - dropCount), ""] as const,
+  );
+  return firstThatFits(
+    [[stateWithName, right], [state, right], ...shorterVariants],
+    columns,
+    paint,
+  );
 }
 
 /** A line that lists the cluster's problems or, if it has none, how many nodes form a majority. */

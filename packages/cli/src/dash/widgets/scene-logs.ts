@@ -16,6 +16,7 @@ import { FRAME_ROWS, panel } from "./layout.ts";
 interface LogsLayout {
   readonly columns: number;
   readonly rows: number;
+  /** The number of screen lines per log. */
   readonly pitch: Pitch;
   /**
    * Whether each log has its node's role, timer and a lane for messages beside it. Set when the
@@ -29,7 +30,7 @@ const ROLE_WIDTH = 11;
 const TIMER_WIDTH = 20;
 /** In a narrower panel, roles are abbreviated to leave space for long logs. */
 const FULL_ROLES_MIN_COLUMNS = 72;
-const SHORT_LOG = 6;
+const SHORT_LOG_MAX_ENTRIES = 6;
 const LANE = { share: 0.25, maxWidth: 46 } as const;
 
 /** As the logs grow, the message lanes shift right in steps of this width, so that they rarely move. */
@@ -47,7 +48,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
   const isTerse =
     hasLanes &&
     layout.columns < FULL_ROLES_MIN_COLUMNS &&
-    scene.nodes.some(({ lastIndex }) => (lastIndex ?? 0) > SHORT_LOG);
+    scene.nodes.some(({ lastIndex }) => (lastIndex ?? 0) > SHORT_LOG_MAX_ENTRIES);
   const left = drawNames(canvas, scene, layout, isTerse);
   const width =
     canvas.width -
@@ -58,29 +59,29 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
   const columns = mostRelevantColumns(logs, width);
   const signs = drawGrid(canvas, left, { logs, columns, pitch });
   if (hasLanes) {
-    const taken = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
-    drawLanes(canvas, scene, left + Math.min(width, Math.max(taken, 2 * GROWTH_STEP)), {
+    const roundedGridWidth = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
+    drawLanes(canvas, scene, left + Math.min(width, Math.max(roundedGridWidth, 2 * GROWTH_STEP)), {
       pitch,
       hasTimers: pitch === 1 || isTerse,
     });
   }
   if (hasTimer(scene)) signs.add("timer");
-  const spare = Math.max(0, layout.rows - sceneLogsHeight(scene, pitch));
+  const spareRows = Math.max(0, layout.rows - sceneLogsHeight(scene, pitch));
   const counts = firstFitting(countingVariants(scene), canvas.width - 3);
-  const y = gridHeight(logs.length, pitch) + (spare > 2 ? 1 : 0);
+  const y = gridHeight(logs.length, pitch) + (spareRows > 2 ? 1 : 0);
   writeSpans(canvas, { x: 2, y }, counts, canvas.width - 3);
   const legend = legendLines(
     signs,
-    { columns: canvas.width - 3, rows: Math.min(3, spare + 1) },
+    { columns: canvas.width - 3, rows: Math.min(3, spareRows + 1) },
     paint,
   );
-  const last = legend.pop();
+  const lastLegendLine = legend.pop();
   const fault = hasLanes ? networkFault(scene) : null;
   const heading = {
     title: fault === null ? "Logs" : `Logs, ${printable(fault)}`,
     caption:
       fault === null ? "a box is an entry, and its number is its term" : "a box shows its term",
-    footer: last === undefined ? "" : ` ${last} `,
+    footer: lastLegendLine === undefined ? "" : ` ${lastLegendLine} `,
   };
   return panel(heading, layout, paint, () => [
     ...canvas.lines(paint).slice(0, canvas.height - legend.length),
@@ -150,7 +151,10 @@ function drawNames(
   return left;
 }
 
-/** A lane without a message shows its node's timer instead, and its vote during an election. */
+/**
+ * Draws each node's messages on horizontal lanes beside its log. A node with no message in flight
+ * shows its election timer there instead and, during an election, its vote.
+ */
 function drawLanes(
   canvas: Canvas,
   scene: Scene,
@@ -162,14 +166,16 @@ function drawLanes(
   canvas.write({ x, y: 0 }, "messages".padEnd(width - 7) + (width > 15 ? "from/to" : ""), "dim");
   for (const [row, node] of scene.nodes.entries()) {
     const y = lineOfLog(row, pitch);
-    const own = lanes.get(node.id) ?? [];
-    for (const [line, lane] of own.entries()) drawLane(canvas, { x, y: y + line }, width, lane);
-    if (own.length > 0) continue;
+    const nodeLanes = lanes.get(node.id) ?? [];
+    for (const [line, lane] of nodeLanes.entries()) {
+      drawLane(canvas, { x, y: y + line }, width, lane);
+    }
+    if (nodeLanes.length > 0) continue;
     const timer = hasTimers
       ? timerBar(node, Math.max(Math.min(TIMER_WIDTH, width - 1), width - 12))
       : [];
-    const isDecided = leadersIn(scene).some(({ term }) => term === node.term);
-    const remarks = noteVariants(isDecided ? { ...node, votedFor: null } : node);
+    const termHasLeader = leadersIn(scene).some(({ term }) => term === node.term);
+    const remarks = noteVariants(termHasLeader ? { ...node, votedFor: null } : node);
     const variants = [...remarks.map((remark) => timer.concat(remark)), timer];
     writeSpans(canvas, { x: x + 1, y }, firstFitting(variants, width - 1), width - 1);
   }

@@ -11,10 +11,11 @@ const LOAD_MIN_SAMPLES = 4;
 
 /** Whether the graphs would show a load, and not just a few requests that someone typed. */
 export function hasLoad({ samples }: Traffic): boolean {
-  let run = 0;
+  let consecutiveBusySamples = 0;
   return samples.some(({ writesPerSecond, readsPerSecond }) => {
-    run = (writesPerSecond ?? 0) + (readsPerSecond ?? 0) > 0 ? run + 1 : 0;
-    return run >= LOAD_MIN_SAMPLES;
+    consecutiveBusySamples =
+      (writesPerSecond ?? 0) + (readsPerSecond ?? 0) > 0 ? consecutiveBusySamples + 1 : 0;
+    return consecutiveBusySamples >= LOAD_MIN_SAMPLES;
   });
 }
 
@@ -92,12 +93,12 @@ export function roundTripGraph(traffic: Traffic): Graph {
       return trips.length === 0 ? null : pick(...trips);
     };
   const last = traffic.samples.at(-1);
-  const now = (getValue: SampleGetter): string =>
+  const latestValueText = (getValue: SampleGetter): string =>
     milliseconds(last === undefined ? null : getValue(last));
   return {
     ...lineGraph(traffic, extreme(Math.max), extreme(Math.min)),
     title: "Round trip, ms",
-    caption: `fastest ${now(extreme(Math.min))}  slowest ${now(extreme(Math.max))}`,
+    caption: `fastest ${latestValueText(extreme(Math.min))}  slowest ${latestValueText(extreme(Math.max))}`,
     idleText: idleText(traffic, "no round trips"),
   };
 }
@@ -129,15 +130,15 @@ function lineGraph(traffic: Traffic, upper: SampleGetter, lower: SampleGetter): 
 
 function plot(
   { samples, spanMs = TRAFFIC_SPAN_MS }: Traffic,
-  least: number,
+  minAxisTop: number,
   series: readonly Series[],
 ): Plot {
-  return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, least };
+  return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, least: minAxisTop };
 }
 
 /**
- * The text of an empty graph. A rate needs two samples, so until then an empty graph does not mean
- * that the cluster is idle.
+ * The text of an empty graph: `text`, or "no samples yet" until there are the two samples that a
+ * rate needs. Before then, an empty graph does not mean that the cluster is idle.
  */
 function idleText({ samples }: Traffic, text: string): string {
   return samples.some(({ readsPerSecond }) => readsPerSecond !== null) ? text : "no samples yet";

@@ -13,15 +13,15 @@ export interface CaptionOptions extends ClipOptions {
   /** Replaces the title, from here on. */
   readonly title?: string;
   /**
-   * Replaces the caption when a node wins an election, because the story cannot pause real nodes at
-   * that point.
+   * A second caption, which replaces this one when a node wins an election. It is given in advance
+   * because the story cannot pause real nodes at that point.
    */
   readonly onceElected?: string;
 }
 
 /**
- * Builds the animation (film) of a scripted Raft lesson (story): pairs each clip, one step of the
- * cluster's recording, with the current caption.
+ * Builds the animation ("film") of a scripted Raft lesson ("story"). The cluster's recording yields
+ * clips, each of which is one animation step. This class pairs each clip with the current caption.
  */
 export class FilmEditor implements Film {
   readonly name: string;
@@ -106,9 +106,10 @@ export class FilmEditor implements Film {
 function paginate(text: string): string[] {
   const pages: string[] = [];
   for (const clause of text.split(/(?<=[.:]) /u)) {
-    const longer = `${pages.at(-1)} ${clause}`;
-    if (pages.length > 0 && longer.length <= CAPTION_MAX_LENGTH) pages[pages.length - 1] = longer;
-    else pages.push(clause);
+    const extendedPage = `${pages.at(-1)} ${clause}`;
+    if (pages.length > 0 && extendedPage.length <= CAPTION_MAX_LENGTH) {
+      pages[pages.length - 1] = extendedPage;
+    } else pages.push(clause);
   }
   return pages;
 }

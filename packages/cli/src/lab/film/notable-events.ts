@@ -15,7 +15,10 @@ import {
   type TraceEvent,
 } from "../../playback/trace-event.ts";
 
-/** A message, represented by its send event, or by its receive event if the send is in no trace. */
+/**
+ * A message and the facts that decide whether to animate it. `event` is its send event, or its
+ * receive event if no trace has the send.
+ */
 interface MessageContext {
   readonly event: TraceEvent<MessageFact>;
   readonly arrives: boolean;
@@ -35,16 +38,16 @@ export function isPreVote(event: TraceEvent): boolean {
 }
 
 /**
- * Keeps a message only if it changes its receiver's state, or is the first with its deduplication
- * key. That leaves out idle heartbeats, and the endless retries of a message that an injected fault
- * drops.
+ * Returns the events worth animating. A message is kept only if it changes its receiver's state, or
+ * if no equivalent message (one with the same deduplication key) came before it. That leaves out
+ * idle heartbeats, and the endless retries of a message that an injected fault drops.
  * @param seen - the deduplication keys seen so far; new ones are added to it
  */
 export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>): OrderedEvent[] {
   const kept = new Set<OrderedEvent | null | undefined>();
   const isFirst = (key: string): boolean => !seen.has(key) && seen.add(key).has(key);
   const hasRead = order.some(({ event }) => event.fact.kind === "read");
-  const lastRepairs = new Map(
+  const lastLogChangeByNode = new Map(
     order.flatMap(({ event }, at) => (changesLog(event) ? [[event.nodeId, at]] : [])),
   );
   for (const [at, one] of order.entries()) {
@@ -54,23 +57,24 @@ export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>)
       continue;
     }
     if (event.fact.kind === "receive" && partner !== null) continue;
-    const receipt = event.fact.kind === "receive" ? event : partner?.event;
-    const arrives = receipt !== undefined;
+    const receiveEvent = event.fact.kind === "receive" ? event : partner?.event;
+    const arrives = receiveEvent !== undefined;
     const { from, to } = messageEndpoints(event);
     const keys = dedupKeys({
       event,
       arrives,
       hasRead,
-      leadsToRepair: at < (lastRepairs.get(from) ?? 0),
+      leadsToRepair: at < (lastLogChangeByNode.get(from) ?? 0),
     });
     const isNew = keys
       .map((what) => isFirst([from, to, event.fact.message.term, arrives, what].join()))
       .includes(true);
-    if (!isNew && !changesNode(receipt)) continue;
+    if (!isNew && !changesNode(receiveEvent)) continue;
     const cause = order
       .slice(0, at)
       .findLast(
-        (earlier) => isAnswered(earlier.event, event) || startsPreVote(earlier.event, event),
+        (earlier) =>
+          isAnsweredWithoutAppend(earlier.event, event) || startsPreVote(earlier.event, event),
       );
     kept.add(one).add(partner).add(cause).add(cause?.partner);
   }
@@ -119,8 +123,8 @@ function dedupKeys(context: MessageContext): string[] {
 }
 
 /**
- * Only a lost AppendEntries gets a key. One that arrives is kept if it has an effect or its reply
- * is kept.
+ * The deduplication keys of an AppendEntries. Only a lost one needs a key: a delivered one is kept
+ * anyway if it changes the receiver's state or if its reply is kept.
  */
 function appendDedupKeys(message: Append, { event, arrives, hasRead }: MessageContext): string[] {
   if (arrives || isIdle(event)) return [];
@@ -138,11 +142,14 @@ function replyDedupKeys(
   return [`stored ${reply.matchIndex}`, ...(confirmsNewRound ? [`round ${reply.round}`] : [])];
 }
 
-/** Whether `reply` answers the AppendEntries of `receipt` without storing anything. */
-function isAnswered(receipt: TraceEvent, reply: TraceEvent<MessageFact>): boolean {
-  const { fact } = receipt;
+/** Whether `reply` answers the AppendEntries in `receiveEvent`, and acknowledges no new entries. */
+function isAnsweredWithoutAppend(
+  receiveEvent: TraceEvent,
+  reply: TraceEvent<MessageFact>,
+): boolean {
+  const { fact } = receiveEvent;
   const { message, peer } = reply.fact;
-  if (fact.kind !== "receive" || receipt.nodeId !== reply.nodeId || fact.peer !== peer) {
+  if (fact.kind !== "receive" || receiveEvent.nodeId !== reply.nodeId || fact.peer !== peer) {
     return false;
   }
   return (
@@ -168,10 +175,12 @@ function changesLog({ before, after, detail, detailBefore }: TraceEvent): boolea
   );
 }
 
-function changesNode(receipt: TraceEvent | undefined): boolean {
-  if (receipt === undefined) return false;
-  const { before, after } = receipt;
+function changesNode(receiveEvent: TraceEvent | undefined): boolean {
+  if (receiveEvent === undefined) return false;
+  const { before, after } = receiveEvent;
   return (
-    changesLog(receipt) || before.term !== after.term || before.commitIndex !== after.commitIndex
+    changesLog(receiveEvent) ||
+    before.term !== after.term ||
+    before.commitIndex !== after.commitIndex
   );
 }

@@ -54,7 +54,7 @@ export class RecordingStoryRunner extends StoryRunner {
     await this.#setMessageDelay(0);
   }
 
-  override newLineage(): void {
+  override resetAfterRecovery(): void {
     this.#film.startRecording(this.#film.recording.options);
   }
 
@@ -88,9 +88,9 @@ export class RecordingStoryRunner extends StoryRunner {
   override async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
     const { recording } = this.#film;
     const remove = await super.injectFault(id, fault);
-    const holdsPeers =
+    const holdsPeerMessages =
       fault.kind === "gate" && fault.action === "hold" && fault.message !== "PutReply";
-    if (holdsPeers || fault.kind === "link") recording.hasLateMessages = true;
+    if (holdsPeerMessages || fault.kind === "link") recording.hasLateMessages = true;
     if (fault.kind !== "link") return remove;
     this.#film.add(recording.delay(id, fault.peer, fault.delayMs));
     return async () => {
@@ -101,8 +101,8 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   /**
-   * A node that has missed a term first campaigns in that stale term, so its timer is expired until
-   * it reaches a new one.
+   * Makes `id` start an election. A node whose term is behind would campaign in a term that the
+   * others have already used, so this expires its timer repeatedly until its term is the highest.
    */
   override async campaign(id: NodeId): Promise<void> {
     if (!this.isPlain) return await super.campaign(id);
@@ -174,11 +174,11 @@ export class RecordingStoryRunner extends StoryRunner {
    * lost.
    */
   async #readUntilIdle(): Promise<void> {
-    for (let [round, before] = [0, -1]; round < IDLE.roundsMax; round += 1) {
+    for (let [round, previousCount] = [0, -1]; round < IDLE.roundsMax; round += 1) {
       await this.#readTraces();
       const { pendingCount } = this.#film.recording;
-      if (pendingCount === before) return;
-      before = pendingCount;
+      if (pendingCount === previousCount) return;
+      previousCount = pendingCount;
       await sleep(IDLE.quietMs);
     }
   }

@@ -22,7 +22,8 @@ export async function addSimulation(
     lacksCommitRule: name === "figure-8" && rule === "without-rule",
   });
   for (const [at, cues] of parts.entries()) {
-    // The first part only sets the cluster up, so it has no caption.
+    // `parts` holds the events of each phase of the simulation. The first phase only sets the
+    // cluster up, so it has no caption.
     const text = captions[at - 1];
     if (text !== undefined) film.caption(text);
     await addCues(film, cues);
@@ -30,6 +31,7 @@ export async function addSimulation(
   return scenes;
 }
 
+/** Replays the simulator's cues (crashes, partitions and pages of trace events) into the animation. */
 async function addCues(film: FilmEditor, cues: readonly SimulatedCue[]): Promise<void> {
   const { recording } = film;
   for (const cue of cues) {

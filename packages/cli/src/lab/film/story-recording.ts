@@ -21,7 +21,10 @@ import { isTimeout, toWaves } from "./waves.ts";
  */
 const FLIGHT_MS = 1000;
 
-/** The gap after each batch of events: long enough that the narration no longer mentions that batch. */
+/**
+ * The virtual time skipped after each `takeClips` call. The narration describes only recent events,
+ * so the gap keeps it from mentioning the earlier ones again.
+ */
 const GAP_MS = 20 * FLIGHT_MS;
 
 /**
@@ -79,7 +82,10 @@ export class StoryRecording {
     this.hasLateMessages = options.isSlow === true;
   }
 
-  /** How many events have been read but not yet turned into clips, apart from repeats. */
+  /**
+   * How many notable message deliveries and disk writes have been read but not yet turned into
+   * clips.
+   */
   get pendingCount(): number {
     return selectNotable(this.#pending(), new Set(this.#seenKeys)).filter(
       ({ event, partner }) => partner !== null || event.fact.kind === "persisted",
@@ -109,11 +115,11 @@ export class StoryRecording {
       const clip = this.#addWave(dropOverlapping(wave), times);
       const moment = clip.momentAt(1);
       const hasNewSentence = clips.length > 0 && moment.sentence !== before.sentence;
-      const isCause = waves[at + 1]?.some(isRejectionOrNewTerm) === true;
+      const causesRejectionOrNewTerm = waves[at + 1]?.some(isRejectionOrNewTerm) === true;
       if (
         showsHeartbeats ||
         hasNewSentence ||
-        isCause ||
+        causesRejectionOrNewTerm ||
         hasVisibleChange(moment.scene, before.scene)
       ) {
         clips.push(clip);
@@ -154,7 +160,10 @@ export class StoryRecording {
     return this.stillClip(`Messages from ${from} to ${to} now take ${delayMs / 1000} seconds.`);
   }
 
-  /** A client's request that never reaches Raft, and is therefore in no trace. */
+  /**
+   * A clip that shows a client's request. Used for a request that never reaches Raft, and is
+   * therefore in no trace.
+   */
   request(to: NodeId, label: string): Clip {
     const moment = this.stillClip(`A client sends "${label}" to ${to}.`).momentAt(1);
     return {
@@ -194,15 +203,20 @@ export class StoryRecording {
 
   #addWave(wave: readonly OrderedEvent[], times: ReadonlyMap<OrderedEvent | null, number>): Clip {
     this.#nowMs += FLIGHT_MS;
-    let sentence = {};
+    let sentenceOverride = {};
     for (const { event, partner } of wave) {
       const arrivesAtMs = times.get(partner) ?? null;
-      const isKnown = event.fact.kind === "send" && (arrivesAtMs !== null || !this.hasLateMessages);
-      this.#events.push({ ...event, atMs: this.#nowMs, ...(isKnown ? { arrivesAtMs } : {}) });
+      const isDeliveryKnown =
+        event.fact.kind === "send" && (arrivesAtMs !== null || !this.hasLateMessages);
+      this.#events.push({
+        ...event,
+        atMs: this.#nowMs,
+        ...(isDeliveryKnown ? { arrivesAtMs } : {}),
+      });
       const sample = this.#timers.find(({ wallMs }) => wallMs >= event.atMs + SAMPLE_MS);
       this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + SAMPLE_MS);
       if (event.fact.kind === "start" && this.#down.delete(event.nodeId)) {
-        sentence = {
+        sentenceOverride = {
           sentence: `${event.nodeId} restarts as a follower, with the log and the term that are on its disk.`,
         };
       }
@@ -212,7 +226,7 @@ export class StoryRecording {
       events: wave.map(({ event }) => event),
       momentAt: (fraction) => ({
         ...draw(fraction * FLIGHT_SHOWN * FLIGHT_MS, wallMs),
-        ...sentence,
+        ...sentenceOverride,
       }),
     };
   }
@@ -231,8 +245,8 @@ export class StoryRecording {
   /** Returns a function that draws the recording as it is now, whatever is added to it later. */
   #freeze(): (laterMs: number, wallMs: number) => LiveFrame {
     const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#down)];
-    // The recording omits events, so a missing receive event does not mean that the message was
-    // lost.
+    // Report every trace as unread, so that no message is inferred to be lost. The recording omits
+    // events, so a missing receive event proves nothing.
     const readUntilMs = new Map(this.options.ids.map((id) => [id, 0]));
     const activity = {
       events: this.#events,
@@ -273,8 +287,8 @@ function hasVisibleChange(scene: Scene, before: Scene): boolean {
 }
 
 /**
- * Equal for two scenes whose nodes differ only in details that do not deserve an animation step,
- * such as internal log entries.
+ * A string for comparing scenes. It omits details that do not deserve an animation step, such as
+ * internal log entries.
  */
 function sceneFingerprint({ nodes }: Scene): string {
   return JSON.stringify(

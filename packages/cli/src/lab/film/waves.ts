@@ -16,14 +16,14 @@ export function toWaves(order: readonly OrderedEvent[]): OrderedEvent[][] {
     const { event, partner } = one;
     const startsWave = hasOutsideCause(event) && !isConcurrentTimeout(event, waves.at(-1) ?? []);
     if (startsWave) minWave = waves.length;
-    const sentIn = event.fact.kind === "receive" ? waveOfEvent.get(partner) : undefined;
-    const at = Math.max(
+    const sendWave = event.fact.kind === "receive" ? waveOfEvent.get(partner) : undefined;
+    const waveIndex = Math.max(
       waveOfNode.get(event.nodeId) ?? 0,
-      sentIn === undefined ? minWave : sentIn + 1,
+      sendWave === undefined ? minWave : sendWave + 1,
     );
-    (waves[at] ??= []).push(one);
-    waveOfEvent.set(one, at);
-    waveOfNode.set(event.nodeId, at);
+    (waves[waveIndex] ??= []).push(one);
+    waveOfEvent.set(one, waveIndex);
+    waveOfNode.set(event.nodeId, waveIndex);
     // A restart is a step of its own.
     if (event.fact.kind === "start") minWave = waves.length;
   }

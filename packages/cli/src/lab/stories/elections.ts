@@ -12,6 +12,10 @@ import {
   writeWithoutCommit,
 } from "./shared-steps.ts";
 
+/**
+ * Forces a tied election with gates: injected filters that drop or hold a node's messages until
+ * they are opened.
+ */
 export const splitVote: Story = {
   name: "split-vote",
   question: "What if two candidates ask for votes at the same time?",

@@ -19,14 +19,14 @@ function nodesWithEntry2(lab: StoryRunner, term: number): string {
     .join(" ");
 }
 
-function reachA(lab: StoryRunner): Promise<void> {
+function runStepA(lab: StoryRunner): Promise<void> {
   // Step (c) must deliver entry 2 but not entry 3. A message filter drops only whole messages, so
   // entry 2 is made large enough to travel alone.
   const logs = [[1, 2], [1, 2], [1], [1], [1]];
   return lab.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
 }
 
-async function reachB(lab: StoryRunner): Promise<void> {
+async function runStepB(lab: StoryRunner): Promise<void> {
   await lab.kill("n1");
   await lab.gate("n5", { message: "AppendEntries", index: 2 });
   await lab.elect("n5");
@@ -34,7 +34,7 @@ async function reachB(lab: StoryRunner): Promise<void> {
 }
 
 /** Resolves with a function that lets n1 replicate entry 3. */
-async function reachC(lab: StoryRunner): Promise<() => Promise<void>> {
+async function runStepC(lab: StoryRunner): Promise<() => Promise<void>> {
   await lab.kill("n5");
   await lab.start("n1");
   await lab.gate("n1", { message: "AppendEntries", index: 2, peer: "n4" });
@@ -48,7 +48,7 @@ async function reachC(lab: StoryRunner): Promise<() => Promise<void>> {
 }
 
 async function playAToC(lab: StoryRunner): Promise<void> {
-  await reachA(lab);
+  await runStepA(lab);
   lab.say(
     "(a) n1 to n5 are the paper's S1 to S5. n1 was the leader in term 2 (each election starts a new term), and has replicated entry 2 only to n2.",
   );
@@ -63,7 +63,7 @@ async function playAToC(lab: StoryRunner): Promise<void> {
     onceElected:
       "(b) n5 appends a different entry 2, of term 3. Its messages are lost, so no other node gets that entry.",
   });
-  await reachB(lab);
+  await runStepB(lab);
   await lab.quote("n5", "electionWon");
   await showLogs(lab);
   lab.check("only n5 has an entry 2 from term 3", nodesWithEntry2(lab, 3) === "n5");
@@ -77,7 +77,7 @@ async function playAToC(lab: StoryRunner): Promise<void> {
         "(c) n1 appends entry 3, whose copies are lost. But its old entry 2 reaches n3, and so is on a majority. n1 still must not commit it, because it is from an earlier term.",
     },
   );
-  await reachC(lab);
+  await runStepC(lab);
   await lab.quote("n1", "electionWon");
   await showLogs(lab);
   lab.check(
@@ -114,9 +114,9 @@ async function playE(lab: StoryRunner): Promise<void> {
   lab.say(
     "(e) We repeat (a) to (c). This time entry 3, from n1's own term, reaches a majority before n1 crashes.",
   );
-  await reachA(lab);
-  await reachB(lab);
-  const release = await reachC(lab);
+  await runStepA(lab);
+  await runStepB(lab);
+  const release = await runStepC(lab);
   await lab.caption(
     "(e) We go back to the end of (c). This time entry 3, of n1's own term, reaches a majority. n1 commits it, and entry 2 with it.",
   );
@@ -145,7 +145,7 @@ async function playE(lab: StoryRunner): Promise<void> {
 }
 
 async function playWithoutRule(lab: StoryRunner): Promise<void> {
-  const [counted, lost] = await lab.simulate({
+  const [afterCommit, afterOverwrite] = await lab.simulate({
     name: "figure-8",
     rule: "without-rule",
     captions: [
@@ -156,12 +156,14 @@ async function playWithoutRule(lab: StoryRunner): Promise<void> {
   lab.say(
     "Now we repeat (c) on simulated nodes that commit ANY entry stored on a majority. n1 counts three replicas and commits entry 2:",
   );
-  await lab.show(asTerms(counted, LAST_INDEX), "simulated");
+  await lab.show(asTerms(afterCommit, LAST_INDEX), "simulated");
   lab.say("n1 crashes, and n5 wins as in (d):");
-  await lab.show(asTerms(lost, LAST_INDEX), "simulated");
+  await lab.show(asTerms(afterOverwrite, LAST_INDEX), "simulated");
   lab.check(
     "without the rule, a committed entry is overwritten",
-    counted[0]?.commitIndex === 2 && termAt(counted[0], 2) === 2 && termAt(lost[1], 2) === 3,
+    afterCommit[0]?.commitIndex === 2 &&
+      termAt(afterCommit[0], 2) === 2 &&
+      termAt(afterOverwrite[1], 2) === 3,
   );
 }
 

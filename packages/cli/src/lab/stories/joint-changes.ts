@@ -17,8 +17,8 @@ import {
   winElection,
 } from "./shared-steps.ts";
 
-const OLD = "n1 n2 n3";
-const NEW = "n1 n2 n4";
+const OLD_VOTERS = "n1 n2 n3";
+const NEW_VOTERS = "n1 n2 n4";
 
 const SPLIT_BRAIN_NOTE = "Otherwise each could elect its own leader and commit different writes.";
 
@@ -35,10 +35,10 @@ async function prepareChange(lab: StoryRunner): Promise<Change> {
   await client.changeMembers(addMemberChange(lab, "n4", true));
   await lab.untilCaughtUp("n1");
   lab.say(
-    `n4 has joined as a learner, a member without a vote (entry ${lab.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD}} to {${NEW}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
+    `n4 has joined as a learner, a member without a vote (entry ${lab.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD_VOTERS}} to {${NEW_VOTERS}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
   );
   await lab.caption(
-    `n4 has joined without a vote, to replace n3. The voters change from C_old {${OLD}} to C_new {${NEW}} in two entries: first C_old,new, under which a decision needs a majority of both, and then C_new.`,
+    `n4 has joined without a vote, to replace n3. The voters change from C_old {${OLD_VOTERS}} to C_new {${NEW_VOTERS}} in two entries: first C_old,new, under which a decision needs a majority of both, and then C_new.`,
   );
   const change = {
     kind: "replace",
@@ -68,12 +68,12 @@ export const jointConsensus: Story = {
     const gateOpeners = await Promise.all(
       ["n2", "n3"].map((peer) => lab.gate("n1", { message: "AppendEntries", peer, index })),
     );
-    const changed = request();
+    const changeOutcome = request();
     await untilStored(lab, index, "n1", "n4");
     await lab.caption(
       "The cluster accepts writes during the change. But x=2 also needs both majorities, so it waits.",
     );
-    const written = outcomeOf(client.put("x", "2", LONG_TIMEOUT));
+    const writeOutcome = outcomeOf(client.put("x", "2", LONG_TIMEOUT));
     await untilStored(lab, index + 1, "n1", "n4");
     await lab.quote("n4", "membersChanged", " to ");
     lab.say("n4 adopts that configuration immediately, so it counts as one of the new voters.");
@@ -90,13 +90,13 @@ export const jointConsensus: Story = {
       "Now the entries reach n2 and n3 too. With both majorities, n1 commits them, and appends C_new. Once a majority of C_new has that, the change is done, and n3 retires.",
     );
     for (const open of gateOpeners) await open();
-    await untilVoters(lab, "n1", NEW);
+    await untilVoters(lab, "n1", NEW_VOTERS);
     await lab.quote("n3", "retired");
     await lab.show();
-    lab.check("the write sent during the change succeeds", (await written) === "done");
+    lab.check("the write sent during the change succeeds", (await writeOutcome) === "done");
     lab.check(
-      `the change is complete: the voters are {${NEW}}`,
-      (await changed) === "done" && votersAt(lab, "n4") === NEW,
+      `the change is complete: the voters are {${NEW_VOTERS}}`,
+      (await changeOutcome) === "done" && votersAt(lab, "n4") === NEW_VOTERS,
     );
   },
 };
@@ -128,7 +128,7 @@ const CRASHES: readonly Crash[] = [
     when: "before it logs a membership change",
     question: "What if the leader dies before it logs the change?",
     why: "The change is in no log, so the old voters elect a leader on their own. The change must be requested again.",
-    voters: OLD,
+    voters: OLD_VOTERS,
     async crashLeader(lab, { request }) {
       await lab.gate("n1", { action: "crash", direction: "from", message: "ChangeMembers" });
       await lab.showRequest("n1", "replace n3");
@@ -140,7 +140,7 @@ const CRASHES: readonly Crash[] = [
     when: "with old+new only in its own log",
     question: "What if only the dead leader has C_old,new?",
     why: "The other nodes never received old+new, so the old voters elect a leader on their own. n1's entry will be overwritten.",
-    voters: OLD,
+    voters: OLD_VOTERS,
     crashLeader: (lab, { index, request }) => crashBeforeReplicating(lab, index, request),
   },
   {
@@ -148,10 +148,10 @@ const CRASHES: readonly Crash[] = [
     question: "What if the leader dies once every node has C_old,new?",
     note: "n1's row shows its state just before the crash. ",
     why: "Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
-    voters: NEW,
+    voters: NEW_VOTERS,
     async crashLeader(lab, { index, request }) {
       await lab.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });
-      const open = await lab.gate("n1", {
+      const releaseReplies = await lab.gate("n1", {
         action: "hold",
         direction: "from",
         message: "AppendEntriesReply",
@@ -163,7 +163,7 @@ const CRASHES: readonly Crash[] = [
         "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
       );
       // Ignore errors: n1 may crash before it confirms that the message filter was removed.
-      await outcomeOf(open());
+      await outcomeOf(releaseReplies());
       await untilCrashed(lab, "n1");
     },
   },
@@ -171,17 +171,17 @@ const CRASHES: readonly Crash[] = [
     when: "with the new configuration only in its own log",
     question: "What if only the dead leader has C_new?",
     why: "The other nodes are still in old+new, so a candidate needs 2 of the 3 old voters and 2 of the 3 new. The winner appends the new configuration again. n1's last entry was never committed, and will be overwritten.",
-    voters: NEW,
+    voters: NEW_VOTERS,
     crashLeader: (lab, { index, request }) => crashBeforeReplicating(lab, index + 1, request),
   },
   {
     when: "after the new configuration commits",
     question: "What if the leader dies after C_new is committed?",
     why: "The change is complete: the new voters elect a leader on their own, and n3 has no vote.",
-    voters: NEW,
+    voters: NEW_VOTERS,
     async crashLeader(lab, { request }) {
       await request();
-      await untilVoters(lab, "n1", NEW);
+      await untilVoters(lab, "n1", NEW_VOTERS);
       await lab.kill("n1");
     },
   },
@@ -216,7 +216,7 @@ export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
     await lab.untilCaughtUp("n2");
     await lab.show();
     lab.check(
-      `${crash.voters === OLD ? "the change has left no trace" : "the change is complete"}: the voters are {${crash.voters}}`,
+      `${crash.voters === OLD_VOTERS ? "the change has left no trace" : "the change is complete"}: the voters are {${crash.voters}}`,
       ["n1", "n2", "n4"].every((id) => votersAt(lab, id) === crash.voters),
     );
     lab.check(

@@ -30,19 +30,22 @@ export const lostQuorum: Story = {
   read: "docs/guides/recovery.md",
   async play(lab) {
     await startIdleCluster(lab, { voters: 3, spares: 2, preVotes: "hidden" });
-    const early = await tryPlanRecovery(lab);
+    const prematurePlan = await tryPlanRecovery(lab);
     lab.check(
       "quorate recover refuses while a quorum answers",
-      early instanceof RecoveryError && early.code === "quorum",
+      prematurePlan instanceof RecoveryError && prematurePlan.code === "quorum",
     );
     const { witness, lastRevision } = await loseMajority(lab);
     await recover(lab, lastRevision);
-    await returnOldMembers(lab, witness);
-    await growBack(lab);
+    await restartOldMembers(lab, witness);
+    await addReplacementNodes(lab);
   },
 };
 
-/** Resolves with the client whose acknowledged write is gone, and that write's revision. */
+/**
+ * Commits a write on only n2 and n3, and then kills both. Resolves with the client that made this
+ * lost write (`witness`), and the write's revision.
+ */
 async function loseMajority(
   lab: StoryRunner,
 ): Promise<{ witness: QuorateClient; lastRevision: number }> {
@@ -91,7 +94,7 @@ async function recover(lab: StoryRunner, lastRevision: number): Promise<void> {
   const choices = { planId: plan.id, lost: plan.lost, wallMs: Date.now };
   await applyRecovery({ ...recoveryTarget(lab), ...choices });
   await lab.untilCaughtUp("n1");
-  lab.newLineage();
+  lab.resetAfterRecovery();
   await lab.caption(
     "The new lineage begins with a snapshot of all that n1 had. n1 is its only voter, and so a majority by itself.",
   );
@@ -112,7 +115,7 @@ async function recover(lab: StoryRunner, lastRevision: number): Promise<void> {
   );
 }
 
-async function returnOldMembers(lab: StoryRunner, witness: QuorateClient): Promise<void> {
+async function restartOldMembers(lab: StoryRunner, witness: QuorateClient): Promise<void> {
   const { daemons } = lab;
   lab.say(
     "n2 and n3 are repaired after all, and start with their old data. They are a majority of the old voters, so they could elect a leader. But they dial n1, whose lineage names theirs as replaced.",
@@ -140,7 +143,7 @@ async function returnOldMembers(lab: StoryRunner, witness: QuorateClient): Promi
   );
 }
 
-async function growBack(lab: StoryRunner): Promise<void> {
+async function addReplacementNodes(lab: StoryRunner): Promise<void> {
   lab.say("One node tolerates no failure, so n4 and n5 join with empty disks.");
   const client = lab.client("n1");
   for (const id of ["n4", "n5"]) {

@@ -21,7 +21,7 @@ export const naiveChange: Story = {
   rule: "Joint consensus: between the old configuration and the new comes a joint one, in which elections and commits need a majority of both.",
   read: "Raft §6 and Figure 10",
   async play(lab) {
-    const [switched, split] = await lab.simulate({
+    const [afterSwitch, afterElections] = await lab.simulate({
       name: "naive-change",
       rule: "without-rule",
       captions: [
@@ -32,21 +32,22 @@ export const naiveChange: Story = {
     lab.say(
       "We start with simulated nodes WITHOUT joint consensus. n1 leads {n1 n2 n3} and switches to five voters with a single entry. n2 and n3 are partitioned and never receive it.",
     );
-    await lab.show(switched, "simulated");
+    await lab.show(afterSwitch, "simulated");
     lab.say(
       "n1 restarts, and both sides hold an election. n2 gets votes from 2 of the 3 old voters, and n1 from 3 of the 5 new. Clients write to both.",
     );
-    await lab.show(split, "simulated");
-    const [n1, n2] = split;
+    await lab.show(afterElections, "simulated");
+    const [n1, n2] = afterElections;
     lab.check(
       "without the rule, there are two leaders in the same term",
-      leadersIn(split) === "n1 n2" && n1?.currentTerm === n2?.currentTerm,
+      leadersIn(afterElections) === "n1 n2" && n1?.currentTerm === n2?.currentTerm,
     );
     lab.check(
       "they have committed different entries at the same index",
-      termAt(n1, 2) !== termAt(n2, 2) && split.every(({ commitIndex }) => commitIndex >= 2),
+      termAt(n1, 2) !== termAt(n2, 2) &&
+        afterElections.every(({ commitIndex }) => commitIndex >= 2),
     );
-    const [, guarded] = await lab.simulate({
+    const [, withJointConsensus] = await lab.simulate({
       name: "naive-change",
       rule: "with-rule",
       captions: [
@@ -57,13 +58,13 @@ export const naiveChange: Story = {
     lab.say(
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
-    await lab.show(guarded, "simulated");
+    await lab.show(withJointConsensus, "simulated");
     // The animated version of the simulation has no clients, so the next check is left out of the
     // animation.
     await lab.skip();
     lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",
-      leadersIn(guarded) === "n2",
+      leadersIn(withJointConsensus) === "n2",
     );
 
     lab.say(
@@ -103,7 +104,7 @@ export const learner: Story = {
     await lab.caption(
       "n4 joins as a learner: a member without a vote. We keep all entries from it for now, as if it needed a long time to catch up.",
     );
-    const open = await lab.gate("n1", { message: "AppendEntries", peer: "n4" });
+    const unblockReplication = await lab.gate("n1", { message: "AppendEntries", peer: "n4" });
     await client.changeMembers(addMemberChange(lab, "n4", true));
     await lab.caption(
       "n3 crashes, and a client writes x=2. The learner does not count, so n1 and n2 are still a majority.",
@@ -120,7 +121,7 @@ export const learner: Story = {
     );
     await lab.caption("n3 restarts, and we let n4 catch up.");
     await lab.start("n3");
-    await open();
+    await unblockReplication();
     await lab.untilCaughtUp("n1");
     await lab.caption(
       "Only now do we give n4 a vote. That takes three entries: the request, C_old,new and C_new.",
@@ -149,7 +150,11 @@ export const removeLeader: Story = {
     await lab.caption(
       "We remove n1. It commits C_old,new, and appends C_new {n2 n3}, which we keep from n3. n1 still leads, but no longer counts its own copy.",
     );
-    const open = await lab.gate("n1", { message: "AppendEntries", peer: "n3", index });
+    const unblockReplication = await lab.gate("n1", {
+      message: "AppendEntries",
+      peer: "n3",
+      index,
+    });
     // Not awaited: the request resolves only once the new configuration is committed.
     void outcomeOf(client.changeMembers({ kind: "remove", id: "n1" }, LONG_TIMEOUT));
     await untilStored(lab, index, "n1", "n2");
@@ -169,7 +174,7 @@ export const removeLeader: Story = {
       "Now C_new reaches n3. n1 commits it, tells a follower to start an election at once, and retires.",
     );
     await lab.letCampaign("n2");
-    await open();
+    await unblockReplication();
     await lab.quote("n1", "retired");
     await lab.until("n2 or n3 is elected", () => ["n2", "n3"].includes(leadersIn(lab.nodes)));
     const successor = leadersIn(lab.nodes);

@@ -24,12 +24,12 @@ export async function startIdleCluster(
   leader: NodeId = "n1",
 ): Promise<QuorateClient> {
   await lab.begin(setup);
-  const first = leader === setup.longTimeoutNode && !lab.isPlain ? "n2" : leader;
-  await lab.elect(first);
+  const initialLeader = leader === setup.longTimeoutNode && !lab.isPlain ? "n2" : leader;
+  await lab.elect(initialLeader);
   await lab.until("the cluster is initialized", () =>
-    lab.node(first).entries.some(({ kind }) => kind === "upgrade"),
+    lab.node(initialLeader).entries.some(({ kind }) => kind === "upgrade"),
   );
-  if (first !== leader) await handOver(lab, first, leader);
+  if (initialLeader !== leader) await handOver(lab, initialLeader, leader);
   const client = lab.client(leader);
   await client.put("x", "1");
   // The leader appends a maintenance entry after writes. Wait for it, because stories filter

@@ -19,8 +19,9 @@ export const slowTour: Story = {
 };
 
 /**
- * Experiments to suggest after the tour. The last one leaves no majority, so that no leader can
- * repair the outdated log before its node is refused a vote.
+ * Experiments to suggest after the tour. The last one shows a node losing an election because its
+ * log is outdated. It first kills a majority, so that no leader can repair that log in the
+ * meantime.
  */
 export function thingsToTry(ids: readonly NodeId[], leader: NodeId): string[] {
   // The two candidates are adjacent in the list, so that one key press moves from the first to the
@@ -55,51 +56,56 @@ async function firstWrite(lab: StoryRunner): Promise<void> {
 
 async function failover(lab: StoryRunner): Promise<void> {
   const { daemons } = lab;
-  const old = await untilStableLeader(lab, daemons.ids);
+  const oldLeader = await untilStableLeader(lab, daemons.ids);
   await lab.caption(
-    `We kill ${old} with kill -9. Nobody tells the others: they notice only that its heartbeats no longer reset their timers. Watch the shortest one.`,
+    `We kill ${oldLeader} with kill -9. Nobody tells the others: they notice only that its heartbeats no longer reset their timers. Watch the shortest one.`,
     { title: "Tour 3/6: The leader dies" },
   );
-  await lab.kill(old);
+  await lab.kill(oldLeader);
   const leader = await untilStableLeader(lab, daemons.up);
   await lab.caption(
-    `Four nodes are still a majority, so x=2 commits without ${old}. Then we start ${old} again: it returns as a follower, and ${leader} sends it what it has missed.`,
+    `Four nodes are still a majority, so x=2 commits without ${oldLeader}. Then we start ${oldLeader} again: it returns as a follower, and ${leader} sends it what it has missed.`,
     { title: "Tour 4/6: Catching up" },
   );
   await write(lab, daemons.up, "2");
   await lab.show();
-  await lab.start(old);
+  await lab.start(oldLeader);
 }
 
 async function splitBrain(lab: StoryRunner): Promise<void> {
   const { ids } = lab.daemons;
-  const old = await untilStableLeader(lab, ids);
-  const [minorityFollower = old, ...majority] = ids.filter((id) => id !== old);
+  const oldLeader = await untilStableLeader(lab, ids);
+  const [minorityFollower = oldLeader, ...majority] = ids.filter((id) => id !== oldLeader);
   await lab.caption(
-    `We cut ${old} and ${minorityFollower} off. The leader ${old} still accepts x=3, but 2 of 5 nodes cannot commit it. The other three hear no heartbeats, and elect their own leader.`,
+    `We cut ${oldLeader} and ${minorityFollower} off. The leader ${oldLeader} still accepts x=3, but 2 of 5 nodes cannot commit it. The other three hear no heartbeats, and elect their own leader.`,
     { title: "Tour 5/6: A split brain" },
   );
-  await lab.cutOff(old, minorityFollower);
+  await lab.cutOff(oldLeader, minorityFollower);
   // This client must give up, or it would retry at the next leader.
   const giveUp = new AbortController();
-  const lost = outcomeOf(lab.client(old, false).put("x", "3", { signal: giveUp.signal }));
-  const hasWrite = (): boolean => logHasPut(lab.node(old), "x=3");
-  await lab.until(`${old} has x=3`, () => hasWrite() || lab.node(old).leaderId !== old);
+  const abandonedWrite = outcomeOf(
+    lab.client(oldLeader, false).put("x", "3", { signal: giveUp.signal }),
+  );
+  const hasWrite = (): boolean => logHasPut(lab.node(oldLeader), "x=3");
+  await lab.until(
+    `${oldLeader} has x=3`,
+    () => hasWrite() || lab.node(oldLeader).leaderId !== oldLeader,
+  );
   giveUp.abort();
-  await lost;
+  await abandonedWrite;
   if (!hasWrite()) {
-    // The old leader stopped accepting writes before x=3 arrived, on a busy machine or during a
-    // Ctrl-Z. Start over.
+    // The old leader stopped accepting writes before x=3 arrived. That can happen on a busy
+    // machine, or if the user suspends the tour with Ctrl-Z. Start over.
     await lab.cutOff();
     return await splitBrain(lab);
   }
   const leader = await untilStableLeader(lab, majority);
   await lab.caption(
-    `There are two leaders, because ${old} has not heard of the new term. But only ${leader} reaches a majority: it commits x=4, while x=3 is stuck.`,
+    `There are two leaders, because ${oldLeader} has not heard of the new term. But only ${leader} reaches a majority: it commits x=4, while x=3 is stuck.`,
   );
   await write(lab, majority, "4");
   await lab.caption(
-    `We heal the network. ${old} sees the higher term and steps down. Its x=3 was never committed, and no client was told otherwise, so it is replaced.`,
+    `We heal the network. ${oldLeader} sees the higher term and steps down. Its x=3 was never committed, and no client was told otherwise, so it is replaced.`,
     { title: "Tour 6/6: The repair" },
   );
   await lab.cutOff();

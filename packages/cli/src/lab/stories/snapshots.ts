@@ -54,9 +54,9 @@ export const compaction: Story = {
       `n1's log now starts at entry ${lab.node("n1").firstLogIndex}. The entry for x=1 is no longer in any log.`,
     );
     await lab.show();
-    const first = lab.node("n3").snapshotIndex;
+    const firstSnapshotIndex = lab.node("n3").snapshotIndex;
     lab.say("We keep writing, and a newer snapshot replaces the old one.");
-    await fill(lab, client, () => lab.node("n3").snapshotIndex > first);
+    await fill(lab, client, () => lab.node("n3").snapshotIndex > firstSnapshotIndex);
     await lab.quote("n3", "snapshotTaken");
     await lab.caption(
       "After more writes, a newer snapshot has replaced the old one. We kill n3. It restarts from its snapshot and the entries after it.",
@@ -92,14 +92,14 @@ export const farBehind: Story = {
     await lab.caption("We kill n3. The other two are a majority, and go on accepting writes.");
     await lab.kill("n3");
     await fill(lab, client, () => lab.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
-    const needed = lab.node("n3").lastLogIndex + 1;
+    const neededIndex = lab.node("n3").lastLogIndex + 1;
     const { firstLogIndex } = lab.node("n1");
     await lab.caption(
-      `We skip ahead, past many writes. n1 and n2 have saved their keys and values in snapshots, and discarded the old entries. So nobody has entry ${needed}, which n3 needs next.`,
+      `We skip ahead, past many writes. n1 and n2 have saved their keys and values in snapshots, and discarded the old entries. So nobody has entry ${neededIndex}, which n3 needs next.`,
     );
     lab.check(
-      `n3 needs entry ${needed}, but the leader's log starts at ${firstLogIndex}`,
-      needed < firstLogIndex,
+      `n3 needs entry ${neededIndex}, but the leader's log starts at ${firstLogIndex}`,
+      neededIndex < firstLogIndex,
     );
     await lab.show();
     lab.say(
@@ -120,7 +120,7 @@ export const farBehind: Story = {
     await lab.show();
     lab.check(
       "n3 has replaced its old log with the snapshot",
-      lab.node("n3").firstLogIndex > needed,
+      lab.node("n3").firstLogIndex > neededIndex,
     );
     checkSameState(lab);
   },

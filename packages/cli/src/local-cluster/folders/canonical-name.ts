@@ -6,9 +6,9 @@ import { systemCode } from "../../shell/file-failure.ts";
 import { readStoredCluster } from "./stored-cluster.ts";
 
 /**
- * Resolves a name that may be a symlink to the cluster's canonical name. If the target is in
- * `stateRoot`, that is the target's name. If several links point to one folder elsewhere (as after
- * `cp -a` of a link), it is the name that `cluster.json` was written under.
+ * Returns a cluster's canonical name, given a name whose folder may be a symlink. If the link's
+ * target is in `stateRoot`, the target's name is canonical. If several links point to one folder
+ * elsewhere (as after `cp -a` of a link), the name recorded in `cluster.json` is canonical.
  */
 export function canonicalName(stateRoot: string, name: string): string {
   const folder = join(stateRoot, name);
@@ -18,9 +18,10 @@ export function canonicalName(stateRoot: string, name: string): string {
     const root = realpathSync(stateRoot);
     if (dirname(real) === root) return basename(real);
     const stored = readStoredCluster(real, name);
-    const home = stored?.home?.path ?? stored?.directory ?? folder;
-    const homeLinksToTarget = realpathSync(dirname(home)) === root && realpathSync(home) === real;
-    return homeLinksToTarget ? basename(home) : name;
+    const recordedPath = stored?.home?.path ?? stored?.directory ?? folder;
+    const isRecordedPathSameTarget =
+      realpathSync(dirname(recordedPath)) === root && realpathSync(recordedPath) === real;
+    return isRecordedPathSameTarget ? basename(recordedPath) : name;
   } catch (error) {
     // The error is reported when the cluster is opened.
     if (error instanceof CommandError || systemCode(error) !== null) return name;

@@ -95,8 +95,8 @@ function wasDataInside(folder: string, stored: StoredCluster): boolean {
   const { directory } = stored;
   if (resolve(directory) === folder || isAccessible(join(folder, "nodes"))) return true;
   if (existsAsCluster(directory, stored.clusterId)) return true;
-  const isUsualPlace = basename(dirname(directory)) === "quorate";
-  return isUsualPlace && basename(directory) === originalName(stored) && !isAccessible(directory);
+  const isInStateRoot = basename(dirname(directory)) === "quorate";
+  return isInStateRoot && basename(directory) === originalName(stored) && !isAccessible(directory);
 }
 
 /** Returns null if there is no cluster, and `unknown` if the folder cannot be read. */
@@ -122,10 +122,10 @@ function isDataInside(folder: string, stored: StoredCluster): boolean {
 }
 
 function candidateAt(stateRoot: string, folder: string, stored: StoredCluster): Candidate {
-  const assumed = isDataInside(folder, stored)
+  const inferredPath = isDataInside(folder, stored)
     ? resolve(stored.directory)
     : join(stateRoot, originalName(stored));
-  return { folder, stored, home: stored.home?.path ?? assumed };
+  return { folder, stored, home: stored.home?.path ?? inferredPath };
 }
 
 /** The other folders in the state root that hold the same cluster. */
@@ -135,18 +135,19 @@ function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
     const folder = join(stateRoot, name);
     if (name.startsWith(".") || isSameFolder(folder, self.folder)) return [];
     const stored = descriptionAt(folder);
-    const isSame = stored !== null && stored.clusterId === self.stored.clusterId;
-    return isSame ? [candidateAt(stateRoot, folder, stored)] : [];
+    const isSameCluster = stored !== null && stored.clusterId === self.stored.clusterId;
+    return isSameCluster ? [candidateAt(stateRoot, folder, stored)] : [];
   });
 }
 
 /** Picks the original by the strongest available evidence. Null if there is none. */
 function pickOriginal(candidates: readonly Candidate[]): Candidate | null {
-  const isAtHome = ({ folder, home }: Candidate): boolean => isSameFolder(folder, home);
+  const isAtRecordedPath = ({ folder, home }: Candidate): boolean => isSameFolder(folder, home);
   const wasRenamed = ({ folder, stored }: Candidate): boolean =>
     stored.home !== null && stored.home.mark === folderFingerprint(folder);
-  const hasItsName = ({ folder, home }: Candidate): boolean => basename(folder) === basename(home);
-  for (const isOriginal of [isAtHome, wasRenamed, hasItsName]) {
+  const hasRecordedName = ({ folder, home }: Candidate): boolean =>
+    basename(folder) === basename(home);
+  for (const isOriginal of [isAtRecordedPath, wasRenamed, hasRecordedName]) {
     const found = candidates.find((candidate) => isOriginal(candidate));
     if (found !== undefined) return found;
   }
@@ -158,13 +159,16 @@ type Classification = Pick<ClusterLocation, "kind" | "original" | "isVerified">;
 function classify(stateRoot: string, self: Candidate): Classification {
   const own: Classification = { kind: "own", original: null, isVerified: true };
   if (isSameFolder(self.folder, self.home)) return own;
-  const atHome = tryReadDescription(self.home);
-  if (atHome !== "unknown" && atHome?.clusterId === self.stored.clusterId) {
+  const clusterAtRecordedPath = tryReadDescription(self.home);
+  if (
+    clusterAtRecordedPath !== "unknown" &&
+    clusterAtRecordedPath?.clusterId === self.stored.clusterId
+  ) {
     return { ...own, kind: "copy", original: self.home };
   }
   const siblings = findSiblings(stateRoot, self);
   const [first] = siblings;
-  if (first === undefined) return { ...own, isVerified: atHome !== "unknown" };
+  if (first === undefined) return { ...own, isVerified: clusterAtRecordedPath !== "unknown" };
   const original = pickOriginal([self, ...siblings]);
   if (original === null) return { ...own, kind: "unclear", original: first.folder };
   return original === self ? own : { ...own, kind: "copy", original: original.folder };
@@ -208,7 +212,7 @@ export function copyError(
     location.kind === "copy"
       ? `"${name}" is a copy: the original is in ${original}`
       : `${folder} and ${original} hold the same cluster, and it is unclear which is the copy`;
-  const moved = location.kind === "copy" ? original : "the copy";
+  const folderToMove = location.kind === "copy" ? original : "the copy";
   return new CommandError("localConflict", what, {
     why: [
       `the copy is in ${folder}: both have the same id, nodes and ports`,
@@ -218,7 +222,7 @@ export function copyError(
       ...(isInStateRoot && location.kind === "copy"
         ? [`quorate up --name ${basename(original)}`]
         : []),
-      `to use this one instead, move ${moved} out of ${dirname(original)}`,
+      `to use this one instead, move ${folderToMove} out of ${dirname(original)}`,
     ],
   });
 }

@@ -103,12 +103,12 @@ function tryAcquire(directory: string, name: string, self: ProcessIdentity): Clu
   const linked = tryToLink(tempPath, path);
   rmSync(tempPath, { force: true });
   if (!linked) return null;
-  const all = listGenerations(directory, name);
-  if (all.at(-1) !== number) {
+  const generations = listGenerations(directory, name);
+  if (generations.at(-1) !== number) {
     rmSync(path, { force: true });
     return null;
   }
-  for (const older of all.filter((other) => other < number)) {
+  for (const older of generations.filter((other) => other < number)) {
     rmSync(join(directory, `${name}.${older}`), { force: true });
   }
   return { release: () => release(path), [Symbol.dispose]: () => release(path) };

@@ -14,8 +14,8 @@ import { realPathOf, removeIfEmpty } from "./state-directory.ts";
 import type { ClusterFile } from "./stored-cluster.ts";
 
 /**
- * What this program creates in a cluster's folder, besides the nodes. `cluster.json` is deleted
- * last.
+ * The entries that this program creates in a cluster's folder, apart from `nodes` and
+ * `cluster.json`, which are deleted separately.
  */
 const OWN_NAMES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
 
@@ -31,7 +31,7 @@ interface OwnFiles {
 
 const SNAPSHOT_FILES: OwnFiles = { names: /^reserve$|\.(?:snap|part)$/u, folders: new Map() };
 
-const KEPT_FILES: OwnFiles = {
+const PRE_RECOVERY_FILES: OwnFiles = {
   names: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
   folders: new Map([["snapshots", SNAPSHOT_FILES]]),
 };
@@ -42,7 +42,7 @@ const KEPT_FILES: OwnFiles = {
  */
 const RECOVERY_FILES: OwnFiles = {
   names: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
-  folders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? KEPT_FILES : undefined) },
+  folders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? PRE_RECOVERY_FILES : undefined) },
 };
 
 const DATA_FILES: OwnFiles = {
@@ -54,7 +54,10 @@ const DATA_FILES: OwnFiles = {
   ]),
 };
 
-/** This is the node's working directory, so it may contain crash dumps. */
+/**
+ * The files in a node's folder. That folder is the node's working directory, so it may contain
+ * crash dumps.
+ */
 const NODE_FILES: OwnFiles = {
   names: /^(?:run\.json.*|node\.log.*|core(?:\.\d+)?|report\..+\.json)$/u,
   folders: new Map([["data", DATA_FILES]]),
@@ -70,11 +73,11 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
   const real = wasLink && !followsLinks ? null : realPathOf(path);
   const kept: string[] = [];
   for (const name of real === null ? [] : listFolder(real)) {
-    const inside = join(path, name);
+    const childPath = join(path, name);
     const folder = own.folders.get(name);
-    if (folder !== undefined) kept.push(...removeOwn(inside, folder, followsLinks));
-    else if (own.names.test(name)) remove(inside);
-    else kept.push(inside);
+    if (folder !== undefined) kept.push(...removeOwn(childPath, folder, followsLinks));
+    else if (own.names.test(name)) remove(childPath);
+    else kept.push(childPath);
   }
   if (real !== null) removeIfEmpty(real);
   if (!wasLink) return kept;
@@ -83,10 +86,10 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
 }
 
 /**
- * Whether symlinks may be followed. In a copied cluster folder, they point to the original
- * cluster's data.
+ * Symlinks may be followed only in a cluster folder that is certainly the original. In a copy, they
+ * point to the original cluster's data.
  */
-function ownsLinks({ kind, isVerified }: ClusterLocation): boolean {
+function mayFollowLinks({ kind, isVerified }: ClusterLocation): boolean {
   return kind === "own" && isVerified;
 }
 
@@ -95,7 +98,7 @@ function ownsLinks({ kind, isVerified }: ClusterLocation): boolean {
  * belongs to the original.
  */
 export function ownsData(location: ClusterLocation): boolean {
-  return location.hasDataInside || ownsLinks(location);
+  return location.hasDataInside || mayFollowLinks(location);
 }
 
 function isLink(path: string): boolean {
@@ -116,16 +119,15 @@ export function deleteNode(cluster: ClusterFile, location: ClusterLocation, id: 
   const folder = nodeFolder(cluster.directory, id);
   const ownership = detectOwnership(folder, cluster.clusterId);
   if (!mayDelete(location, folder, ownership)) return [folder];
-  if (!ownsLinks(location) && isLink(dirname(folder))) return [folder];
-  return removeOwn(folder, NODE_FILES, ownership === "ours" && ownsLinks(location));
+  if (!mayFollowLinks(location) && isLink(dirname(folder))) return [folder];
+  return removeOwn(folder, NODE_FILES, ownership === "ours" && mayFollowLinks(location));
 }
 
 /**
  * Deletes a cluster whose processes have exited. `cluster.json` goes last, so an interrupted
- * deletion can be repeated. Data outside the cluster's folder belongs to the original, so it is
- * kept unless this is certainly the original. Returns the paths that were kept because they are not
+ * deletion can be repeated. If this folder might be a copy, data outside it is kept, because that
+ * data would belong to the original cluster. Returns the paths that were kept because they are not
  * provably the cluster's.
- *
  * @throws CommandError `failed` if something cannot be read, before anything is deleted.
  */
 export function deleteCluster(
@@ -138,7 +140,7 @@ export function deleteCluster(
   const ids = hasData ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
   for (const id of ids) detectOwnership(nodeFolder(directory, id), clusterId);
   const nodes = join(directory, "nodes");
-  if (hasData && !ownsLinks(location) && isLink(nodes)) remove(nodes);
+  if (hasData && !mayFollowLinks(location) && isLink(nodes)) remove(nodes);
   const kept = ids.flatMap((id) => deleteNode(cluster, location, id));
   const hasKeptNodes = kept.length > 0;
   if (!hasData && location.kind === "own") kept.push(nodes);
@@ -151,9 +153,9 @@ export function deleteCluster(
     if (OWN_NAMES.test(name)) remove(join(folder, name));
   }
   remove(join(folder, "cluster.json"));
-  const others = listFolder(folder).filter((name) => name !== "nodes" || !hasKeptNodes);
+  const unknownEntries = listFolder(folder).filter((name) => name !== "nodes" || !hasKeptNodes);
   removeFolder(folder);
-  return [...kept, ...others.map((name) => join(folder, name))];
+  return [...kept, ...unknownEntries.map((name) => join(folder, name))];
 }
 
 /** Removes an empty folder, and the symlink that pointed to it. */

@@ -43,12 +43,12 @@ function isWithin(path: string, folder: string): boolean {
 function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: string): void {
   const real = realAncestorOf(directory);
   const nodes = join(directory, "nodes");
-  const first = listFolder(nodes).find((name) => holdsNode(join(nodes, name)));
-  if (first !== undefined) {
-    refuse(directory, `it already contains nodes/${first}, from another cluster`);
+  const existingNode = listFolder(nodes).find((name) => holdsNode(join(nodes, name)));
+  if (existingNode !== undefined) {
+    refuse(directory, `it already contains nodes/${existingNode}, from another cluster`);
   }
-  const isOwn = isWithin(directory, clusterFolder);
-  if (!isOwn && isWithin(real, realPathOf(stateRoot) ?? stateRoot)) {
+  const isInClusterFolder = isWithin(directory, clusterFolder);
+  if (!isInClusterFolder && isWithin(real, realPathOf(stateRoot) ?? stateRoot)) {
     refuse(directory, `it is inside ${stateRoot}, which is reserved for one folder per cluster`);
   }
   for (let folder = real; folder !== dirname(folder); folder = dirname(folder)) {

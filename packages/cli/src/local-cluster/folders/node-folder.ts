@@ -16,7 +16,10 @@ export function listFolder(folder: string): string[] {
   return withFileErrorsOrNull(folder, "read", () => readdirSync(folder)) ?? [];
 }
 
-/** The database row that names the cluster is in one of the first pages. */
+/**
+ * How much of a node's database is searched for the cluster id. The row that holds it is in one of
+ * the first pages.
+ */
 const DATABASE_HEAD_BYTES = 1024 * 1024;
 const LOG_PART_BYTES = 64 * 1024;
 const SQLITE_MAGIC = "SQLite format 3\0";

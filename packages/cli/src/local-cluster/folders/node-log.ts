@@ -15,14 +15,17 @@ import { withFileErrorsOrNull } from "../../shell/file-failure.ts";
  * Maximum size of each of a log's two files. At this size `node.log` is rotated to `node.log.1`,
  * both at startup and while the node runs.
  */
-export const LOG_PART_MAX_BYTES: number = 8 * 1024 * 1024;
+export const LOG_FILE_MAX_BYTES: number = 8 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
 
 /** Read size, so that a log of any size takes little memory. */
 const CHUNK_BYTES = 256 * 1024;
 
-/** Every line has a timestamp, so this many leading bytes identify a log file across rotations. */
+/**
+ * A log file is recognized across rotations by this many leading bytes. They are unique, because
+ * every line has a timestamp.
+ */
 const HEAD_BYTES = 256;
 
 /**
@@ -43,7 +46,7 @@ function rotatedPath(path: string): string {
 /** Opens the log for a starting node to append to, rotating it first if it is too large. */
 export function openNodeLog(nodeDirectory: string): number {
   const path = nodeLogPath(nodeDirectory);
-  if (existsSync(path) && statSync(path).size > LOG_PART_MAX_BYTES) {
+  if (existsSync(path) && statSync(path).size > LOG_FILE_MAX_BYTES) {
     renameSync(path, rotatedPath(path));
   }
   return openSync(path, "a", 0o600);
@@ -99,19 +102,19 @@ export class LogFollower {
   /** The last `count` complete lines before the current offset, oldest first. */
   newest(count: number): string[] {
     const file = new LogFile(this.#path);
-    const older = new LogFile(rotatedPath(this.#path));
+    const rotated = new LogFile(rotatedPath(this.#path));
     try {
       const isCurrentFile = isPrefix(this.#head, file.read(0, HEAD_BYTES));
-      const olderHead = older.read(0, HEAD_BYTES);
+      const rotatedHead = rotated.read(0, HEAD_BYTES);
       // During a rotation, the same file may be seen under both names.
-      const isRotatedFile = olderHead.length > 0 && isPrefix(this.#head, olderHead);
-      if (!isCurrentFile) return isRotatedFile ? newestLines(older, this.#offset, count) : [];
+      const isRotatedFile = rotatedHead.length > 0 && isPrefix(this.#head, rotatedHead);
+      if (!isCurrentFile) return isRotatedFile ? newestLines(rotated, this.#offset, count) : [];
       const lines = newestLines(file, this.#offset, count);
       if (isRotatedFile || lines.length >= count) return lines;
-      return [...newestLines(older, older.sizeBytes, count - lines.length), ...lines];
+      return [...newestLines(rotated, rotated.sizeBytes, count - lines.length), ...lines];
     } finally {
       file.close();
-      older.close();
+      rotated.close();
     }
   }
 
@@ -121,7 +124,7 @@ export class LogFollower {
     try {
       const head = file.read(0, HEAD_BYTES);
       if (!isPrefix(this.#head, head)) {
-        this.#readRestOfOlder(onLine);
+        this.#readRestOfRotated(onLine);
         this.#offset = 0;
       }
       this.#head = head;
@@ -134,16 +137,16 @@ export class LogFollower {
   /**
    * Finishes the file that was rotated away. If it was rotated twice, its remaining lines are lost.
    */
-  #readRestOfOlder(onLine: (line: string) => void): void {
-    const older = new LogFile(rotatedPath(this.#path));
+  #readRestOfRotated(onLine: (line: string) => void): void {
+    const rotated = new LogFile(rotatedPath(this.#path));
     try {
-      const isSameFile = isPrefix(this.#head, older.read(0, HEAD_BYTES));
+      const isSameFile = isPrefix(this.#head, rotated.read(0, HEAD_BYTES));
       if (!isSameFile) {
         onLine("… lines are missing: the log was rotated faster than it could be read");
       }
-      readLines(older, isSameFile ? this.#offset : 0, onLine);
+      readLines(rotated, isSameFile ? this.#offset : 0, onLine);
     } finally {
-      older.close();
+      rotated.close();
     }
   }
 }

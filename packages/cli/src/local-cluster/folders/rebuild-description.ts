@@ -50,7 +50,10 @@ function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"
   return { id: fields.identifier("id"), host: address.host, port: address.port };
 }
 
-/** A local node is given its HTTP and etcd ports as bare numbers. */
+/**
+ * Derives the port offsets from a node's logged configuration. For a local node, the HTTP and etcd
+ * settings are bare port numbers, without a host.
+ */
 function parsePortOffsets(config: JsonFields): PortOffsets {
   const offsetOf = (name: string): number =>
     config.has(name)

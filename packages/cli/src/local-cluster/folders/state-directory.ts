@@ -42,9 +42,8 @@ export function realPathOf(path: string): string | null {
 }
 
 /**
- * The sorted names of all clusters. A cluster that symlinks give several names is listed once,
- * under its own name.
- *
+ * The sorted names of all clusters. If symlinks give a cluster several names, only its canonical
+ * name is listed.
  * @throws CommandError `failed` if `stateRoot` is unreadable, which must not count as empty.
  */
 export function listClusterNames(stateRoot: string): string[] {
@@ -81,7 +80,7 @@ function mayHoldCluster(folder: string): boolean {
 }
 
 /**
- * Options for syncing a folder that ignore EINVAL, because a local cluster may be on a file system
+ * Options that make `syncFolder` ignore EINVAL, because a local cluster may be on a file system
  * that cannot sync folders.
  */
 export const IF_SUPPORTED = { ignore: ["EINVAL"] } as const;

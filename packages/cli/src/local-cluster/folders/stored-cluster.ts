@@ -25,8 +25,8 @@ export function keyPathOf({ secure, directory }: ClusterFile): string | null {
 }
 
 /**
- * The file with only the CA certificates of a cluster key. etcd's clients need it, because they
- * refuse a CA file that contains a private key.
+ * The path of the file that holds only the CA certificates from the cluster key file. etcd's
+ * clients need this separate file, because they refuse a CA file that contains a private key.
  */
 export function caPathOf(keyPath: string): string {
   return `${keyPath.replace(/\.key$/u, "")}.ca.pem`;
@@ -111,7 +111,10 @@ export interface ClusterFile extends PortOffsets {
    * wait for the restore instead of bootstrapping.
    */
   readonly restoreFrom?: string | undefined;
-  /** The `--to` or `--to-rev` flag of that command, if it selected an earlier state of an archive. */
+  /**
+   * The `--to` or `--to-rev` flag of the unfinished `up --from`, if it selected an earlier state of
+   * an archive.
+   */
   readonly restorePoint?: string | undefined;
 }
 

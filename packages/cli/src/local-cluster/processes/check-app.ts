@@ -12,15 +12,24 @@ import { daemonEnvironment } from "./node-process.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 
 const TIMEOUT_MS = 60_000;
-/** With these, a module cannot write files. `node:sqlite` would bypass the permission model. */
+/**
+ * Node.js flags that keep the application module from writing files. `node:sqlite` is disabled
+ * because it would bypass the permission model.
+ */
 const READ_ONLY_FLAGS = ["--permission", "--allow-fs-read=*", "--no-experimental-sqlite"];
-/** An error that those flags cause says nothing about the module. */
+/**
+ * Matches the errors that {@link READ_ONLY_FLAGS} cause. They do not mean that the module is
+ * broken, so they are ignored.
+ */
 const READ_ONLY_DENIAL = /has been restricted|ERR_ACCESS_DENIED|addons is disabled|node:sqlite/u;
 
 /**
- * `link` checks the syntax and the imports. `run` also creates the application, as a starting n1 does.
- * A module may name its files after its node, so `runAs` does so under a name that no node has:
- * that of a node that is about to be created, or a made-up one.
+ * How thoroughly an application module is checked.
+ * - `link`: checks only the syntax and the imports.
+ * - `run`: also creates the application, under the node name n1.
+ * - `runAsExtraNode`: creates it under the unused name n0, so that a module that names its files
+ * after its node does not touch a running node's files.
+ * - `runAs`: creates it under the name of a node that is about to be added.
  */
 type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isMadeUp: boolean };
 
@@ -66,7 +75,8 @@ async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | 
   if (typeof depth === "string") return await loadModule(app, depth, "n1");
   const firstFault = await loadModule(app, "run", depth.runAs);
   if (firstFault === null || !depth.isMadeUp) return firstFault;
-  // A module may accept only real node names. Trying one is safe only where it cannot touch that node's files.
+  // The module may have failed only because n0 is not a real node. Retry as n1, but read-only, so
+  // that it cannot touch the files of the real n1.
   const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
   return READ_ONLY_DENIAL.test(fault?.details ?? "") ? await loadModule(app, "link", "n1") : fault;
 }

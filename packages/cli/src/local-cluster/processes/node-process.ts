@@ -14,7 +14,7 @@ import {
 } from "../folders/node-data.ts";
 import {
   findFailures,
-  LOG_PART_MAX_BYTES,
+  LOG_FILE_MAX_BYTES,
   nodeLogPath,
   openNodeLog,
   readLogTail,
@@ -40,9 +40,9 @@ export interface SpawnedNode {
 const CONFLICT_EXIT_CODE = 9;
 
 /**
- * Node.js flags for the daemon, as in `bin/quorated.js`. The daemon's heap is small, so V8's four
- * default helper threads only compete with its event loop, which waits twice as long for them as
- * for one. A young generation above 8 MiB costs memory without improving speed.
+ * Node.js flags for the daemon, as in `bin/quorated.js`. V8 gets one helper thread instead of four:
+ * the daemon's heap is small, and four threads stall the event loop twice as long as one does. The
+ * young generation is limited to 8 MiB, because more costs memory without improving speed.
  */
 export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
 
@@ -86,7 +86,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     ["--cluster-id", cluster.clusterId],
     ["--initial-cluster", members.join(",")],
     ["--log-file", nodeLogPath(dirname(dataDirectory))],
-    ["--log-max-bytes", String(LOG_PART_MAX_BYTES)],
+    ["--log-max-bytes", String(LOG_FILE_MAX_BYTES)],
     // A local cluster is for experiments, so fault injection is enabled.
     ["--allow-faults"],
     httpPort === null ? [] : ["--http-listen", String(httpPort)],

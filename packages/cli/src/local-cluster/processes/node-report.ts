@@ -71,8 +71,10 @@ function reportProcess(
   }
   // If the cluster's folder was copied, its `run.json` describes a process that belongs to the
   // original folder.
-  const isHere = wasStartedIn(run.pid, folder) ?? location.kind === "own";
-  return isHere ? { state, pid: run.pid, run, pidRecycled: false } : { ...NO_PROCESS, run };
+  const runsInThisFolder = wasStartedIn(run.pid, folder) ?? location.kind === "own";
+  return runsInThisFolder
+    ? { state, pid: run.pid, run, pidRecycled: false }
+    : { ...NO_PROCESS, run };
 }
 
 /** Reads a node's files and looks up its process. Read errors are reported in `trouble`. */

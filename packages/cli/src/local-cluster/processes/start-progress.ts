@@ -15,7 +15,10 @@ export interface StartProgress {
   readonly moves: number;
 }
 
-/** The daemon writes this file if a start takes longer than a moment, and removes it at the end. */
+/**
+ * The daemon writes its progress to this file during a slow startup, and removes the file when
+ * startup ends.
+ */
 const FILE = "starting.json";
 
 /** Returns null if the node is down, already listening, or has only just been started. */
@@ -53,8 +56,8 @@ export function inferStartProgress(
   { pid, run }: { readonly pid: number | null; readonly run: Pick<RunFile, "bootId"> | null },
   reported: StartProgress | null,
 ): StartProgress | null {
-  const isNew = pid !== null && run?.bootId === null;
-  return reported ?? (isNew ? { percent: 0, doing: "begins", moves: 0 } : null);
+  const hasNotAnsweredYet = pid !== null && run?.bootId === null;
+  return reported ?? (hasNotAnsweredYet ? { percent: 0, doing: "begins", moves: 0 } : null);
 }
 
 /** More nodes than this are summarized. */

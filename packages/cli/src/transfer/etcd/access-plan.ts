@@ -71,8 +71,8 @@ function checkRole(role: string, source: EtcdAccess, destination: AccessInfo): s
   if (BUILT_IN_ROLES.some((name) => name === role)) return "a built-in role has its name";
   const existing = destination.roles.find(({ name }) => name === role)?.permissions;
   const wanted = fingerprint(source.roles.get(role) ?? []);
-  const isOther = existing !== undefined && fingerprint(existing) !== wanted;
-  return isOther ? "it exists here with other permissions" : null;
+  const hasDifferentPermissions = existing !== undefined && fingerprint(existing) !== wanted;
+  return hasDifferentPermissions ? "it exists here with other permissions" : null;
 }
 
 /**
@@ -100,16 +100,16 @@ export function planAccess(source: EtcdAccess, destination: AccessInfo): AccessP
     roles.push([{ kind: "addRole", role }, ...grants]);
   }
   const users: AuthChange[][] = [];
-  for (const [user, all] of source.users) {
-    const held = all.filter((role) => grantable.has(role));
+  for (const [user, etcdRoles] of source.users) {
+    const grantedRoles = etcdRoles.filter((role) => grantable.has(role));
     const existing = destination.users.find(({ name }) => name === user);
     const skipped = `skipped user ${JSON.stringify(user)}`;
     if (!isAccessName(user)) {
       notes.push(`${skipped}: its name is not valid here`);
     } else if (existing === undefined) {
-      const grants = held.map((role): AuthChange => ({ kind: "grantRole", user, role }));
+      const grants = grantedRoles.map((role): AuthChange => ({ kind: "grantRole", user, role }));
       users.push([{ kind: "addUser", user }, ...grants]);
-    } else if (existing.roles.join() !== held.toSorted().join()) {
+    } else if (existing.roles.join() !== grantedRoles.toSorted().join()) {
       notes.push(`${skipped}: it exists here with other roles`);
     }
   }

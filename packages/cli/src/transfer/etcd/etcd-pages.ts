@@ -5,8 +5,8 @@ import { CommandError } from "../../shell/errors.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
 /**
- * etcd limits a page only by its number of keys, so that limit is adjusted from the last page's
- * size to reach about this many bytes.
+ * The target size of a page. etcd limits a page only by its number of keys, so the key limit is
+ * recomputed from the size of the previous page.
  */
 const PAGE_BYTES = 4 * 1024 * 1024;
 const PAGE_KEYS_FIRST = 16;
@@ -48,8 +48,8 @@ export class EtcdPages {
       if (!page.more || last === undefined) return;
       key = Buffer.concat([last.key, ZERO]);
       const bytes = page.kvs.reduce((sum, one) => sum + one.key.length + one.value.length, 0);
-      const fitting = Math.ceil((page.kvs.length * PAGE_BYTES) / bytes);
-      limit = Math.min(fitting, 4 * limit, PAGE_KEYS_MAX);
+      const keysPerTargetPage = Math.ceil((page.kvs.length * PAGE_BYTES) / bytes);
+      limit = Math.min(keysPerTargetPage, 4 * limit, PAGE_KEYS_MAX);
     }
   }
 

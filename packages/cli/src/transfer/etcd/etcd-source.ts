@@ -15,11 +15,17 @@ export interface SourceSettings {
 }
 
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
-/** A page of a large store can take seconds, and a member that hangs must not stop the import. */
+/**
+ * The timeout of one call to one member. It is long because a page of a large store can take
+ * seconds, but finite so that a hung member cannot stall the import.
+ */
 const ATTEMPT_TIMEOUT_MS = 30_000;
 const RETRY_DELAY_MS = 100;
 const TRANSIENT: ReadonlySet<number> = new Set([etcd.Code.unavailable, etcd.Code.deadlineExceeded]);
-/** Without this, a member that is cut off would hold each call until it times out. */
+/**
+ * gRPC metadata that makes a member without a leader fail a call at once. Otherwise a partitioned
+ * member would hold each call until it times out.
+ */
 const REQUIRE_LEADER = { hasleader: "true" };
 
 /** The etcd cluster that an import reads. Calls are retried, so they must be read-only. */
@@ -31,7 +37,7 @@ export class EtcdSource {
    * password.
    */
   readonly #logins = new Map<etcd.EtcdClient, Promise<void>>();
-  #current = 0;
+  #clientIndex = 0;
   #clusterId: etcd.HexId = null;
 
   constructor(settings: SourceSettings) {
@@ -49,7 +55,7 @@ export class EtcdSource {
     const failures = new Map<string, string>();
     let deadline = Infinity;
     for (let renewals = 0; ;) {
-      const at = this.#current;
+      const at = this.#clientIndex;
       const client = this.#clients[at] as etcd.EtcdClient;
       const login = this.#loginOn(client);
       try {
@@ -66,7 +72,7 @@ export class EtcdSource {
           continue;
         }
         failures.set(client.url, error.message);
-        if (this.#current === at) this.#current = (at + 1) % this.#clients.length;
+        if (this.#clientIndex === at) this.#clientIndex = (at + 1) % this.#clients.length;
         deadline = Math.min(deadline, performance.now() + timeoutMs);
         const hasTriedAll = failures.size === new Set(this.#settings.urls).size;
         if (hasTriedAll && performance.now() > deadline) throw unreachable(failures);

@@ -21,9 +21,9 @@ export class LeaseCopier {
 
   /** Copies those of `leases` that it has not seen before. */
   async copy(leases: readonly LeaseId[]): Promise<void> {
-    const fresh = [...new Set(leases)].filter((id) => !this.#isAlive.has(id));
-    for (let at = 0; at < fresh.length; at += IN_FLIGHT_MAX) {
-      await Promise.all(fresh.slice(at, at + IN_FLIGHT_MAX).map((id) => this.#copyOne(id)));
+    const unseenIds = [...new Set(leases)].filter((id) => !this.#isAlive.has(id));
+    for (let at = 0; at < unseenIds.length; at += IN_FLIGHT_MAX) {
+      await Promise.all(unseenIds.slice(at, at + IN_FLIGHT_MAX).map((id) => this.#copyOne(id)));
     }
   }
 

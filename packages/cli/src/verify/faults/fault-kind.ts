@@ -19,6 +19,7 @@ export interface FaultTarget {
 
 export interface FaultContext {
   readonly target: FaultTarget;
+  /** The seeded random source. */
   readonly dice: Dice;
   /** Aborted to end the run early. Healing still completes. */
   readonly signal: AbortSignal;
@@ -38,6 +39,7 @@ interface FaultHappened {
   readonly proof: string;
 }
 
+/** A fault that could not be injected, or whose effect could not be confirmed. */
 interface FaultMissed {
   readonly kind: "missed";
   readonly shape: string;

@@ -23,6 +23,7 @@ export const PARTITION_SHAPES: readonly PartitionShape[] = [
 export interface PartitionedCluster {
   readonly leader: NodeId;
   readonly ids: readonly NodeId[];
+  /** The seeded random source. */
   readonly dice: Pick<Dice, "below" | "chance" | "shuffle">;
 }
 
@@ -34,31 +35,36 @@ export function partitionOf(
   shape: PartitionShape,
   { leader, ids, dice }: PartitionedCluster,
 ): LinkCut[] | null {
-  const others = dice.shuffle(ids.filter((id) => id !== leader));
-  if (others.length === 0) return null;
+  const followers = dice.shuffle(ids.filter((id) => id !== leader));
+  if (followers.length === 0) return null;
   switch (shape) {
     case "halves": {
-      const withLeader = others.slice(0, Math.floor(ids.length / 2) - (dice.chance(0.5) ? 1 : 0));
-      const side = [leader, ...withLeader].slice(0, ids.length - 1);
+      const followersOnLeaderSide = followers.slice(
+        0,
+        Math.floor(ids.length / 2) - (dice.chance(0.5) ? 1 : 0),
+      );
+      const side = [leader, ...followersOnLeaderSide].slice(0, ids.length - 1);
       return cutsBetween([side, ids.filter((id) => !side.includes(id))]);
     }
     case "leader":
-      return cutsBetween([[leader], others]);
+      return cutsBetween([[leader], followers]);
     case "oneWay": {
-      const some = others.slice(0, 1 + dice.below(others.length));
-      return dice.chance(0.5) ? cutsOneWay([leader], some) : cutsOneWay(some, [leader]);
+      const affectedFollowers = followers.slice(0, 1 + dice.below(followers.length));
+      return dice.chance(0.5)
+        ? cutsOneWay([leader], affectedFollowers)
+        : cutsOneWay(affectedFollowers, [leader]);
     }
     case "bridge": {
-      const [, ...nonBridge] = others;
+      const [, ...nonBridge] = followers;
       if (nonBridge.length === 0) return null;
-      const withLeader = nonBridge.slice(0, Math.floor((nonBridge.length - 1) / 2));
+      const followersOnLeaderSide = nonBridge.slice(0, Math.floor((nonBridge.length - 1) / 2));
       return cutsBetween([
-        [leader, ...withLeader],
-        nonBridge.filter((id) => !withLeader.includes(id)),
+        [leader, ...followersOnLeaderSide],
+        nonBridge.filter((id) => !followersOnLeaderSide.includes(id)),
       ]);
     }
     case "ring":
-      return ringCuts([leader, ...others]);
+      return ringCuts([leader, ...followers]);
   }
 }
 

@@ -58,7 +58,10 @@ export class PartitionFault implements FaultKind {
     };
   }
 
-  /** The next shape that is possible with this many nodes. Isolating the leader always is. */
+  /**
+   * Picks the next partition shape that is possible with this many nodes. The loop ends, because
+   * isolating the leader is always possible.
+   */
   #choose(cluster: PartitionedCluster): { shape: PartitionShape; cuts: readonly LinkCut[] } {
     for (;;) {
       const shape = this.#shapes.next(cluster.dice);
@@ -69,20 +72,22 @@ export class PartitionFault implements FaultKind {
 
   async heal({ client, nodes }: FaultTarget): Promise<void> {
     if (!this.#isCut) return;
-    let left = nodes;
-    for (let attempt = 0; attempt < HEAL_ATTEMPTS && left.length > 0; attempt += 1) {
+    let unhealedNodes = nodes;
+    for (let attempt = 0; attempt < HEAL_ATTEMPTS && unhealedNodes.length > 0; attempt += 1) {
       if (attempt > 0) await sleep(HEAL_RETRY_MS);
-      const outcomes = await setCuts(client, left, [], 0);
+      const outcomes = await setCuts(client, unhealedNodes, [], 0);
       // A process that has exited has no faults left to heal.
-      left = outcomes.filter(({ error }) => error !== null && error.code !== "unreachable");
+      unhealedNodes = outcomes.filter(
+        ({ error }) => error !== null && error.code !== "unreachable",
+      );
     }
     this.#isCut = false;
   }
 }
 
 /**
- * Waits for proof of the partition: the nodes report its rules, and one of the leader's links shows
- * missed heartbeats or a change of leader.
+ * Waits for proof of the partition: the nodes report every cut link, and either heartbeats were
+ * missed on one of the leader's links or the leader has changed.
  */
 async function awaitEffect(
   { target, signal }: FaultContext,
@@ -96,8 +101,9 @@ async function awaitEffect(
     const inForce = cuts.filter((cut) =>
       reported.some(({ from, to }) => from === cut.from && to === cut.to),
     );
-    const lost = inForce.length < cuts.length ? null : lostContact(statuses, leader, inForce);
-    if (lost !== null) return lost;
+    const proof =
+      inForce.length < cuts.length ? null : describeLostContact(statuses, leader, inForce);
+    if (proof !== null) return proof;
     await sleep(POLL_MS);
   }
   return null;
@@ -115,13 +121,15 @@ async function fetchStatuses({ client, nodes }: FaultTarget): Promise<NodeStatus
   return answers.filter((status) => status !== null);
 }
 
-function lostContact(
+function describeLostContact(
   statuses: readonly NodeStatus[],
   leader: NodeId,
   cuts: readonly LinkCut[],
 ): string | null {
-  const old = statuses.find(({ nodeId }) => nodeId === leader);
-  if (old !== undefined && old.role !== "leader") return `${leader} is no longer leader`;
+  const leaderStatus = statuses.find(({ nodeId }) => nodeId === leader);
+  if (leaderStatus !== undefined && leaderStatus.role !== "leader") {
+    return `${leader} is no longer leader`;
+  }
   for (const { from, to } of cuts) {
     if (from !== leader && to !== leader) continue;
     const receiver = statuses.find(({ nodeId }) => nodeId === to);

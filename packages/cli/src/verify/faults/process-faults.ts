@@ -64,8 +64,8 @@ function chooseVictims(
     case "majority": {
       const count = Math.floor(nodes.length / 2) + 1;
       if (ids.length < count) return "fewer than a majority of nodes are running";
-      const some = random.shuffle(ids).slice(0, count).toSorted();
-      return { ids: some, text: `${some.join(", ")}, a majority` };
+      const majority = random.shuffle(ids).slice(0, count).toSorted();
+      return { ids: majority, text: `${majority.join(", ")}, a majority` };
     }
     case "all":
       return ids.length < nodes.length ? "not all nodes are running" : { ids, text: "all nodes" };
@@ -88,8 +88,8 @@ export class KillFault implements FaultKind {
     if ("kind" in chosen) return chosen;
     const { cluster, shape } = chosen;
     for (const id of chosen.ids) this.#killed.add(id);
-    const ended = await Promise.all(chosen.ids.map((id) => cluster.kill(id, REASON)));
-    const pids = ended.flatMap((process) => (process === null ? [] : [process.pid]));
+    const killedProcesses = await Promise.all(chosen.ids.map((id) => cluster.kill(id, REASON)));
+    const pids = killedProcesses.flatMap((process) => (process === null ? [] : [process.pid]));
     if (pids.length < chosen.ids.length) {
       return { kind: "missed", shape, why: `not every target was running (${chosen.text})` };
     }
@@ -111,7 +111,7 @@ export class KillFault implements FaultKind {
 }
 
 async function restartNodes(cluster: LocalCluster, ids: readonly NodeId[]): Promise<void> {
-  using _held = await lockCluster({
+  using _lock = await lockCluster({
     stateRoot: cluster.stateRoot,
     clusterName: cluster.name,
     waitMs: LOCK_TIMEOUT_MS,

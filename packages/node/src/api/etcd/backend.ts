@@ -31,7 +31,10 @@ export class Backend {
     this.#memberId = etcdIdOf(parts.clusterId, parts.nodeId);
   }
 
-  /** The newest revision that this node has applied or replied with. Reads and watches must not precede it. */
+  /**
+   * The newest revision that this node has applied or replied with. Reads and watches must see at
+   * least this revision.
+   */
   get revision(): number {
     return Math.max(this.parts.store.revision, this.#repliedRevision);
   }

@@ -73,7 +73,7 @@ export class Callers {
     return this.#callersFor(connection).defaultCaller;
   }
 
-  /** Whether {@link find} can do without checking a signature. */
+  /** Whether {@link find} can resolve the token without verifying its signature. */
   isCached(token: string): boolean {
     return this.#tokens?.isCached(token) ?? true;
   }

@@ -24,7 +24,10 @@ export const LOGIN_FAILED: EtcdError = etcdError(
  */
 type RefusalKind = "transient" | "recorded" | "other";
 
-/** Where etcd has no text for a refusal, the client gets the node's own message. */
+/**
+ * How a native error is reported to etcd clients. `text` is null if etcd has no equivalent; the
+ * client then gets the node's own message.
+ */
 type RefusalMapping = readonly [kind: RefusalKind, status: number, text: string | null];
 
 const ANONYMOUS: RefusalMapping = ["other", Code.invalidArgument, "user name is empty"];

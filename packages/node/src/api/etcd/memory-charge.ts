@@ -2,7 +2,10 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Account, Shortfall } from "../../budget/account.ts";
 import type { MemoryUse } from "../../budget/shares.ts";
 
-/** One charge to the memory budget, whose size, use and account may change. */
+/**
+ * A resizable amount of memory that is counted against the node's budget. It can move to another
+ * account or category (`MemoryUse`).
+ */
 export class MemoryCharge {
   bytes = 0;
   #account: Account | null = null;
@@ -38,7 +41,10 @@ export class MemoryCharge {
   }
 }
 
-/** The status of a call that the budget has refused before it had any effect. */
+/**
+ * The error for a call that was refused, before it had any effect, because it did not fit the
+ * memory budget.
+ */
 export class ShortfallError extends EtcdError {
   readonly shortfall: Shortfall;
 

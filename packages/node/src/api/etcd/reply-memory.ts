@@ -68,7 +68,7 @@ export class ReplyMemory {
     const call = this.#call;
     for (;;) {
       this.release();
-      const before = progress();
+      const progressBefore = progress();
       const { promise, resolve } = Promise.withResolvers<Shortfall | null>();
       this.#reservation = call.account.reserve("replies", bytes, resolve);
       if (this.#reservation.isGranted) resolve(null);
@@ -78,7 +78,7 @@ export class ReplyMemory {
       if (call.isEnded) throw timedOut();
       if (shortfall === null) break;
       const isTooLarge = shortfall.code === "tooLarge";
-      if (bytes <= call.account.attainableBytes && progress() !== before) continue;
+      if (bytes <= call.account.attainableBytes && progress() !== progressBefore) continue;
       // Clients retry after `ResourceExhausted`, so a reply that can never fit gets another code.
       const code = isTooLarge ? Code.invalidArgument : Code.resourceExhausted;
       throw new EtcdError(code, `quorate: ${shortfall.message}`);

@@ -61,7 +61,7 @@ export interface Call {
   readonly halfClosedAfterMs: number | null;
   /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
   onEnd(listener: () => void): () => void;
-  /** A call for a lock or an election has written its key, and now waits for other clients. */
+  /** Reports that this lock or election call has written its key, and now waits for other clients. */
   noteWaiting(): void;
   readonly encoding: "grpc" | "json";
   /**

@@ -5,5 +5,8 @@
  */
 export const ETCD_VERSION = "3.7.1";
 
-/** etcd's versions of a cluster and of its storage leave out the patch level. */
+/**
+ * The cluster version and storage version that Quorate reports. As in etcd, their patch number is
+ * always 0.
+ */
 export const ETCD_MINOR_VERSION = "3.7.0";

@@ -24,8 +24,8 @@ const RECOUNT_MS = 100;
  */
 const LEASE_HOLDER_WAIT_MS = 250;
 /**
- * For this long after a refusal, requests do not wait for memory. Otherwise each request of a
- * backlog would wait in turn, only to be refused.
+ * After a request is refused for lack of memory, later requests do not wait for memory for this
+ * long. Otherwise each request of a backlog would wait in turn, only to be refused.
  */
 const REFUSING_MS = 1000;
 /**
@@ -43,7 +43,10 @@ export interface ClientMemoryOptions {
   readonly clock: Clock;
 }
 
-/** The budget account of one native connection. It follows the size of the connection's buffers. */
+/**
+ * The memory budget account of one native connection. Its charge tracks the size of the
+ * connection's buffers.
+ */
 export class ClientMemory implements CallerMemory {
   readonly account: Account;
   /** Whether the client has used this connection for a lease. */

@@ -20,7 +20,10 @@ export class ClientWaiters {
     this.#memory = memory;
   }
 
-  /** Unless it is refused, the request is charged until {@link end}. */
+  /**
+   * Charges the request to the memory budget until {@link end} is called, or returns why it is
+   * refused.
+   */
   admit(request: ClientRequest): Refusal | null {
     if (this.#open.has(request.requestId)) {
       return { code: "invalid", message: "another waiting query has this request id" };

@@ -19,10 +19,11 @@ const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
 /**
- * Maximum number of further watches that share a message. The client makes records for each of them
- * before its program runs, so this bounds the memory that one read of its socket turns into.
+ * One message of events can be addressed to at most this many additional watches. The client
+ * creates records for all of them before the application can consume any, so this bounds the
+ * client's memory per socket read.
  */
-const SHARERS_MAX = 63;
+const EXTRA_RECIPIENTS_MAX = 63;
 
 export interface ClientWatchesOptions {
   readonly service: Pick<NodeService, "watch" | "progress">;
@@ -52,7 +53,7 @@ export class ClientWatches implements WatchSink, ReplySource {
   /** Reused between calls: a new iterator would scan all deleted entries again. */
   #cursor = this.#ready.values();
   /** A ready watch that could not share the last message, and is therefore served next. */
-  #first: RequestId | null = null;
+  #nextToServe: RequestId | null = null;
 
   constructor(options: ClientWatchesOptions) {
     this.#options = options;
@@ -97,9 +98,9 @@ export class ClientWatches implements WatchSink, ReplySource {
    * keeping up with the cluster. Undelivered events are not sent.
    */
   recheck(): void {
-    const stuck = this.#options.service.progress.refusal();
+    const stuckRefusal = this.#options.service.progress.refusal();
     for (const [requestId, watch] of this.#watches) {
-      const refusal = watch.recheck() ?? stuck;
+      const refusal = watch.recheck() ?? stuckRefusal;
       if (refusal === null) continue;
       this.cancel(requestId);
       this.#options.refuse(requestId, refusal);
@@ -110,7 +111,7 @@ export class ClientWatches implements WatchSink, ReplySource {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
     this.#ready.clear();
-    this.#first = null;
+    this.#nextToServe = null;
     this.#memoryWait.cancel();
     this.#options.scheduler.remove(this);
   }
@@ -141,15 +142,18 @@ export class ClientWatches implements WatchSink, ReplySource {
       this.cancel(requestId);
       refuse(requestId, message);
     } else if (message !== null) {
-      bytes = replies.send(this.#options.sharesEvents ? this.#withSharers(message) : message);
+      bytes = replies.send(
+        this.#options.sharesEvents ? this.#withExtraRecipients(message) : message,
+      );
     }
     if (this.#ready.size > 0) scheduler.add(this);
     return Math.max(bytes, MESSAGE_MIN_BYTES);
   }
 
   /**
-   * After a refusal a watch waits again, and falls behind meanwhile. It is ended only if the memory
-   * is held by connections and watches, because waiting does not free that.
+   * Requests memory for the next message. If the budget refuses, the watch waits again, and falls
+   * behind meanwhile. The watch is ended only if the memory is held by connections and watches,
+   * because waiting does not free that.
    */
   #requestMemory(): "granted" | "wait" | Refusal {
     const { account, largestBytes } = this.#options.memory;
@@ -168,14 +172,14 @@ export class ClientWatches implements WatchSink, ReplySource {
    * Addresses `message` also to the next ready watches, for as long as they would receive the same
    * events.
    */
-  #withSharers(message: WatchEvents): WatchEvents {
+  #withExtraRecipients(message: WatchEvents): WatchEvents {
     const alsoFor: RequestId[] = [];
-    while (alsoFor.length < SHARERS_MAX) {
+    while (alsoFor.length < EXTRA_RECIPIENTS_MAX) {
       const requestId = this.#takeReady();
       if (requestId === null) break;
       if (this.#watches.get(requestId)?.share(message) !== true) {
         this.#ready.add(requestId);
-        this.#first = requestId;
+        this.#nextToServe = requestId;
         break;
       }
       alsoFor.push(requestId);
@@ -185,7 +189,7 @@ export class ClientWatches implements WatchSink, ReplySource {
 
   #takeReady(): RequestId | null {
     if (this.#ready.size === 0) return null;
-    let requestId = this.#first ?? this.#cursor.next().value;
+    let requestId = this.#nextToServe ?? this.#cursor.next().value;
     if (requestId === undefined) {
       this.#cursor = this.#ready.values();
       requestId = this.#cursor.next().value;
@@ -196,7 +200,7 @@ export class ClientWatches implements WatchSink, ReplySource {
 
   #dequeue(requestId: RequestId): void {
     this.#ready.delete(requestId);
-    if (this.#first === requestId) this.#first = null;
+    if (this.#nextToServe === requestId) this.#nextToServe = null;
   }
 
   #checkNewWatch(requestId: RequestId): Refusal | null {

@@ -30,7 +30,7 @@ export class NativeClients {
     return unauthenticatedLimits(this.#budget, hasTls);
   }
 
-  /** Whether to accept the hello of a client of `owner`. */
+  /** Whether there is capacity for another connection that counts against `owner`. */
   admits(owner: Owner, isEncrypted: boolean): boolean {
     const bytes = connectionBytes(isEncrypted);
     return this.#clients.admits(owner) && hasMemoryToConnect(this.#budget, owner, bytes);

@@ -70,12 +70,12 @@ type ReplyCallback = (reply: ClientReply) => void;
 const PENDING_MAX = 512;
 
 /**
- * The same limit for the value bytes of pending puts. The log is ordered, so they delay other
- * clients' writes.
+ * Reading also pauses when the values of pending puts reach this size, and resumes at half of it.
+ * The log is ordered, so those puts delay other clients' writes.
  */
 const PENDING_MAX_BYTES = 4 * 1024 * 1024;
 
-/** Bounds how long the connection of a lease holder that has vanished stays open. */
+/** The longest time that a silent client's connection is kept open because the client holds a lease. */
 const HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
@@ -304,17 +304,17 @@ export class NativeConnection implements ConnectionHandlers {
    * Charges a request's memory, and handles the request. For a large one, memory was already
    * granted before its frame was read.
    */
-  #accept(request: UnaryRequest, ifUnanswered?: Refusal): void {
+  #accept(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
     const { account } = this.#memory;
     const bytes = pendingBytes(request, this.#bodyBytes);
     const isPrecharged = this.#bodyBytes > SMALL_BODY_BYTES && !account.isClosed;
-    const granted = isPrecharged ? Math.min(bytes, 2 * this.#bodyBytes) : 0;
+    const grantedBytes = isPrecharged ? Math.min(bytes, 2 * this.#bodyBytes) : 0;
     const shortfall =
-      granted === bytes
+      grantedBytes === bytes
         ? null
-        : account.tryCharge("pending", bytes - granted, isEssential(request));
+        : account.tryCharge("pending", bytes - grantedBytes, isEssential(request));
     if (shortfall !== null) return this.#refuse(request.requestId, shortfall);
-    if (granted > 0) account.charge("pending", granted);
+    if (grantedBytes > 0) account.charge("pending", grantedBytes);
     const valueBytes = request.type === "Put" ? request.value.length : 0;
     this.#pendingCount += 1;
     this.#valueBytes += valueBytes;
@@ -323,8 +323,8 @@ export class NativeConnection implements ConnectionHandlers {
     }
     const reply = this.#createReplyCallback(request.type, bytes, valueBytes);
     if (request.type === "Put") this.#options.service.handle(request, this.#context, reply);
-    else if (ifUnanswered === undefined) this.#handle(request, reply);
-    else this.#handle(request, this.#refusingIfUnanswered(ifUnanswered, reply));
+    else if (refusalIfUnanswered === undefined) this.#handle(request, reply);
+    else this.#handle(request, this.#refusingIfUnanswered(refusalIfUnanswered, reply));
   }
 
   #refusingIfUnanswered(refusal: Refusal, reply: ReplyCallback): ReplyCallback {
@@ -334,7 +334,10 @@ export class NativeConnection implements ConnectionHandlers {
     };
   }
 
-  /** Separate, so that the closure does not retain the request's frame until the reply. */
+  /**
+   * This is a separate method so that the callback's closure does not keep the request's frame in
+   * memory until the reply.
+   */
   #createReplyCallback(
     type: UnaryRequest["type"],
     bytes: number,
@@ -416,14 +419,14 @@ export class NativeConnection implements ConnectionHandlers {
     const { capabilities } = this.#options.connection.remoteHello;
     const isLimited =
       reply.type === "TxnReply" && !capabilities.includes(LARGE_REVISIONS_CAPABILITY);
-    const tooLong = isLimited ? checkReplyLength(reply) : null;
-    if (tooLong !== null) return this.#refuse(reply.requestId, tooLong);
+    const lengthRefusal = isLimited ? checkReplyLength(reply) : null;
+    if (lengthRefusal !== null) return this.#refuse(reply.requestId, lengthRefusal);
     const { reservesReply, isReadOnly } = traitsOf(type);
     const isError = reply.type === "ErrorReply";
     const effect = isError ? reply.outcome : isReadOnly ? "notApplied" : "executed";
     try {
       const fits = reservesReply === "never" || isError || this.#replies.fits(reply);
-      if (fits) this.#replies.send(isError ? this.#decodable(reply) : reply);
+      if (fits) this.#replies.send(isError ? this.#toCompatibleError(reply) : reply);
       else this.#refuse(reply.requestId, overflowRefusal(effect));
       if (fits) this.#timer?.replied(reply);
     } catch (error) {
@@ -434,7 +437,8 @@ export class NativeConnection implements ConnectionHandlers {
   /** Fails one request whose reply could not be built or encoded. */
   #fail(requestId: RequestId, error: unknown, effect: Effect): void {
     const refusal = failedReplyRefusal(error, effect);
-    // Any client can request too much. Any other failure is a bug that an operator should see.
+    // Do not log `tooLarge`, which any client can cause. Any other failure is a bug that an
+    // operator should see.
     if (refusal.code !== "tooLarge") this.#options.log.warn({ err: error }, "a reply failed");
     this.#refuse(requestId, refusal);
   }
@@ -444,11 +448,11 @@ export class NativeConnection implements ConnectionHandlers {
     const reply = service.refuse(requestId, refusal);
     this.#timer?.replied(reply);
     if (this.#memory.account.isClosed) return;
-    connection.send(this.#decodable(reply));
+    connection.send(this.#toCompatibleError(reply));
     this.#memory.recount();
   }
 
-  #decodable(reply: ErrorReply): ErrorReply {
+  #toCompatibleError(reply: ErrorReply): ErrorReply {
     return this.#supportsAccess ? reply : withOlderCode(reply);
   }
 

@@ -1,6 +1,6 @@
 /*
- * A client rejects enum values that it does not know, so one without the capability `access` is
- * sent none of these.
+ * These error codes and event kinds are never sent to a client without the capability `access`,
+ * because a client rejects enum values that it does not know.
  */
 import type { ErrorReply, NodeEventKind, RequestErrorCode, StreamMessage } from "@quorate/wire";
 

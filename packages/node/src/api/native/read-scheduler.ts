@@ -14,7 +14,7 @@ export interface StoppedReader {
 
 /**
  * Bounds the time that a node spends on arriving requests per event loop iteration, however many
- * connections send them. The connections that are left over continue round-robin.
+ * connections send them. Connections that still have unread input continue later, round-robin.
  */
 export class ReadScheduler {
   readonly #clock: Clock;
@@ -56,7 +56,10 @@ export class ReadScheduler {
     this.#stopped.remove(reader);
   }
 
-  /** A round schedules the next only when it ends, behind the work that its requests have started. */
+  /**
+   * During a round, the next round is not scheduled until the current one ends. It then runs after
+   * the work that this round's requests have started.
+   */
   #schedule(): void {
     if (!this.#isInRound) this.#stopped.schedule();
   }
@@ -67,11 +70,11 @@ export class ReadScheduler {
     const shareMs = READ_SLICE_MS / this.#stopped.size;
     this.#spentMs = 0;
     this.#isInRound = true;
-    let left = this.#stopped.size;
+    let remainingReaders = this.#stopped.size;
     for (const reader of this.#stopped.take()) {
       this.#limitMs = this.#spentMs + shareMs;
       reader.resume();
-      if (--left === 0 || this.#spentMs >= READ_SLICE_MS) break;
+      if (--remainingReaders === 0 || this.#spentMs >= READ_SLICE_MS) break;
     }
     this.#spentMs = 0;
     this.#limitMs = READ_SLICE_MS;

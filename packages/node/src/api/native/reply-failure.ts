@@ -11,7 +11,7 @@ import type { Refusal } from "../../service/refusal.ts";
 /** What became of the request. */
 export type Effect = Outcome | "executed";
 
-/** Building or encoding the reply threw `error`. */
+/** The error to send if building or encoding the reply threw `error`. */
 export function failedReplyRefusal(error: unknown, effect: Effect): Refusal {
   const reason = error instanceof Error ? error.message : String(error);
   return error instanceof EncodeError && error.code === "tooLarge"
@@ -19,7 +19,10 @@ export function failedReplyRefusal(error: unknown, effect: Effect): Refusal {
     : withEffect(effect, "invalid", `the node failed to build the reply: ${reason}`);
 }
 
-/** The reply would overflow the connection. A retry in the same session gets the original reply. */
+/**
+ * The error to send if the reply would overflow the connection's send queue. A retry in the same
+ * session gets the original reply.
+ */
 export function overflowRefusal(effect: Effect): Refusal {
   return withEffect(effect, "overloaded", "too many large replies are unread on this connection");
 }

@@ -9,15 +9,18 @@ import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "../shared/r
 /** While the client has more unread bytes than this, its next large reply is not built. */
 const UNREAD_MAX_BYTES = 64 * 1024;
 
-/** Large replies stop short of the connection's overflow limit, so that small ones still fit. */
+/**
+ * The limit on queued bytes when a large reply is added. It is below the connection's overflow
+ * limit, so that small replies still fit.
+ */
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
 /** With more unread bytes than this, the largest reply might not fit. */
 const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
 
 /**
- * An upper bound on a read's reply: a page of a range ends with the first value that takes it over
- * its size limit.
+ * An upper bound on the size of a read's reply. A page of a range can exceed the page size limit by
+ * at most one value.
  */
 const READ_MAX_BYTES: number = 2 * 1024 * 1024;
 /**
@@ -93,8 +96,9 @@ export class ReplyQueue implements ReplySource {
   }
 
   /**
-   * For a reply that cannot be built again: calls `send` once even the largest reply {@link fits}.
-   * Until then the reply is charged to the memory budget, which holds back further requests.
+   * Calls `send` once the connection's queue has space for a reply of any size. Use it for a reply
+   * that cannot be built again. While it waits, the reply is charged to the memory budget, which
+   * holds back further requests.
    */
   whenFitting(sizeBytes: number, send: () => void): void {
     const { connection, memory } = this.#options;
@@ -192,7 +196,10 @@ export class ReplyQueue implements ReplySource {
     return this.#countUnread() <= UNREAD_MAX_BYTES;
   }
 
-  /** The memory to wait for. While there is plenty, no time is spent on an estimate. */
+  /**
+   * How much memory must be reserved before the reply is built. Returns 0 without estimating the
+   * reply's size if plenty of memory is free.
+   */
   #neededBytes(request: ClientRequest): number {
     const { memory, estimate } = this.#options;
     if (memory.account.hasRoom("replies", READ_MAX_BYTES)) return 0;
@@ -211,8 +218,8 @@ export class ReplyQueue implements ReplySource {
   }
 
   #buildAndMeasure(build: () => void): number {
-    const before = this.#sentBytes;
+    const sentBytesBefore = this.#sentBytes;
     build();
-    return Math.max(REPLY_MIN_BYTES, this.#sentBytes - before);
+    return Math.max(REPLY_MIN_BYTES, this.#sentBytes - sentBytesBefore);
   }
 }

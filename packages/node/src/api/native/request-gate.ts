@@ -62,9 +62,9 @@ export class RequestGate {
   readonly #check: PermissionCheck;
   /** The permission check for the next large frame, before it is decoded. */
   readonly #largeCheck: PermissionCheck;
-  #held: ClientRequest[] = [];
+  #heldRequests: ClientRequest[] = [];
   #heldBytes = 0;
-  #holds = 0;
+  #holdCount = 0;
   #isDraining = false;
   #deadline: Timer | null = null;
 
@@ -80,22 +80,22 @@ export class RequestGate {
   }
 
   get isHolding(): boolean {
-    return this.#holds > 0;
+    return this.#holdCount > 0;
   }
 
   receive(request: ClientRequest, bodyBytes: number): void {
-    if (this.#holds === 0 && this.#admit(request)) return;
-    this.#held.push(request);
+    if (this.#holdCount === 0 && this.#admit(request)) return;
+    this.#heldRequests.push(request);
     this.#heldBytes += bodyBytes;
     this.#options.chargeHeld(bodyBytes);
   }
 
   /** Holds back later requests until the returned function is called. */
   hold(): () => void {
-    this.#holds += 1;
+    this.#holdCount += 1;
     this.#options.onHolding();
     return () => {
-      this.#holds -= 1;
+      this.#holdCount -= 1;
       if (!this.#isDraining) this.#drain();
     };
   }
@@ -118,7 +118,7 @@ export class RequestGate {
 
   close(): void {
     this.#cancelDeadline();
-    this.#held = [];
+    this.#heldRequests = [];
   }
 
   #checkDeadline(): void {
@@ -148,19 +148,19 @@ export class RequestGate {
 
   #drain(): void {
     const { connection, onHolding, chargeHeld } = this.#options;
-    if (this.#holds === 0 && this.#heldBytes > 0) {
+    if (this.#holdCount === 0 && this.#heldBytes > 0) {
       chargeHeld(-this.#heldBytes);
       this.#heldBytes = 0;
     }
     this.#isDraining = true;
     let admitted = 0;
-    for (const request of this.#held) {
-      if (this.#holds > 0 || !connection.isOpen || !this.#admit(request)) break;
+    for (const request of this.#heldRequests) {
+      if (this.#holdCount > 0 || !connection.isOpen || !this.#admit(request)) break;
       admitted += 1;
     }
     this.#isDraining = false;
-    this.#held.splice(0, admitted);
-    if (this.#holds > 0) return;
+    this.#heldRequests.splice(0, admitted);
+    if (this.#holdCount > 0) return;
     this.#check.reset();
     onHolding();
   }
@@ -171,8 +171,9 @@ export class RequestGate {
     const address = connection.remoteAddress;
     const anonymous = { ...this.caller, address, principal: null, node: null, via: null };
     const release = this.hold();
-    access.logIn(request, anonymous, (checked) => {
-      const result = "code" in checked ? checked : (checkCaller(checked) ?? checked);
+    access.logIn(request, anonymous, (loginResult) => {
+      const result =
+        "code" in loginResult ? loginResult : (checkCaller(loginResult) ?? loginResult);
       if ("code" in result) {
         this.caller = anonymous;
         refuse(requestId, result);
@@ -187,14 +188,14 @@ export class RequestGate {
     });
   }
 
-  #actAs({ requestId, principal: named, address, issuedAtMs }: ActAsRequest): void {
-    const principal = withIssueTime(named, issuedAtMs);
+  #actAs({ requestId, principal: requestedPrincipal, address, issuedAtMs }: ActAsRequest): void {
+    const principal = withIssueTime(requestedPrincipal, issuedAtMs);
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     const refusal = this.#options.checkCaller(this.caller);
     if (refusal !== null) {
-      // Never released, so that no later request runs: the forwarding member reports those requests
-      // as not applied.
+      // This hold is never released. No later request may run, because the member that forwarded
+      // them reports them as not applied.
       this.hold();
       this.#options.refuse(requestId, refusal);
       this.#options.connection.close();

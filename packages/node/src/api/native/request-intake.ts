@@ -6,8 +6,8 @@ import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
 
 /**
- * The maximum number of requests that were discarded for lack of memory and have not been refused
- * yet.
+ * A request may be discarded for lack of memory, with its error reply delayed until memory is
+ * available. At most this many discarded requests may await that reply.
  */
 const DISCARDED_MAX = 512;
 /** How long the memory granted for discarded requests stays reserved for the client's retry. */
@@ -30,7 +30,10 @@ export interface RequestIntakeOptions {
    * pending and reading must stop.
    */
   readonly checkLargeFrame: () => Refusal | "wait" | null;
-  /** A large frame is being discarded. `requestId` is null if it is no request. */
+  /**
+   * Refuses a large frame that is being discarded. `requestId` is null if the frame is not a
+   * request.
+   */
   readonly refuse: (requestId: RequestId | null, refusal: Refusal) => void;
 }
 
@@ -124,9 +127,9 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
     const decision = this.#memoryWait.ask(bodyBytes);
     if (decision !== "wait") return decision;
     const { length } = this.#discarded;
-    const pauses =
+    const shouldPause =
       length === 0 ? this.#awaitsMemory || this.#options.memory.mayPause : length >= DISCARDED_MAX;
-    if (!pauses && requestId !== null) {
+    if (!shouldPause && requestId !== null) {
       this.#discarded.push(requestId);
       return "skip";
     }

@@ -3,8 +3,8 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Meter, MeteredCode } from "../../reports/meter.ts";
 
 /**
- * Reports each request of one connection to the meter, once. It sits at the connection's edge, so it
- * sees the refusals of every layer, and the time that a request waits behind others.
+ * Records each request of one connection in the metrics, once. It measures from arrival to reply,
+ * so it includes the refusals of every layer, and the time that a request waits behind others.
  */
 export class RequestTimer {
   readonly #meter: Meter;

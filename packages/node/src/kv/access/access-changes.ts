@@ -25,7 +25,10 @@ export function changeRecords(
   return refusal ?? checkAccessLimits(draft) ?? draft;
 }
 
-/** Copies the maps, and replaces their values instead of modifying them. */
+/**
+ * A mutable copy of the access records. The maps are shallow copies, so their values must be
+ * replaced, never modified.
+ */
 class AccessDraft implements AccessRecords {
   revision: number;
   isTlsRequired: boolean;
@@ -34,8 +37,8 @@ class AccessDraft implements AccessRecords {
   readonly roles: Map<string, readonly KeyPermission[]>;
   readonly revoked: Map<string, readonly string[]>;
   readonly #wallClockMs: number;
-  /** By role, the users that have or had it. Built when the first role is deleted. */
-  #holders: Map<string, string[]> | null = null;
+  /** Maps each role to the users that have or had it. Built lazily, at the first deletion of a role. */
+  #usersByRole: Map<string, string[]> | null = null;
 
   constructor(records: AccessRecords, wallClockMs: number) {
     this.revision = records.revision;
@@ -78,7 +81,7 @@ class AccessDraft implements AccessRecords {
       if (user !== undefined) return { code: "userExists", message: `user ${name} already exists` };
       const password = this.#password(change.password);
       const id = ADMIN_OWNER + this.revision;
-      return this.#set(name, { id, roles: [], password, certificates: [] });
+      return this.#setUser(name, { id, roles: [], password, certificates: [] });
     }
     if (user === undefined) return { code: "userNotFound", message: `there is no user ${name}` };
     switch (change.kind) {
@@ -87,7 +90,7 @@ class AccessDraft implements AccessRecords {
         this.users.delete(name);
         return null;
       case "setPassword":
-        return this.#set(name, { ...user, password: this.#password(change.password) });
+        return this.#setUser(name, { ...user, password: this.#password(change.password) });
       case "grantRole":
         return this.#grantRole(name, user, change.role);
       case "revokeRole":
@@ -99,7 +102,7 @@ class AccessDraft implements AccessRecords {
     }
   }
 
-  #set(name: string, user: UserRecord): null {
+  #setUser(name: string, user: UserRecord): null {
     this.users.set(name, user);
     return null;
   }
@@ -115,18 +118,18 @@ class AccessDraft implements AccessRecords {
   #grantRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
     if (!isBuiltIn(role) && !this.roles.has(role)) return noSuchRole(role);
     this.#noteHolder(role, name);
-    return this.#set(name, { ...user, roles: [...without(user.roles, role), role].sort() });
+    return this.#setUser(name, { ...user, roles: [...without(user.roles, role), role].sort() });
   }
 
   #revokeRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
     if (role === "root" && this.#isProtected(name, user)) return ROOT_IS_PROTECTED;
     if (!user.roles.includes(role)) return invalid(`role ${role} is not granted to user ${name}`);
-    return this.#set(name, { ...user, roles: without(user.roles, role) });
+    return this.#setUser(name, { ...user, roles: without(user.roles, role) });
   }
 
   /**
-   * Expired certificate records are removed only here, and only for this user. A leader whose clock
-   * is far ahead thus cannot lock everybody out.
+   * Adds a certificate, and removes this user's expired ones. They are removed nowhere else, so
+   * that a leader whose clock is far ahead cannot expire every user's certificates at once.
    */
   #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
     const kept = user.certificates.filter(
@@ -136,7 +139,7 @@ class AccessDraft implements AccessRecords {
       const message = `a user can have at most ${LIMITS.userCertificates.value} certificates: revoke some of user ${name}`;
       return { code: "tooLarge", message };
     }
-    return this.#set(name, { ...user, certificates: [...kept, added] });
+    return this.#setUser(name, { ...user, certificates: [...kept, added] });
   }
 
   /**
@@ -148,7 +151,7 @@ class AccessDraft implements AccessRecords {
     if (certificates.length === user.certificates.length) {
       this.revoked.set(name, [...without(this.revoked.get(name) ?? [], serial), serial]);
     }
-    return this.#set(name, { ...user, certificates });
+    return this.#setUser(name, { ...user, certificates });
   }
 
   #changeRole(change: RoleChange): StoreRefusal | null {
@@ -183,23 +186,23 @@ class AccessDraft implements AccessRecords {
 
   #deleteRole(role: string): void {
     this.roles.delete(role);
-    if (this.#holders === null) {
-      this.#holders = new Map();
+    if (this.#usersByRole === null) {
+      this.#usersByRole = new Map();
       for (const [name, user] of this.users) {
         for (const one of user.roles) this.#noteHolder(one, name);
       }
     }
-    for (const name of this.#holders.get(role) ?? []) {
+    for (const name of this.#usersByRole.get(role) ?? []) {
       const user = this.users.get(name);
-      if (user !== undefined) this.#set(name, { ...user, roles: without(user.roles, role) });
+      if (user !== undefined) this.#setUser(name, { ...user, roles: without(user.roles, role) });
     }
-    this.#holders.delete(role);
+    this.#usersByRole.delete(role);
   }
 
   #noteHolder(role: string, name: string): void {
-    const names = this.#holders?.get(role) ?? [];
+    const names = this.#usersByRole?.get(role) ?? [];
     names.push(name);
-    this.#holders?.set(role, names);
+    this.#usersByRole?.set(role, names);
   }
 }
 
@@ -211,7 +214,10 @@ export function isBuiltIn(role: string): boolean {
   return BUILT_IN_ROLES.some((one) => one === role);
 }
 
-/** Where `range` belongs among sorted ranges, and whether it is there: a `count` of 1 or 0. */
+/**
+ * Returns the position of `range` in `sorted`, or where to insert it. `count` is 1 if it is
+ * present, and otherwise 0.
+ */
 function searchRanges(sorted: readonly KeyRange[], range: KeyRange): { at: number; count: number } {
   const at = countWhile(sorted, (one) => compareRanges(one, range) < 0);
   const found = sorted[at];

@@ -19,24 +19,24 @@ const TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
 
 export function encodeRecords(records: AccessRecords): Uint8Array {
   const out = new FieldWriter();
-  const text = (one: string): void => out.bytes(Buffer.from(one));
+  const writeText = (one: string): void => out.bytes(Buffer.from(one));
   out.integer(records.revision);
   out.u8(Number(records.isTlsRequired));
   out.u8(Number(records.isAuthEnabled));
   out.list([...records.users], ([name, { id, roles, password, certificates }]) => {
-    text(name);
+    writeText(name);
     out.integer(id);
-    out.list(roles, text);
+    out.list(roles, writeText);
     out.integer(password?.version ?? 0);
-    if (password !== null) text(password.hash);
+    if (password !== null) writeText(password.hash);
     out.list(certificates, ({ serial, expiresAtMs, issuer }) => {
-      text(serial);
+      writeText(serial);
       out.integer(expiresAtMs);
-      text(issuer);
+      writeText(issuer);
     });
   });
   out.list([...records.roles], ([name, permissions]) => {
-    text(name);
+    writeText(name);
     out.list(permissions, ({ type, key, rangeEnd }) => {
       out.u8(TYPES.indexOf(type));
       out.bytes(key);
@@ -44,8 +44,8 @@ export function encodeRecords(records: AccessRecords): Uint8Array {
     });
   });
   out.list([...records.revoked], ([name, serials]) => {
-    text(name);
-    out.list(serials, text);
+    writeText(name);
+    out.list(serials, writeText);
   });
   return out.finish();
 }

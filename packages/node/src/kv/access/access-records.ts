@@ -4,7 +4,7 @@ import type { OwnerId } from "./rights.ts";
 export interface StoredPassword {
   /** Opaque to the store. */
   readonly hash: string;
-  /** The access revision at which it was set. */
+  /** The value of `AccessRecords.revision` when the password was set. */
   readonly version: number;
 }
 

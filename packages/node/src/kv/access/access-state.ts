@@ -40,8 +40,8 @@ export class AccessState {
   }
 
   /**
-   * Validates a principal, whether or not authentication is enabled. Returns null if there is none,
-   * its user does not exist, or its credential is no longer valid.
+   * Returns a principal's rights, whether or not authentication is enabled. Returns null if the
+   * principal is absent, its user does not exist, or its credential is no longer valid.
    */
   rightsOf(principal: Principal | null | undefined): Rights | null {
     if (principal === null || principal === undefined) return null;
@@ -95,23 +95,23 @@ export class AccessState {
   }
 
   /**
-   * The state after a restore: each user may also use certificates that were issued in `period`, of
-   * which the backup has no record.
+   * Returns the state after a restore. The backup has no record of certificates issued during
+   * `period`, so each user is allowed to use those without a record.
    */
   restored(period: IssuePeriod): AccessState {
     return new AccessState(withIssuePeriod(this.#records, period));
   }
 
   /**
-   * Whether the certificate may stay valid without its record, because it may have been issued in a
-   * period that {@link restored} allows.
+   * Whether the certificate might still be accepted after its record is deleted. That is so if it
+   * may have been issued in a period that was passed to {@link restored}.
    */
-  mayNeedNoRecord(name: string, serial: string): boolean {
+  mayBeValidWithoutRecord(name: string, serial: string): boolean {
     const { certificates = [] } = this.#records.users.get(name) ?? {};
     return serial !== UNRECORDED_SERIAL && isInPeriod(certificates, issueTimeOf(serial));
   }
 
-  /** The state's record in a snapshot. */
+  /** Encodes the state for a snapshot. */
   encode(): Uint8Array {
     return encodeRecords(this.#records);
   }
@@ -125,14 +125,14 @@ export class AccessState {
   }
 
   #keyRightsOf(roles: readonly string[]): KeyRights {
-    const list = JSON.stringify(roles);
-    let keys = this.#keyRights.get(list);
-    if (keys === undefined) {
+    const cacheKey = JSON.stringify(roles);
+    let keyRights = this.#keyRights.get(cacheKey);
+    if (keyRights === undefined) {
       const permissions = roles.flatMap((role) => this.#records.roles.get(role) ?? []);
-      keys = keyRightsOf(roles, permissions);
-      this.#keyRights.set(list, keys);
+      keyRights = keyRightsOf(roles, permissions);
+      this.#keyRights.set(cacheKey, keyRights);
     }
-    return keys;
+    return keyRights;
   }
 
   #accepts(name: string, user: UserRecord, credential: Credential | UnrecordedCredential): boolean {

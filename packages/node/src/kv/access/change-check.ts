@@ -17,26 +17,29 @@ export function checkChanges(changes: readonly AccessChange[]): StoreRefusal | n
     return { code: "tooLarge", message };
   }
   for (const change of changes) {
-    const message = nameFault(change) ?? argumentFault(change);
+    const message = checkNames(change) ?? checkArgument(change);
     if (message !== null) return { code: "invalid", message };
   }
   return null;
 }
 
-/** The message omits the name: it may be a password that was typed in the wrong place. */
-function nameFault(change: AccessChange): string | null {
+/**
+ * Returns an error message for an invalid user or role name, or null. The message omits the name,
+ * which may be a password that was typed in the wrong place.
+ */
+function checkNames(change: AccessChange): string | null {
   const rule = `has 1 to ${LIMITS.nameCharacters.value} of A-Z a-z 0-9 . _ - @, and starts with a letter or digit`;
   if ("user" in change && !isAccessName(change.user)) return `a user's name ${rule}`;
   return "role" in change && !isAccessName(change.role) ? `a role's name ${rule}` : null;
 }
 
-function argumentFault(change: AccessChange): string | null {
-  if ("permission" in change) return rangeFault(change.permission);
-  if ("certificate" in change) return certificateFault(change.certificate);
-  return "serial" in change ? serialFault(change.serial) : null;
+function checkArgument(change: AccessChange): string | null {
+  if ("permission" in change) return checkRange(change.permission);
+  if ("certificate" in change) return checkCertificate(change.certificate);
+  return "serial" in change ? checkSerial(change.serial) : null;
 }
 
-function rangeFault(range: KeyRange): string | null {
+function checkRange(range: KeyRange): string | null {
   const { key, rangeEnd } = range;
   if (key.length === 0) {
     return "a permission's key must not be empty; all keys start at a zero byte";
@@ -49,12 +52,12 @@ function rangeFault(range: KeyRange): string | null {
   return isReversed ? "a permission's range must end after its first key" : null;
 }
 
-function certificateFault({ serial, issuer }: UserCertificate): string | null {
+function checkCertificate({ serial, issuer }: UserCertificate): string | null {
   if (!ISSUER.test(issuer)) return "a certificate's issuer has 1 to 64 printable characters";
-  return serialFault(serial);
+  return checkSerial(serial);
 }
 
-function serialFault(serial: string): string | null {
+function checkSerial(serial: string): string | null {
   return SERIAL.test(serial)
     ? null
     : "a serial number has 1 to 64 lower-case hexadecimal digits, without leading zeros";

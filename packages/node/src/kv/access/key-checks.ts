@@ -1,6 +1,9 @@
-/** A lease with at most this many keys is checked anew each time. */
-const FEW_KEYS = 16;
-/** Progress is remembered for this many permission tests per lease. The oldest is dropped first. */
+/** Permission checks are not cached for a lease with at most this many keys. */
+const UNCACHED_KEYS_MAX = 16;
+/**
+ * How many permission tests (predicates on a key) are cached per lease. The oldest is evicted
+ * first.
+ */
 const TESTS_MAX = 4;
 
 /**
@@ -23,19 +26,23 @@ export class KeyChecks {
 
   /** Whether the lease has enough keys to justify the memory of this cache. */
   static isWorthwhile(keys: ReadonlySet<number>): boolean {
-    return keys.size > FEW_KEYS;
+    return keys.size > UNCACHED_KEYS_MAX;
   }
 
-  attached(slot: number): void {
+  onKeyAttached(slot: number): void {
     for (const [test, slots] of this.#unchecked) {
-      // Drop a test whose backlog has outgrown the lease: checking all keys again is then cheaper.
-      if (slots.push(slot) > this.#keys.size + FEW_KEYS) this.#unchecked.delete(test);
+      // Evict a test that has more unchecked slots than the lease has keys: checking all keys again
+      // is then cheaper.
+      if (slots.push(slot) > this.#keys.size + UNCACHED_KEYS_MAX) this.#unchecked.delete(test);
     }
   }
 
-  /** `passes` must give the same result for the same `test` and key. */
+  /**
+   * Whether all keys of the lease satisfy `passes`. `test` is the cache key that identifies this
+   * predicate, so `passes` must always give the same result for the same `test` and key.
+   */
   every(test: object, passes: (slot: number) => boolean): boolean {
-    const slots = this.#unchecked.get(test) ?? this.#begin(test);
+    const slots = this.#unchecked.get(test) ?? this.#addTest(test);
     for (let slot = slots.at(-1); slot !== undefined; slot = slots.at(-1)) {
       if (this.#keys.has(slot) && !passes(slot)) return false;
       slots.pop();
@@ -43,7 +50,7 @@ export class KeyChecks {
     return true;
   }
 
-  #begin(test: object): number[] {
+  #addTest(test: object): number[] {
     const [oldest] = this.#unchecked.keys();
     if (oldest !== undefined && this.#unchecked.size >= TESTS_MAX) this.#unchecked.delete(oldest);
     const slots = [...this.#keys];

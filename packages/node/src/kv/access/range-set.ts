@@ -8,7 +8,7 @@ interface Interval {
   end: Uint8Array | null;
 }
 
-/** No key is empty, so this is the smallest. */
+/** The smallest possible key, since keys cannot be empty. */
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** The union of some key ranges. Ranges that overlap or adjoin are merged. */
@@ -17,14 +17,14 @@ export class RangeSet {
   readonly #intervals: Interval[] = [];
   readonly coversAll: boolean;
 
-  /** Each range must contain a key. Its bytes are kept, not copied. */
+  /** No range may be empty. The set refers to the ranges' bytes without copying them. */
   constructor(ranges: readonly KeyRange[]) {
     for (const range of ranges.toSorted((a, b) => compareBytes(a.key, b.key))) {
       const end = isOneKey(range) ? keyAfter(range.key) : endOf(range);
       const last = this.#intervals.at(-1);
-      if (last === undefined || !reaches(last.end, range.key)) {
+      if (last === undefined || !isAtOrAfter(last.end, range.key)) {
         this.#intervals.push({ start: range.key, end });
-      } else if (!reaches(last.end, end)) {
+      } else if (!isAtOrAfter(last.end, end)) {
         last.end = end;
       }
     }
@@ -35,11 +35,14 @@ export class RangeSet {
     return this.coversAll || this.#findInterval(key) !== null;
   }
 
-  /** Whether the set has every key of `range`. A reversed range counts as its first key. */
+  /**
+   * Whether the set has every key of `range`. If the range ends before it starts, only its start
+   * key is checked.
+   */
   covers(range: KeyRange): boolean {
     if (this.coversAll) return true;
     const interval = this.#findInterval(range.key.length === 0 ? FIRST_KEY : range.key);
-    return interval !== null && (isOneKey(range) || reaches(interval.end, endOf(range)));
+    return interval !== null && (isOneKey(range) || isAtOrAfter(interval.end, endOf(range)));
   }
 
   #findInterval(key: Uint8Array): Interval | null {
@@ -56,7 +59,7 @@ export class RangeSet {
 }
 
 /** Whether the bound `end` is at or after `other`. */
-function reaches(end: Uint8Array | null, other: Uint8Array | null): boolean {
+function isAtOrAfter(end: Uint8Array | null, other: Uint8Array | null): boolean {
   return end === null || (other !== null && compareBytes(end, other) >= 0);
 }
 

@@ -20,7 +20,7 @@ export type RequiredPermission =
   | { readonly kind: "readAllLeases" }
   | { readonly kind: "role"; readonly role: BuiltInRole };
 
-const ONE_KEY = new Uint8Array(0);
+const NO_RANGE_END = new Uint8Array(0);
 
 /**
  * Everything that `action` requires beyond a valid user. For a transaction, that covers every
@@ -29,7 +29,7 @@ const ONE_KEY = new Uint8Array(0);
 export function requiredPermissions(action: Action): RequiredPermission[] {
   switch (action.kind) {
     case "get":
-      return [{ kind: "read", range: { key: action.key, rangeEnd: ONE_KEY } }];
+      return [{ kind: "read", range: { key: action.key, rangeEnd: NO_RANGE_END } }];
     case "range":
     case "watch":
       return [{ kind: "read", range: action }];
@@ -80,10 +80,10 @@ function addTxnPermissions(
 function writePermissions(
   write: Extract<Action, { kind: "put" | "delete" | "deleteRange" }>,
 ): RequiredPermission[] {
-  const range = write.kind === "deleteRange" ? write : { key: write.key, rangeEnd: ONE_KEY };
+  const range = write.kind === "deleteRange" ? write : { key: write.key, rangeEnd: NO_RANGE_END };
   const required: RequiredPermission[] = [{ kind: "write", range }];
-  const reads = "prevKv" in write ? write.prevKv : (write.ifRevision ?? null) !== null;
-  if (reads) required.push({ kind: "read", range });
+  const needsRead = "prevKv" in write ? write.prevKv : (write.ifRevision ?? null) !== null;
+  if (needsRead) required.push({ kind: "read", range });
   if ("lease" in write && write.lease !== null) {
     required.push({ kind: "writeLease", leaseId: write.lease });
   }

@@ -4,10 +4,10 @@ import { ACCESS_LIMITS } from "./access-limits.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /**
- * A certificate that was signed with the cluster key but has no record, because it was issued after
- * the backup that the cluster was restored from. The client's node and the leader check
- * `issuedAtMs`. That field never enters the log, so every release applies a command in the same
- * way.
+ * A certificate that was signed with the cluster key but has no record in the store: the cluster
+ * was restored from a backup, and the certificate was issued after that backup. The node that
+ * receives the request and the leader both check `issuedAtMs`. That field never enters the log, so
+ * every release applies a command in the same way.
  */
 export interface UnrecordedCredential {
   readonly kind: "externalCertificate";
@@ -15,13 +15,16 @@ export interface UnrecordedCredential {
   readonly issuedAtMs: number;
 }
 
-/** Undefined unless the principal has an {@link UnrecordedCredential}. */
+/**
+ * When the principal's certificate was issued. Undefined unless it is an
+ * {@link UnrecordedCredential}.
+ */
 export function issueTimeIn(principal: Principal | null): number | undefined {
   if (principal?.kind !== "user") return undefined;
   return (principal.credential as Partial<UnrecordedCredential>).issuedAtMs;
 }
 
-/** Puts back the time of issue, which an encoded principal lacks. */
+/** Adds `issuedAtMs` to a decoded principal, because the encoding omits that field. */
 export function withIssueTime(principal: Principal | null, issuedAtMs?: number): Principal | null {
   if (issuedAtMs === undefined || principal?.kind !== "user") return principal;
   if (principal.credential.kind !== "externalCertificate") return principal;
@@ -30,9 +33,9 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
 }
 
 /**
- * Adds a record to each user that accepts the certificates issued in `period`. A user is skipped if
- * that would exceed a limit on certificates, because a state over a limit refuses every later
- * change.
+ * Gives each user a special certificate record, which makes all of the user's certificates issued
+ * in `period` valid. A user is skipped if that would exceed a limit on certificates, because every
+ * later access change would then be refused.
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;
@@ -48,7 +51,10 @@ export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): Ac
   return { ...records, users };
 }
 
-/** Whether a period among `records` includes the time. An unknown time may be in any period. */
+/**
+ * Whether `issuedAtMs` falls in a period that {@link withIssuePeriod} added to `records`. An
+ * unknown time (null) matches any period.
+ */
 export function isInPeriod(
   records: readonly UserCertificate[],
   issuedAtMs: number | null,

@@ -9,7 +9,10 @@ export type OwnerId = number;
 export const NO_OWNER: OwnerId = 0;
 export const ADMIN_OWNER: OwnerId = 1;
 
-/** The keys that a list of roles gives access to. Users with the same roles share them. */
+/**
+ * The key ranges that a list of roles may read and write. Users with the same roles share one
+ * instance.
+ */
 export interface KeyRights {
   readonly readable: RangeSet;
   readonly writable: RangeSet;
@@ -21,15 +24,15 @@ export function keyRightsOf(
 ): KeyRights {
   const isRoot = roles.includes("root");
   const readsAll = isRoot || roles.includes("backup");
-  const without = (type: KeyPermission["type"]): KeyPermission[] =>
+  const permissionsExcept = (type: KeyPermission["type"]): KeyPermission[] =>
     permissions.filter((permission) => permission.type !== type);
   return {
-    readable: new RangeSet(readsAll ? [ALL_KEYS] : without("write")),
-    writable: new RangeSet(isRoot ? [ALL_KEYS] : without("read")),
+    readable: new RangeSet(readsAll ? [ALL_KEYS] : permissionsExcept("write")),
+    writable: new RangeSet(isRoot ? [ALL_KEYS] : permissionsExcept("read")),
   };
 }
 
-/** What one user, or the admin, may do in one access state. */
+/** What one user, or the admin, may do, according to one version of the users and roles. */
 export class Rights {
   readonly owner: OwnerId;
   /** The user's name, or null for the admin. */

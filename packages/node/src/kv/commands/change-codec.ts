@@ -26,7 +26,7 @@ import { decodeVersion3, packVersion3, writeVersion3 } from "./store-command-cod
 const CONDITION_BYTES = 8;
 export const LENGTH_BYTES = 4;
 
-/** A kind's number in versions 1 and 2 is its index here plus one. */
+/** In versions 1 and 2 of the command encoding, the kind byte is the index in this list plus one. */
 const KINDS = ["put", "delete"] as const;
 
 const NO_ENVELOPE = { clusterTimeMs: 0, session: null, ifRevision: null } as const;
@@ -35,8 +35,8 @@ const NO_ENVELOPE = { clusterTimeMs: 0, session: null, ifRevision: null } as con
 type Change = KeyChange & CommandEnvelope;
 
 /**
- * The bounds of one change in an entry. Creating a subarray would take as long as decoding the
- * change.
+ * The byte range of one change in an entry. Offsets are used because creating a subarray would take
+ * as long as decoding the change.
  */
 interface ChangeBytes {
   readonly data: Uint8Array;
@@ -60,21 +60,23 @@ export function encodeChanges(
   }: (ChangeList | MixedChangeList) & EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
-  const parts = changes.map((one) =>
+  const preparedChanges = changes.map((one) =>
     one.kind === "txn" ? packVersion3(one, one, allowsGuardedWrites) : one,
   );
   let sizeBytes = HEADER_BYTES;
-  for (const part of parts) {
-    sizeBytes += LENGTH_BYTES + ("key" in part ? sizeOf(part) : part.sizeBytes);
+  for (const prepared of preparedChanges) {
+    sizeBytes += LENGTH_BYTES + ("key" in prepared ? sizeOf(prepared) : prepared.sizeBytes);
   }
   const data = allocate(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;
-  for (const part of parts) {
+  for (const prepared of preparedChanges) {
     const from = at + LENGTH_BYTES;
     const end =
-      "key" in part ? write(data, view, from, part) : writeVersion3(data, view, from, part);
+      "key" in prepared
+        ? write(data, view, from, prepared)
+        : writeVersion3(data, view, from, prepared);
     view.setUint32(at, end - from);
     at = end;
   }
@@ -115,10 +117,10 @@ function prefixBytesOf(flags: number): number {
 }
 
 /** Decodes a put or delete of version 1. */
-export function decodeBareChange(kindNumber: number, data: Uint8Array): DecodedCommand {
+export function decodeVersion1(kindNumber: number, data: Uint8Array): DecodedCommand {
   const kind = KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
-  return decodeKey(kind, { data, from: 0, end: data.length }, 2, NO_ENVELOPE);
+  return decodeKeyAndValue(kind, { data, from: 0, end: data.length }, 2, NO_ENVELOPE);
 }
 
 /** Decodes a put or delete of version 2 from the bytes in [`from`, `end`). */
@@ -141,7 +143,7 @@ export function decodeChange(
   const hasSession = (flags & FLAG_SESSION) !== 0;
   const session = hasSession ? readSession(data, from + prefixBytes - SESSION_BYTES) : null;
   if (session === "bad") return invalid("the session fields are invalid");
-  return decodeKey(kind, { data, from, end }, from + prefixBytes, {
+  return decodeKeyAndValue(kind, { data, from, end }, from + prefixBytes, {
     clusterTimeMs,
     session,
     ifRevision,
@@ -158,7 +160,7 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
   for (let at = HEADER_BYTES; at < data.length;) {
     const from = at + LENGTH_BYTES;
     at = from + readUint32(data, from - LENGTH_BYTES);
-    const change = at <= data.length ? decodeListed(data, from, at) : null;
+    const change = at <= data.length ? decodeListItem(data, from, at) : null;
     if (change?.kind !== "put" && change?.kind !== "delete" && change?.kind !== "txn") {
       return invalid(`change ${changes.length + 1} in the list is invalid`);
     }
@@ -167,14 +169,14 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
   return Object.assign(changeListOf(changes), { clusterTimeMs, session: null });
 }
 
-function decodeListed(data: Uint8Array, from: number, end: number): DecodedCommand | null {
+function decodeListItem(data: Uint8Array, from: number, end: number): DecodedCommand | null {
   const kindNumber = data[from + 1] ?? 0;
   if (data[from] === 3) return decodeVersion3(kindNumber, data.subarray(from, end));
   const kind = data[from] === 2 ? KINDS[kindNumber - 1] : undefined;
   return kind === undefined ? null : decodeChange(kind, data, from, end);
 }
 
-function decodeKey(
+function decodeKeyAndValue(
   kind: KeyChange["kind"],
   { data, from, end }: ChangeBytes,
   at: number,

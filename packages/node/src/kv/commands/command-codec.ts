@@ -1,6 +1,6 @@
 import { unclearedBytes } from "@quorate/wire";
 import {
-  decodeBareChange,
+  decodeVersion1,
   decodeChange,
   decodeChanges,
   encodeChange,
@@ -126,7 +126,7 @@ function encodeSessionCommand(
   return data;
 }
 
-/** Whether a command holds clients' writes, unlike session, lease and maintenance commands. */
+/** Whether a command contains clients' writes. Session, lease and maintenance commands do not count. */
 export function isClientWrite(data: Uint8Array): boolean {
   // This runs for every proposal, so it reads only the version and the kind.
   const at = commandOffset(data);
@@ -179,7 +179,7 @@ export function countGuardedWrites(data: Uint8Array): number {
   return count;
 }
 
-/** The same command as a leader below level 10 would have encoded it. */
+/** Re-encodes a command without guarded writes, as a leader below store level 10 would have. */
 export function withoutGuardedWrites(data: Uint8Array): Uint8Array {
   if (countGuardedWrites(data) === 0) return data;
   const command = decodeCommand(data);
@@ -206,7 +206,7 @@ function decodeAnonymous(data: Uint8Array): DecodedCommand {
   }
   switch (version) {
     case 1:
-      return decodeBareChange(kindNumber, data);
+      return decodeVersion1(kindNumber, data);
     case 2:
       return decodeVersion2(kindNumber, data);
     case 3:
@@ -238,17 +238,19 @@ function decodeSessionCommand(
   }
   const clusterTimeMs = readUint64(data, 3);
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
-  const number = readUint64(data, HEADER_BYTES);
+  const ttlOrSessionId = readUint64(data, HEADER_BYTES);
   const envelope = { clusterTimeMs, session: null };
   if (kind === "openSession") {
-    if (!isSessionTtl(number)) return invalid(`session TTL ${number} ms is out of range`);
-    if (!hasRandomId) return { kind, ttlMs: number, ...envelope };
+    if (!isSessionTtl(ttlOrSessionId)) {
+      return invalid(`session TTL ${ttlOrSessionId} ms is out of range`);
+    }
+    if (!hasRandomId) return { kind, ttlMs: ttlOrSessionId, ...envelope };
     const sessionId = readUint64(data, HEADER_BYTES + 8);
     return isRandomId(sessionId)
-      ? { kind, ttlMs: number, sessionId, ...envelope }
+      ? { kind, ttlMs: ttlOrSessionId, sessionId, ...envelope }
       : invalid("the session id is out of range");
   }
-  return Number.isSafeInteger(number)
-    ? { kind, sessionId: number, ...envelope }
+  return Number.isSafeInteger(ttlOrSessionId)
+    ? { kind, sessionId: ttlOrSessionId, ...envelope }
     : invalid("the session id is too large");
 }

@@ -6,8 +6,9 @@ import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
  * A guarded write is the compact encoding of a compare-and-swap on one key, used from store level
  * (data format version) 10 on. It is the body of a txn whose header has FLAG_GUARDED:
  *
- * u16 flags (docs/reference/protocol.md) | u16 key length | u64 operand | lease id or 0 | key |
- * value
+ * u16 flags | u16 key length | u64 operand | lease id or 0 | key | value
+ *
+ * The operand is the number to compare with. For the flags, see docs/reference/protocol.md.
  */
 const FIXED_BYTES = 20;
 
@@ -33,11 +34,11 @@ export function writeGuardedBody(
 
 /** Reads from `at` to the end of `data`. Returns null if the body is malformed. */
 export function readGuardedBody(data: Uint8Array, at: number): Transaction | null {
-  const head = readUint32(data, at);
-  const valueAt = at + FIXED_BYTES + (head & 0xffff);
+  const flagsAndKeyLength = readUint32(data, at);
+  const valueAt = at + FIXED_BYTES + (flagsAndKeyLength & 0xffff);
   if (valueAt > data.length) return null;
   return expandGuardedWrite({
-    flags: head >>> 16,
+    flags: flagsAndKeyLength >>> 16,
     operand: readUint64(data, at + 4),
     lease: leaseIdOf({ leaseHigh: readUint32(data, at + 12), leaseLow: readUint32(data, at + 16) }),
     key: data.subarray(at + FIXED_BYTES, valueAt),

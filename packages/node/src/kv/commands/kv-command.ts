@@ -87,7 +87,7 @@ export interface ApplicationCommand {
   readonly command: Uint8Array;
 }
 
-/** Level 5: changes users, roles and security settings, all or nothing. */
+/** Atomically changes users, roles and security settings. Requires store level 5. */
 export interface AccessCommand {
   readonly kind: "changeAccess";
   /** Any passwords in these changes are already hashed. */
@@ -137,13 +137,13 @@ export type HousekeepingCommand =
   /** Records that every member supports this `StoreLevel`, so its commands may now be proposed. */
   | { readonly kind: "upgrade"; readonly level: number }
   /**
-   * Level 3: a new leader's random id, which lets nodes and clients detect diverged histories (see
-   * `Epoch`).
+   * Records a random id chosen by a new leader, which lets nodes and clients detect diverged
+   * histories (see `Epoch`). Requires store level 3.
    */
   | { readonly kind: "beginEpoch"; readonly id: number }
   /**
-   * Level 6: records whether a member serves etcd's API. If one does, a store at revision 0 moves to
-   * revision 1, where etcd's empty store is.
+   * Records whether a member serves etcd's API. If one does, a store at revision 0 moves to
+   * revision 1, because an empty etcd store starts at revision 1. Requires store level 6.
    */
   | { readonly kind: "markEtcdApi"; readonly isServed: boolean };
 
@@ -165,14 +165,14 @@ export interface CommandEnvelope {
   /** From level 5 on: who sent the command. In a list, each change has its own. */
   readonly principal?: Principal | null;
   /**
-   * From level 8 on: the leader's wall clock when it proposed the entry, in whole ms since 1970. It is
-   * recorded and passed to the application, but decides nothing in the store.
-   * A list has one for all of its changes.
+   * From store level 8 on: the leader's wall clock when it proposed the entry, in whole ms since
+   * 1970. It is recorded and passed to the application, but never affects what the store does. All
+   * changes in a list share one time.
    */
   readonly proposedAtMs?: number;
 }
 
-/** An envelope, with the encodings that the store's level permits. */
+/** An envelope, plus which optional encodings the current store level allows. */
 export interface EnvelopeToEncode extends CommandEnvelope {
   /**
    * Whether a compare-and-swap on one key may use its compact encoding (store level 10 and above).

@@ -96,7 +96,10 @@ export type HousekeepingResult =
   | {
       readonly kind: "maintained";
       readonly revision: number;
-      /** This node's state hash at the index of the leader's check, if the two differ. */
+      /**
+       * Set if this node's state hash differs from the one that the leader sent for the same log
+       * index. Holds this node's hash.
+       */
       readonly difference: StateCheck | null;
       /**
        * Set if the two hashes were compared and are equal. If neither this nor `difference` is set,
@@ -133,8 +136,8 @@ export type SessionResult =
     }
   | {
       /**
-       * The client has already acknowledged this serial. Its response is gone, and the command is
-       * not applied again.
+       * The client has already acknowledged the reply to this serial (sequence number), so the
+       * session no longer stores it. The command is not applied again.
        */
       readonly kind: "serialDropped";
       readonly revision: number;

@@ -6,17 +6,21 @@ import type { DecodedCommand } from "./kv-command.ts";
 import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
 
 /*
- * Version 5 names the senders of a command of version 2, 3 or 4:
+ * Version 5 of the command encoding wraps a command of version 2, 3 or 4, and adds its principals
+ * (authenticated senders). The fields, in order:
  *
- *   u8 5 | u8 1 | u32 length | MessagePack of the distinct principals | u32 count
- *   | for the command, or for each of its changes: u16 number of its principal (0: none) | the command
+ * - u8 5 | u8 1
+ * - u32 length | MessagePack table of the distinct principals
+ * - u32 count | one u16 for the command, or for each of its changes: the position of its principal
+ * in the table, from 1 (0: none)
+ * - the command
  */
 export const PRINCIPALS_VERSION = 5;
 const HEAD_BYTES = 6;
 
 /**
- * A connection reuses one principal object for its requests, so each principal's serialized map key
- * is cached.
+ * Caches each principal's serialized form, which is used to find duplicates. The cache is effective
+ * because a connection reuses one principal object for all its requests.
  */
 const PRINCIPAL_KEYS = new WeakMap<Principal, string>();
 
@@ -28,35 +32,35 @@ export function withPrincipals(
 ): Uint8Array {
   if (senders.every(({ principal = null }) => principal === null)) return command;
   const distinct: Principal[] = [];
-  const numberOf = new Map<string, number>();
-  const numbers = senders.map(({ principal = null }) => {
+  const positionByKey = new Map<string, number>();
+  const positions = senders.map(({ principal = null }) => {
     if (principal === null) return 0;
-    const text = principalKey(principal);
-    if (!numberOf.has(text)) numberOf.set(text, distinct.push(principal));
-    return numberOf.get(text) ?? 0;
+    const key = principalKey(principal);
+    if (!positionByKey.has(key)) positionByKey.set(key, distinct.push(principal));
+    return positionByKey.get(key) ?? 0;
   });
   const table = encodePrincipals(distinct);
-  const numbersAt = HEAD_BYTES + table.length + 4;
-  const commandAt = numbersAt + 2 * numbers.length;
+  const positionsAt = HEAD_BYTES + table.length + 4;
+  const commandAt = positionsAt + 2 * positions.length;
   const data = allocate(commandAt + command.length);
   const view = new DataView(data.buffer, data.byteOffset, data.length);
   view.setUint8(0, PRINCIPALS_VERSION);
   view.setUint8(1, 1);
   view.setUint32(2, table.length);
   data.set(table, HEAD_BYTES);
-  view.setUint32(numbersAt - 4, numbers.length);
-  numbers.forEach((number, at) => view.setUint16(numbersAt + 2 * at, number));
+  view.setUint32(positionsAt - 4, positions.length);
+  positions.forEach((position, at) => view.setUint16(positionsAt + 2 * at, position));
   data.set(command, commandAt);
   return data;
 }
 
 function principalKey(principal: Principal): string {
-  let text = PRINCIPAL_KEYS.get(principal);
-  if (text === undefined) {
-    text = Buffer.from(encodePrincipals([principal])).toString("latin1");
-    PRINCIPAL_KEYS.set(principal, text);
+  let key = PRINCIPAL_KEYS.get(principal);
+  if (key === undefined) {
+    key = Buffer.from(encodePrincipals([principal])).toString("latin1");
+    PRINCIPAL_KEYS.set(principal, key);
   }
-  return text;
+  return key;
 }
 
 /**
@@ -67,23 +71,25 @@ export function decodeWithPrincipals(
   data: Uint8Array,
   decodeInner: (data: Uint8Array) => DecodedCommand,
 ): DecodedCommand {
-  const numbersAt = HEAD_BYTES + readUint32(data, 2) + 4;
-  const count = readUint32(data, numbersAt - 4);
-  const commandAt = numbersAt + 2 * count;
-  const isWhole = data[1] === 1 && commandAt < data.length;
-  const principals = isWhole ? readPrincipals(data.subarray(HEAD_BYTES, numbersAt - 4)) : null;
+  const positionsAt = HEAD_BYTES + readUint32(data, 2) + 4;
+  const count = readUint32(data, positionsAt - 4);
+  const commandAt = positionsAt + 2 * count;
+  const hasValidHeader = data[1] === 1 && commandAt < data.length;
+  const principals = hasValidHeader
+    ? readPrincipals(data.subarray(HEAD_BYTES, positionsAt - 4))
+    : null;
   if (principals === null) return MALFORMED;
   const command = decodeInner(data.subarray(commandAt));
   if (command.kind === "invalid") return command;
   const senders: readonly { principal?: Principal | null }[] =
     command.kind === "changes" || command.kind === "mixedChanges" ? command.changes : [command];
   if (senders.length !== count) return MALFORMED;
-  let at = numbersAt;
+  let at = positionsAt;
   for (const sender of senders) {
-    const number = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
-    const principal = principals[number - 1];
+    const position = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
+    const principal = principals[position - 1];
     if (principal !== undefined) sender.principal = principal;
-    else if (number !== 0) return MALFORMED;
+    else if (position !== 0) return MALFORMED;
     at += 2;
   }
   return command;

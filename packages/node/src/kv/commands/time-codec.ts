@@ -14,8 +14,8 @@ export const TIME_BYTES = 8;
 
 /**
  * Encodes a command with its time as a prefix, without copying the command. `encode` must return
- * the last buffer that it allocates. If the prefix would exceed the maximum entry size, it is
- * omitted: earlier releases accept a command of that size, so this release must too.
+ * the last buffer that it allocates. The prefix is omitted if it would push the entry over the
+ * maximum size, so that a command that earlier releases accept is still accepted.
  */
 export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
   let data!: Uint8Array;

@@ -61,7 +61,10 @@ export class BlockBuilder {
     return this.#bytes.subarray(this.#blockAt + BLOCK_HEAD_BYTES, this.#end);
   }
 
-  /** The whole block, including the lead bytes. Valid until the next block begins. */
+  /**
+   * The whole block, including the `leadBytes` reserved by {@link begin}. Valid until the next
+   * block begins.
+   */
   takeBlock(): Uint8Array {
     this.view.setUint32(this.#blockAt, this.bodyBytes);
     this.view.setUint32(this.#blockAt + 4, crc32(this.takeBody()));

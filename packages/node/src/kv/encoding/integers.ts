@@ -7,8 +7,8 @@ export function setSafeInteger(view: DataView, at: number, value: number): void 
 }
 
 /**
- * Like {@link getInteger}, but without a DataView, which takes longer to create than the read
- * takes.
+ * Like {@link getInteger}, but needs no DataView. Creating one would cost more than the read
+ * itself.
  */
 export function readUint64(bytes: Uint8Array, at: number): number {
   return readUint32(bytes, at) * TWO_32 + readUint32(bytes, at + 4);

@@ -47,7 +47,7 @@ export class RecordReader {
     return this.#advance(sizeBytes);
   }
 
-  /** A view of the block. */
+  /** Reads `sizeBytes` as a view into the block, without copying. */
   bytes(sizeBytes: number): Uint8Array {
     const at = this.#advance(sizeBytes);
     return this.#bytes.subarray(at, at + sizeBytes);

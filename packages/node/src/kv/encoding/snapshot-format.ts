@@ -32,8 +32,8 @@ export const BLOCK_BODY_MAX_BYTES: number = 4 * 1024 * 1024;
 export const BLOCK_TARGET_MAX_BYTES: number = 1024 * 1024;
 
 /**
- * Header: u64 revision, u64 cluster time in ms, u64 index of the last applied command; from format 3 on
- * u64 compactRevision plus one, keys.
+ * Header: u64 revision, u64 cluster time in ms, u64 index of the last applied command. From format
+ * 3 on, also u64 compactRevision plus one, and u64 number of keys.
  */
 export const TAG_HEADER = 1;
 /** Key, in format 2: u16 key length, u32 value length, u64 createRevision, modRevision, version; key, value. */
@@ -47,12 +47,16 @@ export const TAG_SESSION = 3;
 export const SESSION_RECORD_BYTES = 42;
 export const RESPONSE_BYTES = 41;
 /**
- * Versions of keys, in format 3: u32 count, u32 size of their pairs; a row for each; their pairs.
- * Keys are sorted, and each key's versions run from oldest to newest. Row: u64 createRevision,
- * modRevision, version (0: deleted); u32 CRC-32 of the value, hash of the key, lease (high, low),
- * position in its revision. The pairs have the layout of `ValueSlabs`, so that many can be copied
- * at once: u32 number of the version in the snapshot, key length, value length; key, value, and
- * zero padding to a multiple of four.
+ * Key versions, in format 3: u32 number of versions, u32 total size of their key-value pairs, one
+ * metadata row per version, and then the pairs. Keys are sorted, and each key's versions run from
+ * oldest to newest.
+ *
+ * Row: u64 createRevision, modRevision, version (0: deleted); u32 CRC-32 of the value, hash of the
+ * key, lease (high, low), position in its revision.
+ *
+ * Pair: u32 number of the version in the snapshot, key length, value length; key, value, and zero
+ * padding to a multiple of four. This is the layout of `ValueSlabs`, so that many pairs can be
+ * copied at once.
  */
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
@@ -60,12 +64,15 @@ export const VERSION_ROW_BYTES = 44;
 /** From format 9 on, a row ends with its stamp (write time and author): see primitives/stamp.ts. */
 export const STAMP_AT = 44;
 export const STAMPED_ROW_BYTES = 52;
-/** Lease, in format 3, before all versions: u64 id, ttl in ms, end in cluster time in ms. */
+/**
+ * Lease, in format 3: u64 id, ttl in ms, expiry in ms of cluster time. Leases come before all key
+ * versions.
+ */
 export const TAG_LEASE = 6;
 export const LEASE_RECORD_BYTES = 25;
 /**
- * A part of the application's state, in format 3: u32 length, bytes. An empty record separates two
- * chunks of its `save`.
+ * Bytes of the application's state, in format 3: u32 length, bytes. An empty record marks the
+ * boundary between two chunks that the application's `save` produced.
  */
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_BYTES = 5;
@@ -77,7 +84,7 @@ export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
 /** Users, roles and security settings, once from format 6 on: see access/access-codec.ts. */
 export const TAG_ACCESS = 10;
-/** From format 7 on, without fields: a member serves etcd's API. */
+/** A marker without fields, from format 7 on. Present if a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
 /**
  * Summary of compacted deletes, from format 8 on, if the last compaction was automatic: u64
@@ -87,8 +94,9 @@ export const TAG_ETCD_API = 11;
  */
 export const TAG_COMPACTED_DELETES = 12;
 /**
- * Once from format 9 on: u64 revision and time in ms (0: none) of the first command with a time, u32
- * number of authors. Each author, in ascending order: u32 number, u8 length, name (see `Authors`).
+ * Authors of changes, one record from format 9 on. It starts with the first timestamped command's
+ * u64 revision and time in ms (0: none), and the u32 number of authors. Then for each author, in
+ * ascending order: u32 number, u8 length, name (see `Authors`).
  */
 export const TAG_AUTHORS = 13;
 /** From format 10 on, a reply of the application, the oldest first: u64 index, u32 length, bytes. */

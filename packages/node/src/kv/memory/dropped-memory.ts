@@ -2,11 +2,14 @@ import { constants, PerformanceObserver } from "node:perf_hooks";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** Dropped memory beyond this size triggers a garbage collection. */
+/**
+ * A garbage collection is requested once this much memory has been reported as unreferenced
+ * (dropped).
+ */
 const DROPPED_MAX_BYTES = 32 * 1024 * 1024;
 /**
- * A collection is forced after this long. The process is then allocating little, so the pause
- * delays few requests.
+ * If a requested collection has not finished after this long, one is forced. That happens when the
+ * process allocates little, so the pause delays few requests.
  */
 const FORCE_AFTER_MS = 1000;
 
@@ -27,8 +30,8 @@ export function takeOverCollections(): void {
 }
 
 /**
- * Allocates memory for values. Without {@link takeOverCollections} it is unshared, so V8 frees it
- * on its own.
+ * Allocates memory for values: a SharedArrayBuffer after {@link takeOverCollections}, and otherwise
+ * an ArrayBuffer, which V8 frees without being prompted.
  */
 export function allocateSlab(bytes: number): ArrayBufferLike {
   return mayCollect ? new SharedArrayBuffer(bytes) : new ArrayBuffer(bytes);
@@ -36,9 +39,9 @@ export function allocateSlab(bytes: number): ArrayBufferLike {
 
 /**
  * Reports memory that will be unreferenced by the end of this event loop iteration. V8 does not
- * count SharedArrayBuffers as heap growth, which spares a growing store many collections. But
- * unreferenced buffers then trigger no collection either, so this function requests one from time
- * to time.
+ * count SharedArrayBuffers as heap growth, so a growing store causes fewer collections. But
+ * unreferenced buffers trigger no collection either, so this function requests one when enough have
+ * accumulated.
  */
 export function noteDropped(bytes: number): void {
   if (!mayCollect) return;
@@ -46,7 +49,7 @@ export function noteDropped(bytes: number): void {
   if (droppedBytes < DROPPED_MAX_BYTES || isCollecting) return;
   droppedBytes = 0;
   isCollecting = true;
-  collectInSteps(() => {
+  collectIncrementally(() => {
     isCollecting = false;
     noteDropped(0);
   });
@@ -63,14 +66,15 @@ export function collectDropped(): void {
 }
 
 /**
- * A forced collection stops a busy node for 30 to 70 ms. V8's own collection marks concurrently,
- * and starts once the heap has grown by a percentage of its limit. This sets that trigger to 1 %
- * until a collection has finished.
+ * Prompts V8 to run an incremental collection, because a forced one stops a busy node for 30 to 70
+ * ms. V8 starts concurrent marking once the heap has grown by a percentage of its limit. This sets
+ * that trigger to 1 % until a collection has finished.
  *
- * A collection already in progress does not count: it keeps what it has marked, and the next one
- * would not start until as much memory had been allocated again.
+ * If a collection is already in progress, this waits for the next one. The current one may have
+ * marked the dropped memory as live, and without the trigger the next would not start until as much
+ * memory had been allocated again.
  */
-function collectInSteps(done: () => void): void {
+function collectIncrementally(done: () => void): void {
   const end = (): void => {
     setFlagsFromString("--incremental-marking-soft-trigger=0");
     observer.disconnect();

@@ -3,20 +3,24 @@ import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";
 
-/** Size of a slab. A location is the slab's number times this, plus an offset. */
+/**
+ * Size of a slab, a buffer that holds key-value pairs. A pair's location is its slab's number times
+ * this, plus its offset.
+ */
 export const SLAB_BYTES: number = 1024 * 1024;
 /** A key-value pair larger than this, including its header, gets its own slab of exactly its size. */
 const SHARED_MAX_BYTES = 64 * 1024;
 /** The first slab is small, because a small store needs no more. */
 const FIRST_SLAB_BYTES = SHARED_MAX_BYTES;
 /**
- * Precedes each pair, also in snapshots: u32 slot of its record, u32 key length, u32 value length.
+ * Size of the header before each pair, in slabs and in snapshots: u32 slot (id) of the record that
+ * owns the pair, u32 key length, u32 value length.
  */
 export const PAIR_HEADER_BYTES = 12;
 /** Number of empty slabs that are kept for reuse. */
 const SPARES_MAX = 4;
 /**
- * A large store keeps spare slabs up to this fraction of its memory instead, because it frees many
+ * A large store may keep more empty slabs, up to this fraction of its memory, because it frees many
  * slabs at a time.
  */
 const SPARES_SHARE = 1 / 8;
@@ -36,7 +40,10 @@ export interface PairRun {
   readonly count: number;
 }
 
-/** Holds the locations. Compaction asks it whether a pair is still live, and reports each move. */
+/**
+ * Tracks the location of each slot's pair. Compaction asks it whether a pair is still live, and
+ * reports each move to it.
+ */
 export interface SlabOwner {
   locationOf(slot: number): number;
   moved(slot: number, location: number): void;
@@ -54,8 +61,8 @@ interface Slab {
   liveBytes: number;
   isQueuedForCompaction: boolean;
   /**
-   * The slab's only pair, in the memory of its log entry. `bytes` then holds only the header and
-   * the key.
+   * Set if the slab's only pair was not copied, but is a view into its log entry's buffer. `bytes`
+   * then holds only the header and the key.
    */
   borrowed: Uint8Array | null;
 }
@@ -77,7 +84,7 @@ export class ValueSlabs {
    * Slabs that are mostly garbage, in the order of compaction. A slab that has no live pairs left
    * when its turn comes is simply released.
    */
-  readonly #sparse: Slab[] = [];
+  readonly #compactionQueue: Slab[] = [];
   #scanOffset = 0;
   #current: Slab | null = null;
   #reservedBytes = 0;
@@ -96,7 +103,7 @@ export class ValueSlabs {
 
   /**
    * Size of the live pairs that share memory with log entries and were stored since
-   * {@link forgetLenders}.
+   * {@link resetBorrowedBytes}.
    */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
@@ -106,7 +113,7 @@ export class ValueSlabs {
    * Resets {@link borrowedBytes}. Call when all entries so far are about to leave the log, which
    * makes the store the only owner of their memory.
    */
-  forgetLenders(): void {
+  resetBorrowedBytes(): void {
     this.#borrowers = new Set();
     this.#borrowedBytes = 0;
   }
@@ -133,8 +140,8 @@ export class ValueSlabs {
     let at = from;
     for (let pair = 0; pair < count; pair++) {
       const size = sizeOf(view.getUint32(at + 4) + view.getUint32(at + 8));
-      const isTogether = slab?.isShared === true && size <= SHARED_MAX_BYTES;
-      if (slab === null || !isTogether || slab.end + at + size - from > slab.bytes.length) {
+      const canShareSlab = slab?.isShared === true && size <= SHARED_MAX_BYTES;
+      if (slab === null || !canShareSlab || slab.end + at + size - from > slab.bytes.length) {
         if (slab !== null) append(slab, run, from, at);
         from = at;
         slab = this.#slabFor(size);
@@ -160,10 +167,10 @@ export class ValueSlabs {
   }
 
   /**
-   * The value at `location`, valid even after the pair is moved or freed. Only a small value is
-   * copied, so the caller must not modify it.
+   * The value at `location`, valid even after the pair is moved or freed. A large value is returned
+   * without copying, so the caller must not modify the result.
    */
-  lastingAt(location: number): Uint8Array {
+  stableValueAt(location: number): Uint8Array {
     const value = this.viewAt(location);
     if (!this.#slabAt(location).isShared) return value;
     // Uses Node's pool: for a small value, a separate allocation would cost more than the rest of
@@ -184,7 +191,10 @@ export class ValueSlabs {
     return slab.bytes.subarray(start, start + pairBytes);
   }
 
-  /** Copies the first `bytes` of the pair at `location`. A view would cost as much as the copy. */
+  /**
+   * Copies the first `bytes` of the pair at `location`. It avoids an intermediate subarray, which
+   * would cost as much as the copy.
+   */
   copyPair(location: number, bytes: number, target: Uint8Array, at: number): void {
     const slab = this.#slabAt(location);
     const start = slab.borrowed === null ? (location % SLAB_BYTES) + PAIR_HEADER_BYTES : 0;
@@ -229,12 +239,12 @@ export class ValueSlabs {
     const offset = location % SLAB_BYTES;
     const length = view.getUint32(offset + 4);
     const start = offset + PAIR_HEADER_BYTES;
-    const shared = Math.min(length, keyBytes);
-    if (shared > LOOP_MAX_BYTES) {
+    const commonLength = Math.min(length, keyBytes);
+    if (commonLength > LOOP_MAX_BYTES) {
       const other = keyBytes === key.length ? key : key.subarray(from, from + keyBytes);
       return Buffer.compare(bytes.subarray(start, start + length), other);
     }
-    for (let at = 0; at < shared; at++) {
+    for (let at = 0; at < commonLength; at++) {
       const difference = (bytes[start + at] ?? 0) - (key[from + at] ?? 0);
       if (difference !== 0) return difference;
     }
@@ -256,7 +266,7 @@ export class ValueSlabs {
 
   /** Does one bounded step of compaction, if any is due. Locations may change. */
   compactStep(): void {
-    const [slab] = this.#sparse;
+    const [slab] = this.#compactionQueue;
     if (slab === undefined) return;
     let bytesLeft = STEP_BYTES;
     for (let left = STEP_VALUES; left > 0 && bytesLeft > 0 && slab.liveBytes > 0; left--) {
@@ -273,7 +283,7 @@ export class ValueSlabs {
       bytesLeft -= size;
     }
     if (slab.liveBytes > 0) return;
-    this.#sparse.shift();
+    this.#compactionQueue.shift();
     this.#scanOffset = 0;
     this.#release(slab);
   }
@@ -341,7 +351,7 @@ export class ValueSlabs {
       this.#release(slab);
     } else {
       slab.isQueuedForCompaction = true;
-      this.#sparse.push(slab);
+      this.#compactionQueue.push(slab);
     }
   }
 

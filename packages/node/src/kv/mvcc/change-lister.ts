@@ -18,19 +18,20 @@ const SCAN_WORK = 4;
 export type ChangeSelection = Omit<HistoryRequest, "type" | "requestId">;
 
 /**
- * Selects one part of the list of a key range's changes. The list has two sections. First come the
- * older values that were still current at the compacted revision, in key order, because sorting
- * them by revision would be unbounded work. Then come the changes from the compacted revision on,
- * in log order.
+ * Selects one part (page) of the change history of a key range. The history has two sections:
+ *
+ * 1. Values written before the compacted revision and still current at it. These are in key order,
+ * because sorting them by revision would be unbounded work.
+ * 2. The changes from the compacted revision on, in log order.
  */
 export class ChangeLister {
-  /** The versions of the part. */
+  /** The result: the ids of the key versions selected for this part. */
   readonly found: number[] = [];
   readonly #store: VersionStore;
   readonly #selection: ChangeSelection;
   /** The oldest and the newest revision whose changes may be listed from the log. */
-  readonly #first: number;
-  readonly #last: number;
+  readonly #firstRevision: number;
+  readonly #lastRevision: number;
   readonly #endWork: number;
   #bytes = 0;
 
@@ -38,8 +39,8 @@ export class ChangeLister {
     const { fromRevision, toRevision } = selection;
     this.#store = store;
     this.#selection = selection;
-    this.#first = Math.max(fromRevision, store.compactRevision);
-    this.#last = toRevision === 0 ? revision : Math.min(toRevision, revision);
+    this.#firstRevision = Math.max(fromRevision, store.compactRevision);
+    this.#lastRevision = toRevision === 0 ? revision : Math.min(toRevision, revision);
     this.#endWork = store.work + PART_WORK;
   }
 
@@ -48,15 +49,18 @@ export class ChangeLister {
    * compaction between two parts only shortens the list.
    */
   listNewestFirst(): HistoryCursor | null {
-    const end = { revision: this.#last + 1, sub: 0, key: null };
+    const end = { revision: this.#lastRevision + 1, sub: 0, key: null };
     const { cursor } = this.#selection;
     const start =
       cursor !== null && isBefore(cursor, end) ? cursor : { ...end, key: cursor?.key ?? null };
-    if (start.key !== null) return this.#listOlder(start, start.key);
-    const rest = this.#take(this.#changesBefore(start), 1);
-    if (rest !== null) return rest;
-    const listedFrom = { revision: this.#first, sub: 0 };
-    return this.#listOlder(isBefore(start, listedFrom) ? start : listedFrom, this.#selection.key);
+    if (start.key !== null) return this.#listPreCompaction(start, start.key);
+    const nextCursor = this.#addMatching(this.#changesBefore(start), 1);
+    if (nextCursor !== null) return nextCursor;
+    const listedFrom = { revision: this.#firstRevision, sub: 0 };
+    return this.#listPreCompaction(
+      isBefore(start, listedFrom) ? start : listedFrom,
+      this.#selection.key,
+    );
   }
 
   /**
@@ -64,10 +68,12 @@ export class ChangeLister {
    * selection's cursor must not be at a compacted revision.
    */
   listOldestFirst(): HistoryCursor | null {
-    const first = { revision: this.#first, sub: 0, key: this.#selection.key };
+    const first = { revision: this.#firstRevision, sub: 0, key: this.#selection.key };
     const start = this.#selection.cursor ?? first;
-    const rest = start.key === null ? null : this.#listOlder(start, start.key);
-    return rest ?? this.#take(this.#changesFrom(isBefore(start, first) ? first : start), 0);
+    const nextCursor = start.key === null ? null : this.#listPreCompaction(start, start.key);
+    return (
+      nextCursor ?? this.#addMatching(this.#changesFrom(isBefore(start, first) ? first : start), 0)
+    );
   }
 
   get #isFull(): boolean {
@@ -85,7 +91,7 @@ export class ChangeLister {
    * Adds the versions whose keys are in the range, and returns a cursor if it stops early. `offset`
    * is 1 if the list runs backwards, because such a list resumes before its cursor.
    */
-  #take(versions: Iterable<number>, offset: 0 | 1): HistoryCursor | null {
+  #addMatching(versions: Iterable<number>, offset: 0 | 1): HistoryCursor | null {
     const store = this.#store;
     let hasAdvanced = false;
     for (const version of versions) {
@@ -103,32 +109,41 @@ export class ChangeLister {
     return null;
   }
 
-  /** The changes before `end`, newest first: those of the one key, or else all. */
+  /**
+   * The changes before `end`, newest first. For a single-key selection, only that key's changes.
+   * For a range, the changes of all keys, which the caller filters.
+   */
   *#changesBefore(end: RevisionPoint): Generator<number> {
     const store = this.#store;
-    if (end.revision < this.#first) return;
+    if (end.revision < this.#firstRevision) return;
     if (!isOneKey(this.#selection)) {
-      const first = store.changes.placeOf(this.#first);
+      const first = store.changes.placeOf(this.#firstRevision);
       for (let at = this.#positionOf(end) - 1; at >= first; at--) yield store.changes.versionAt(at);
       return;
     }
     const slot = store.slotOf(this.#selection.key);
     let at = slot === NONE ? NONE : store.changeAt(slot, end);
-    for (; at !== NONE && store.modRevisionOf(at) >= this.#first; at = store.olderOf(at)) yield at;
+    for (; at !== NONE && store.modRevisionOf(at) >= this.#firstRevision; at = store.olderOf(at)) {
+      yield at;
+    }
   }
 
-  /** The changes from `start` on, oldest first: those of the one key, or else all. */
+  /**
+   * The changes from `start` on, oldest first. For a single-key selection, only that key's changes.
+   * For a range, the changes of all keys, which the caller filters.
+   */
   *#changesFrom(start: RevisionPoint): Generator<number> {
     const store = this.#store;
     if (!isOneKey(this.#selection)) {
-      const end = store.changes.placeOf(this.#last + 1);
+      const end = store.changes.placeOf(this.#lastRevision + 1);
       for (let at = this.#positionOf(start); at < end; at++) yield store.changes.versionAt(at);
       return;
     }
     const slot = store.slotOf(this.#selection.key);
     let first = slot === NONE ? NONE : store.firstChangeFrom(slot, start.revision);
-    while (first !== NONE && store.modRevisionOf(first) <= this.#last) {
-      // Versions link only to older ones, and a revision can change a key more than once.
+    while (first !== NONE && store.modRevisionOf(first) <= this.#lastRevision) {
+      // A revision can change a key more than once, and versions link only to older ones. So walk
+      // back from the revision's last change, and reverse the result.
       const revision = store.modRevisionOf(first);
       const later: number[] = [];
       const last = store.changeAt(slot, { revision, sub: Infinity });
@@ -146,7 +161,7 @@ export class ChangeLister {
   }
 
   /** Lists the values that were current at the compacted revision and written before `end`, from `key` on. */
-  #listOlder(end: RevisionPoint, key: Uint8Array): HistoryCursor | null {
+  #listPreCompaction(end: RevisionPoint, key: Uint8Array): HistoryCursor | null {
     const store = this.#store;
     const { fromRevision, rangeEnd, key: firstKey } = this.#selection;
     if (Math.max(fromRevision, 1) >= store.compactRevision) return null;
@@ -155,17 +170,17 @@ export class ChangeLister {
     const isInside = !isOneKey(this.#selection) && compareBytes(key, firstKey) > 0;
     const range = { key: isInside ? key : firstKey, rangeEnd };
     const moment = { revision: store.compactRevision, sub: Infinity };
-    let next = null as Uint8Array | null;
+    let nextKey = null as Uint8Array | null;
     const unscanned = visitUntil(store, { range, moment, endWork: this.#endWork }, (version) => {
       const { modRevision: revision, sub } = store.fieldsOf(version);
-      const isSelected = revision >= fromRevision && revision <= this.#last;
+      const isSelected = revision >= fromRevision && revision <= this.#lastRevision;
       if (!isSelected || !isBefore({ revision, sub }, end)) return true;
-      if (this.#isFull) next = store.keyOf(version).slice();
+      if (this.#isFull) nextKey = store.keyOf(version).slice();
       else this.#add(version);
-      return next === null;
+      return nextKey === null;
     });
-    next ??= unscanned?.key ?? null;
-    return next === null ? null : { revision: end.revision, sub: end.sub, key: next };
+    nextKey ??= unscanned?.key ?? null;
+    return nextKey === null ? null : { revision: end.revision, sub: end.sub, key: nextKey };
   }
 }
 

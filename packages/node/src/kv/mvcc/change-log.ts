@@ -9,8 +9,9 @@ interface Chunk {
 }
 
 /**
- * The changes that have not been freed, in order. Each is a revision and the slot of the version
- * that it created. Positions only increase, and a change keeps its position.
+ * The store's changes in order, until they are compacted and freed. Each is a revision and the slot
+ * (id) of the key version that it created. A change is addressed by its position, a sequence number
+ * that never changes and is never reused.
  */
 export class ChangeLog {
   readonly #chunks: Chunk[] = [];

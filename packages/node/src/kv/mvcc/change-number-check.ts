@@ -8,57 +8,66 @@ const CHUNK_REVISIONS = 256;
 
 /**
  * Checks that a snapshot's changes within each revision are numbered 0, 1, 2, … without gaps or
- * repeats, although they arrive in key order. It keeps one counter per revision. The nth change to
- * arrive adds its own number to a set hash and removes n, so the hash ends up empty if the numbers
- * are a permutation of 0, 1, 2, …
+ * repeats, although they arrive in key order. It keeps one counter per revision, and an
+ * order-independent multiset hash. For the nth change of a revision to arrive, the change's number
+ * is added to the hash and n is removed. Everything cancels out if the numbers are a permutation of
+ * 0, 1, 2, …
  */
 export class ChangeNumberCheck {
-  readonly #first: number;
-  readonly #last: number;
+  readonly #firstRevision: number;
+  readonly #lastRevision: number;
   readonly #compactRevision: number;
   readonly #counts = new Map<number, Uint32Array>();
-  readonly #member = new Float64Array(2);
-  readonly #atCompaction = new StateHash();
-  readonly #later = new StateHash();
+  readonly #hashInput = new Float64Array(2);
+  readonly #hashAtCompaction = new StateHash();
+  readonly #hashAfterCompaction = new StateHash();
   #total = 0;
 
   /** The changes belong to revisions `first` to `last`. */
   constructor(first: number, last: number, compactRevision: number) {
-    this.#first = first;
-    this.#last = last;
+    this.#firstRevision = first;
+    this.#lastRevision = last;
     this.#compactRevision = compactRevision;
   }
 
   /** Whether the revisions after the compaction point have all their changes. */
   get isComplete(): boolean {
-    // Every revision changed something, although the first one's changes may have been freed.
-    return this.#later.isEmpty && this.#last - this.#first <= this.#total;
+    // Expect at least one change per revision, except for the first revision, whose changes may
+    // have been freed.
+    return (
+      this.#hashAfterCompaction.isEmpty && this.#lastRevision - this.#firstRevision <= this.#total
+    );
   }
 
   /**
-   * If the revision at the compaction point changed a key more than once, 0.2.0 saved only the last
-   * of those changes. No read can see the others, so such a snapshot is loaded.
+   * Whether changes are missing from the revision at the compaction point. If that revision changed
+   * a key more than once, release 0.2.0 saved only the last of those changes. No read can see the
+   * others, so such a snapshot is accepted.
    */
   get hasGapsAtCompaction(): boolean {
-    return !this.#atCompaction.isEmpty;
+    return !this.#hashAtCompaction.isEmpty;
   }
 
-  /** Counts change `sub` of `revision`. Returns false if the revision is out of range. */
+  /**
+   * Counts the change that has the number `sub` within `revision`. Returns false if the revision is
+   * out of range.
+   */
   add(revision: number, sub: number): boolean {
-    if (revision < this.#first || revision > this.#last) return false;
-    const offset = revision - this.#first;
+    if (revision < this.#firstRevision || revision > this.#lastRevision) return false;
+    const offset = revision - this.#firstRevision;
     const counts = this.#chunkOf(Math.floor(offset / CHUNK_REVISIONS));
     const count = counts[offset % CHUNK_REVISIONS] ?? 0;
     counts[offset % CHUNK_REVISIONS] = count + 1;
     this.#total += 1;
     if (sub === count) return true;
-    const hash = revision === this.#compactRevision ? this.#atCompaction : this.#later;
-    const member = this.#member;
-    member[0] = revision;
-    member[1] = sub;
-    hash.add(member);
-    member[1] = count;
-    hash.remove(member);
+    const hash =
+      revision === this.#compactRevision ? this.#hashAtCompaction : this.#hashAfterCompaction;
+    const hashInput = this.#hashInput;
+    hashInput[0] = revision;
+    hashInput[1] = sub;
+    hash.add(hashInput);
+    hashInput[1] = count;
+    hash.remove(hashInput);
     return true;
   }
 

@@ -4,24 +4,24 @@ import type { VersionTable } from "./version-table.ts";
 const NO_VERSION = 0xffff_ffff;
 
 /**
- * Fills an empty change log from `changed`, the slots of all versions that revisions `first` to
- * `last` created. It uses a counting sort, because a comparison sort of a million changes would be
- * slow. Returns false if the versions cannot be a complete set.
+ * Fills an empty change log, in revision order. `slots` are the ids of all key versions created in
+ * the revisions `first` to `last`. It uses a counting sort, because a comparison sort of a million
+ * changes would be slow. Returns false if it finds a change missing, duplicated or out of range.
  */
 export function pushInOrder(
   changes: ChangeLog,
   versions: VersionTable,
-  changed: Uint32Array,
+  slots: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): boolean {
-  const positions = startPositions(versions, changed, [first, last]);
+  const positions = startPositions(versions, slots, [first, last]);
   if (positions === null) return false;
-  const inOrder = new Uint32Array(changed.length).fill(NO_VERSION);
-  for (const slot of changed) {
+  const inOrder = new Uint32Array(slots.length).fill(NO_VERSION);
+  for (const slot of slots) {
     const offset = versions.modRevisionOf(slot) - first;
     const position = (positions[offset] ?? 0) + versions.subOf(slot);
-    const isOfRevision = position < (positions[offset + 1] ?? 0);
-    if (!isOfRevision || inOrder[position] !== NO_VERSION) return false;
+    const isWithinRevision = position < (positions[offset + 1] ?? 0);
+    if (!isWithinRevision || inOrder[position] !== NO_VERSION) return false;
     inOrder[position] = slot;
   }
   for (let offset = 0; offset <= last - first; offset++) {
@@ -39,13 +39,14 @@ export function pushInOrder(
  */
 function startPositions(
   versions: VersionTable,
-  changed: Uint32Array,
+  slots: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): Uint32Array | null {
-  // Every revision changed something, although the first one's changes may have been freed.
-  if (last - first > changed.length) return null;
+  // Expect at least one change per revision, except for the first revision, whose changes may have
+  // been freed.
+  if (last - first > slots.length) return null;
   const positions = new Uint32Array(last - first + 2);
-  for (const slot of changed) {
+  for (const slot of slots) {
     const revision = versions.modRevisionOf(slot);
     if (revision < first || revision > last) return null;
     positions[revision - first + 1] = (positions[revision - first + 1] ?? 0) + 1;

@@ -10,13 +10,19 @@ export const SPAN_KEY_BYTES = 128;
  */
 export const SPAN_WORK = 30;
 
-/** Keys from `first` to `last`, as {@link keyText} of their first {@link SPAN_KEY_BYTES}. */
+/**
+ * A key range, from `first` to `last` inclusive, in which keys may have been deleted. Both bounds
+ * are cut to {@link SPAN_KEY_BYTES} and converted by {@link keyText}.
+ */
 export interface DeletedSpan {
   readonly first: string;
   readonly last: string;
   /** An upper bound on the revision of any compacted delete of these keys. */
   readonly revision: number;
-  /** If the span stands for exactly one delete in that revision, its position there. */
+  /**
+   * If the span represents exactly one delete in `revision`, that delete's position within the
+   * revision. Otherwise null.
+   */
   readonly sub: number | null;
 }
 
@@ -93,32 +99,32 @@ interface Gap {
 }
 
 /**
- * Chooses `count` of these consecutive gaps that will not be merged away, and removes them from
- * `closed`. Viewing the keys as a prefix tree, it first takes the gaps between subtrees, and then
- * an equal share within each subtree. A small subtree keeps all of its gaps, so the churn under one
- * prefix costs other prefixes no precision, whichever separator the keys use.
+ * Chooses `count` of these consecutive gaps to keep, and removes them from `gapsToMerge`. Viewing
+ * the keys as a prefix tree, it first keeps the gaps between subtrees, and then an equal share
+ * within each subtree. A small subtree keeps all of its gaps. Many deletes under one prefix thus do
+ * not make the summary less precise for other prefixes, whichever separator the keys use.
  */
-function keepOpen(gaps: readonly Gap[], count: number, closed: Set<number>): void {
+function chooseGapsToKeep(gaps: readonly Gap[], count: number, gapsToMerge: Set<number>): void {
   if (count === 0) return;
   const depth = gaps.reduce((least, { shared }) => Math.min(least, shared), Infinity);
-  const branches: Gap[][] = [[]];
-  let left = count;
+  const subtrees: Gap[][] = [[]];
+  let remaining = count;
   for (const gap of gaps) {
-    if (gap.shared > depth && count < gaps.length) branches.at(-1)?.push(gap);
-    else if (left > 0) {
-      closed.delete(gap.next);
-      left -= 1;
-      branches.push([]);
+    if (gap.shared > depth && count < gaps.length) subtrees.at(-1)?.push(gap);
+    else if (remaining > 0) {
+      gapsToMerge.delete(gap.next);
+      remaining -= 1;
+      subtrees.push([]);
     }
   }
-  for (const [at, branch] of branches.toSorted((a, b) => a.length - b.length).entries()) {
-    const share = Math.min(branch.length, Math.floor(left / (branches.length - at)));
-    keepOpen(branch, share, closed);
-    left -= share;
+  for (const [at, subtree] of subtrees.toSorted((a, b) => a.length - b.length).entries()) {
+    const share = Math.min(subtree.length, Math.floor(remaining / (subtrees.length - at)));
+    chooseGapsToKeep(subtree, share, gapsToMerge);
+    remaining -= share;
   }
 }
 
-/** Closes half of the gaps between the spans. */
+/** Halves the number of spans by merging neighbors. */
 function mergeSpans(spans: readonly DeletedSpan[]): DeletedSpan[] {
   const gaps = spans.slice(1).map(({ first }, at) => {
     const previous = spans[at]?.last ?? "";
@@ -126,11 +132,11 @@ function mergeSpans(spans: readonly DeletedSpan[]): DeletedSpan[] {
     while (shared < previous.length && previous[shared] === first[shared]) shared += 1;
     return { next: at + 1, shared };
   });
-  const closed = new Set(gaps.map(({ next }) => next));
-  keepOpen(gaps, SPANS_MAX / 2, closed);
+  const gapsToMerge = new Set(gaps.map(({ next }) => next));
+  chooseGapsToKeep(gaps, SPANS_MAX / 2, gapsToMerge);
   const result: DeletedSpan[] = [];
   for (const [at, span] of spans.entries()) {
-    const previous = closed.has(at) ? result.pop() : undefined;
+    const previous = gapsToMerge.has(at) ? result.pop() : undefined;
     const revision = Math.max(previous?.revision ?? 0, span.revision);
     result.push(
       previous === undefined ? span : { ...previous, last: span.last, revision, sub: null },

@@ -7,21 +7,24 @@ import { NONE } from "./version-table.ts";
 const STEP_WORK = 20_000;
 /** The work of comparing one change with the range, apart from the bytes of its key. */
 const CHANGE_WORK = 4;
-/** Limits on the rebuilt events, which must fit in one message. */
+/**
+ * Limits on the watch events that `eventsAt` reconstructs from compacted history. They must fit in
+ * one message.
+ */
 const EVENTS_MAX = 1000;
 const EVENT_BYTES_MAX: number = 2 * 1024 * 1024;
 
 export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 
 /**
- * Finds, in steps, the newest compacted change of a key range. This proves that a watch with a
- * later start revision has missed nothing (decision 44). Events at the start revision itself are
- * rebuilt, because an etcd client whose watch never received an event resumes from the last write
- * before the watch began.
+ * An incremental scan for the newest compacted change in a key range. A watch that starts after
+ * that change has missed nothing, so it can be served although its start revision is compacted
+ * (decision 44). Events at the start revision itself are reconstructed, because an etcd client
+ * whose watch never received an event resumes from the last write before the watch began.
  *
- * The scan reads the keys at the revision that was the compaction point when the scan began.
- * Between steps it follows the later changes up to the first one in the range, so further
- * compactions do not invalidate the result.
+ * The scan reads the keys as of the compaction point at the time it began. Each step also advances
+ * through the later changes, up to the first one in the range, so that further compactions do not
+ * invalidate the result.
  */
 export class IdleRange {
   readonly #versions: VersionStore;
@@ -29,12 +32,15 @@ export class IdleRange {
   readonly #end: Uint8Array | null;
   /** The revision at which the keys are read. */
   #revision = Infinity;
-  /** No change after {@link #revision} and before this position concerns the range. -1 before the first step. */
+  /**
+   * A position in the change log. No change between {@link #revision} and this position affects the
+   * range. -1 before the first step.
+   */
   #position = -1;
   /** Null once all keys are read. */
   #nextKey: Uint8Array | null = null;
-  #newest = 0;
-  /** The versions that were put in revision {@link #newest}. */
+  #newestChangeRevision = 0;
+  /** The versions that were put in {@link #newestChangeRevision}. */
   #puts: number[] = [];
   /**
    * For a single-key range: a watch that starts after this revision need not consult the summary of
@@ -52,7 +58,10 @@ export class IdleRange {
     return this.#nextKey === null && !this.#isOutdated;
   }
 
-  /** The first revision that a complete proof does not cover, or null if it covers all. */
+  /**
+   * Once the scan is complete: the first revision after it in which the range may have changed, or
+   * null if there is none.
+   */
   get nextRevision(): number | null {
     const { changes } = this.#versions;
     return this.#position < changes.end ? changes.revisionAt(this.#position) : null;
@@ -64,21 +73,21 @@ export class IdleRange {
   }
 
   /** Whether a watch from `start` is already known to have missed a change. */
-  refutes(start: number): boolean {
-    return start < this.#newest || start < this.#versions.compactedDeletes.since;
+  hasMissedChange(start: number): boolean {
+    return start < this.#newestChangeRevision || start < this.#versions.compactedDeletes.since;
   }
 
   step(): void {
     const versions = this.#versions;
     const endWork = versions.work + STEP_WORK;
     if (this.#isOutdated) this.#begin();
-    else this.#follow(endWork);
+    else this.#skipUnrelatedChanges(endWork);
     const from = this.#nextKey;
     if (from === null) return;
     this.#nextKey = null;
     versions.visitFrom(from, (slot) => {
       if (this.#end !== null && !versions.isBelow(slot, this.#end)) return false;
-      this.#read(slot);
+      this.#scanKey(slot);
       if (versions.work < endWork) return true;
       this.#nextKey = keyAfter(versions.keyOf(versions.newestOf(slot)));
       return false;
@@ -86,14 +95,17 @@ export class IdleRange {
   }
 
   /**
-   * The events of revision `start`, or null if the watch may have missed any. Call only while the proof is
-   * complete, because a sweep moves deletes from the keys into the summary.
+   * The events of revision `start`, or null if the watch may have missed any. Call only while
+   * {@link isComplete}, because freeing compacted history moves deletes from the keys' versions
+   * into the summary of compacted deletes.
    */
   eventsAt(start: number, request: WatchRequest): WatchEvent[] | null {
     const versions = this.#versions;
-    const puts = start === this.#newest ? this.#puts : [];
+    const puts = start === this.#newestChangeRevision ? this.#puts : [];
     const bytes = puts.reduce((sum, version) => sum + versions.bytesOf(version), 0);
-    if (this.refutes(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) return null;
+    if (this.hasMissedChange(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) {
+      return null;
+    }
     const changes = puts.map((version) => ({
       sub: versions.fieldsOf(version).sub,
       event: { type: "put", kv: versions.recordOf(version), prevKv: null } as WatchEvent,
@@ -109,12 +121,12 @@ export class IdleRange {
       if (!request.noDelete) changes.push({ sub, event: deleteEvent(first, revision) });
     }
     const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
-    // Previous values were compacted, so a watch with `prevKv` can be served only puts that created
-    // their key, or puts at its requested start revision, which may be the client's own write from
-    // before the watch.
-    const isWhole = ({ type, kv }: WatchEvent): boolean =>
+    // Previous values were compacted away. A watch with `prevKv` can do without them in two cases:
+    // the put created its key, or the put is at the requested start revision, and so may be the
+    // client's own write from before the watch.
+    const canOmitPrevKv = ({ type, kv }: WatchEvent): boolean =>
       type === "put" && (kv.version === 1 || start === request.startRevision);
-    return !request.prevKv || events.every(isWhole) ? events : null;
+    return !request.prevKv || events.every(canOmitPrevKv) ? events : null;
   }
 
   /**
@@ -129,12 +141,12 @@ export class IdleRange {
     this.#revision = this.#versions.compactRevision;
     this.#position = this.#versions.changes.placeOf(this.#revision + 1);
     this.#nextKey = this.#range.key;
-    this.#newest = 0;
+    this.#newestChangeRevision = 0;
     this.#puts = [];
     this.#mayBeDeletedUntil = Infinity;
   }
 
-  #follow(endWork: number): void {
+  #skipUnrelatedChanges(endWork: number): void {
     const versions = this.#versions;
     const { changes } = versions;
     for (; this.#position < changes.end && versions.work < endWork; this.#position++) {
@@ -146,19 +158,20 @@ export class IdleRange {
     }
   }
 
-  #read(slot: number): void {
+  #scanKey(slot: number): void {
     const versions = this.#versions;
     const version = versions.changeAt(slot, { revision: this.#revision, sub: Infinity });
     if (version === NONE) return;
     const { createRevision, modRevision, sub } = versions.fieldsOf(version);
     const isPut = !versions.isDeletion(version);
     if (isPut && isOneKey(this.#range)) this.#mayBeDeletedUntil = sub > 0 ? createRevision : 0;
-    // A filtered put matters only because the creation of its key may hide a delete.
+    // A watch with `noPut` ignores puts. The key's creation still counts, because a delete may have
+    // preceded it.
     const isFiltered = isPut && this.#range.noPut;
     const revision = isFiltered ? Math.min(modRevision, createRevision + 1) : modRevision;
-    if (revision < this.#newest) return;
-    if (revision > this.#newest) this.#puts = [];
-    this.#newest = revision;
+    if (revision < this.#newestChangeRevision) return;
+    if (revision > this.#newestChangeRevision) this.#puts = [];
+    this.#newestChangeRevision = revision;
     if (this.covers(revision)) versions.summarize(version, versions.compactedDeletes);
     if (isPut && !isFiltered && this.#puts.length <= EVENTS_MAX) this.#puts.push(version);
   }

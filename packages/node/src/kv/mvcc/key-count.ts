@@ -37,10 +37,10 @@ export function countPart(
       examined += slots.length;
     }
     const tally = leaf?.tally ?? null;
-    const isKnown = tally !== null && tally.since <= revision;
+    const canUseCachedCount = tally !== null && tally.since <= revision;
     store.work += 1;
-    count += isKnown ? tally.existing : countAt(store, slots, point);
-    examined += isKnown ? 1 : slots.length;
+    count += canUseCachedCount ? tally.existing : countAt(store, slots, point);
+    examined += canUseCachedCount ? 1 : slots.length;
     return true;
   });
   return { count, rest };

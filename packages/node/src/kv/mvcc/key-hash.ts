@@ -1,11 +1,12 @@
-/** Colliding keys cannot be constructed without knowing the seed. */
+/** The seed of the hash function. An attacker who does not know it cannot construct colliding keys. */
 export type HashSeed = readonly [number, number];
 
 const DIGEST_SEED: HashSeed = [0x51756f72, 0x6174654b];
 
 /**
- * 32-bit HalfSipHash-1-3 of the bytes. Clients choose the keys, and with a plain checksum they
- * could choose a million that collide. The key may be part of a larger buffer.
+ * 32-bit HalfSipHash-1-3 of the bytes. A seeded hash is used because clients choose the keys, and
+ * could choose a million that collide under a plain checksum. `start` and `length` select the key
+ * within `bytes`.
  */
 export function keyHash(
   seed: HashSeed,

@@ -1,11 +1,14 @@
 import { assert } from "../../raft/index.ts";
 
 const SHARDS = 256;
-/** Keeps an empty store cheap to create, which every restart and snapshot installation does. */
+/**
+ * The initial size of a shard. It is small because every restart and snapshot installation creates
+ * an empty store, which should be cheap.
+ */
 const SHARD_BUCKETS_MIN = 4;
 /**
- * Keys are inserted into a shard in batches of this size, because the cache misses cost more than
- * the insertions.
+ * During bulk loading, keys are inserted into a shard in batches of this size. That reduces CPU
+ * cache misses, which cost more than the insertions themselves.
  */
 const BATCH_MAX = 64;
 /** A shard doubles above this load factor. */
@@ -69,7 +72,7 @@ export class KeyIndex {
    * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link settle}
    * is called.
    */
-  addSoon(slot: number, hash: number): void {
+  addBatched(slot: number, hash: number): void {
     const batches = (this.#batches ??= new Int32Array(SHARDS * BATCH_MAX * 2));
     const shard = hash & (SHARDS - 1);
     const count = this.#batchCounts[shard] ?? 0;
@@ -91,9 +94,9 @@ export class KeyIndex {
   #flushShard(shard: number, batches: Int32Array): void {
     const first = shard * BATCH_MAX * 2;
     const end = first + (this.#batchCounts[shard] ?? 0) * 2;
-    const into = this.#shardOf(shard);
-    ensureCapacity(into, (end - first) / 2);
-    const { table, mask } = into;
+    const targetShard = this.#shardOf(shard);
+    ensureCapacity(targetShard, (end - first) / 2);
+    const { table, mask } = targetShard;
     for (let from = first; from < end; from += 2) {
       const hash = batches[from + 1] ?? 0;
       let at = (hash >>> 8) & mask;
@@ -101,7 +104,7 @@ export class KeyIndex {
       table[at * 2] = (batches[from] ?? 0) + 1;
       table[at * 2 + 1] = hash;
     }
-    into.count += (end - first) / 2;
+    targetShard.count += (end - first) / 2;
     this.#batchCounts[shard] = 0;
   }
 

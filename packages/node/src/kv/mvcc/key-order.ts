@@ -15,6 +15,7 @@ export interface Extent {
   readonly leaves: number;
   /** The number of key slots, including those of deleted keys. */
   readonly slots: number;
+  /** The number of live (not deleted) keys. */
   readonly existing: number;
 }
 
@@ -30,7 +31,10 @@ export interface Tally {
   readonly few: Uint32Array | null;
 }
 
-/** A reader may store a tally here. It is reset to null when it no longer holds. */
+/**
+ * Lets a reader cache a tally on a leaf. The tally is reset to null when a change to the leaf
+ * invalidates it.
+ */
 export interface TallyHolder {
   tally: Tally | null;
 }
@@ -62,9 +66,9 @@ export type KeyVisitor = (slot: number) => boolean;
 export type RunVisitor = (slots: Uint32Array, leaf: TallyHolder | null) => boolean;
 
 /**
- * Key slots sorted by key, outside the JavaScript heap: an array of leaves with a few hundred slots
- * each. Two levels are enough, because that array has an ordinary length even with 100 million
- * keys.
+ * Key slots (ids) sorted by key, outside the JavaScript heap: an array of leaves with a few hundred
+ * slots each. No deeper tree is needed, because the array of leaves stays manageable even with 100
+ * million keys.
  */
 export class KeyOrder {
   readonly #keys: SlotKeys;
@@ -162,8 +166,8 @@ export class KeyOrder {
       const leaf = this.#leafAt(at);
       const from = at === first ? this.#positionIn(leaf, key) : 0;
       const to = at === last && end !== null ? this.#positionIn(leaf, end) : leaf.count;
-      const whole = to - from === leaf.count ? leaf : null;
-      if (from < to && !visit(leaf.slots.subarray(from, to), whole)) return;
+      const leafIfComplete = to - from === leaf.count ? leaf : null;
+      if (from < to && !visit(leaf.slots.subarray(from, to), leafIfComplete)) return;
     }
   }
 
@@ -216,7 +220,10 @@ export class KeyOrder {
     return low;
   }
 
-  /** When keys arrive in order, the old leaf is left almost full. */
+  /**
+   * Splits a full leaf in half. If keys are arriving in ascending order, only the last key moves,
+   * so that the old leaf stays almost full.
+   */
   #split(at: number, isInOrder: boolean): void {
     const leaf = this.#leafAt(at);
     const kept = isInOrder ? LEAF_MAX - 1 : LEAF_MAX / 2;

@@ -51,8 +51,10 @@ export function visitRange(
 
 /**
  * Like {@link visitRange}, but it stops once the store's work counter has reached `endWork`, and
- * then returns the rest of the range. No request limit bounds the scanning of deleted keys, so a
- * leaf with mostly deleted keys caches its live slots for the next scan.
+ * then returns the rest of the range.
+ *
+ * Deleted keys must be scanned too, and do not count toward a request's limit. So for an index leaf
+ * with mostly deleted keys, this caches the list of live keys, and the next scan visits only those.
  */
 export function visitUntil(
   store: VersionStore,
@@ -64,24 +66,24 @@ export function visitUntil(
     if (version !== NONE) visit(version);
     return null;
   }
-  const completeRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
+  const lastFullRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
   let rest: KeyRange | null = null;
   store.visitRuns(range.key, endOf(range), (slots, leaf) => {
     const tally = leaf?.tally ?? null;
-    const sparseSlots = tally !== null && tally.since <= completeRevision ? tally.few : null;
-    const candidates = sparseSlots ?? slots;
-    let missing = 0;
+    const cachedLiveSlots = tally !== null && tally.since <= lastFullRevision ? tally.few : null;
+    const candidates = cachedLiveSlots ?? slots;
+    let absentKeys = 0;
     store.work += LEAF_WORK;
     for (let at = 0; at < candidates.length; at++) {
       const slot = candidates[at] ?? 0;
       const version = store.versionAt(slot, moment);
-      if (version === NONE) missing += 1;
+      if (version === NONE) absentKeys += 1;
       else if (!visit(version)) return false;
       if (store.work < endWork) continue;
       rest = { key: keyAfter(store.keyOf(store.newestOf(slot))), rangeEnd: range.rangeEnd };
       return false;
     }
-    if (leaf?.tally === null && 2 * missing > slots.length) leaf.tally = tallyLeaf(store, slots);
+    if (leaf?.tally === null && 2 * absentKeys > slots.length) leaf.tally = tallyLeaf(store, slots);
     return true;
   });
   return rest;

@@ -4,8 +4,9 @@ const CHUNK_BITS = 14;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 
 /**
- * Maps each key's slot to its newest version. A key keeps its slot as long as it has any version,
- * so the key indexes need no update when the key is overwritten. Freed slots are reused.
+ * Maps each key's slot (numeric id) to its newest version. A key keeps its slot as long as it has
+ * any version, so the key indexes need no update when the key is overwritten. Freed slots are
+ * reused.
  */
 export class KeyTable {
   readonly #chunks: Uint32Array[] = [];

@@ -6,14 +6,15 @@ import type { VersionStore } from "./version-store.ts";
  * leaf.
  */
 export function tallyLeaf(store: VersionStore, slots: Uint32Array): Tally {
-  const existing: number[] = [];
-  let since = 0;
+  const liveSlots: number[] = [];
+  let lastCreateOrDelete = 0;
   for (const slot of slots) {
     const { version, createRevision, modRevision } = store.fieldsOf(store.newestOf(slot));
-    if (version > 0) existing.push(slot);
-    since = Math.max(since, version > 0 ? createRevision : modRevision);
+    if (version > 0) liveSlots.push(slot);
+    lastCreateOrDelete = Math.max(lastCreateOrDelete, version > 0 ? createRevision : modRevision);
   }
   store.work += slots.length;
-  const sparseSlots = 2 * existing.length < slots.length ? Uint32Array.from(existing) : null;
-  return { existing: existing.length, since, few: sparseSlots };
+  const liveSlotsIfSparse =
+    2 * liveSlots.length < slots.length ? Uint32Array.from(liveSlots) : null;
+  return { existing: liveSlots.length, since: lastCreateOrDelete, few: liveSlotsIfSparse };
 }

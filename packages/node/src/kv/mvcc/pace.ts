@@ -5,8 +5,8 @@ import type { RevisionPoint, VersionStore } from "./version-store.ts";
 
 /**
  * Tells a computation on the store when to yield to the event loop. While the computation is
- * suspended, compacted history may be freed and values may move. Across a yield it may therefore
- * keep the numbers of uncompacted versions, but no key slot and no view of stored bytes.
+ * suspended, compacted history may be freed and values may move. A yield therefore invalidates key
+ * slots and views of stored bytes. Only the ids of uncompacted versions stay valid.
  */
 export class Pacer {
   readonly #store: VersionStore;

@@ -16,7 +16,7 @@ import { firstSorted, firstSortedInSteps } from "./sort-versions.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** Limits on what is scanned in one event loop iteration. */
+/** A range is read in parts, one per event loop iteration. These limit the size of a part. */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
 /** A result with more records than this is too large for any reply, so it is not sorted. */
@@ -38,7 +38,10 @@ export type PartSelection = RangeSelection & Pick<RangeRequest, "wantsPacked" | 
 /** The records selected from the first part of a range. */
 export interface SelectedPart extends CountedPart {
   readonly kvs: readonly KeyRecord[];
-  /** Holds the records instead of `kvs`, if that was asked for. */
+  /**
+   * The records in a compact, columnar encoding. Used instead of `kvs` if the request set
+   * `wantsPacked`.
+   */
   readonly packed?: PackedRecords;
 }
 
@@ -65,12 +68,12 @@ export function* selectAll(
     return true;
   });
   const more = limit > 0 && found.length > limit;
-  const kept = more ? limit : found.length;
-  const isSorted = kept <= SORTED_MAX && (sortOrder === "descend" || sortTarget !== "key");
-  if (isSorted) {
+  const resultCount = more ? limit : found.length;
+  const needsSort = resultCount <= SORTED_MAX && (sortOrder === "descend" || sortTarget !== "key");
+  if (needsSort) {
     return { found: yield* firstSortedInSteps(store, selection, found, pace), count, more };
   }
-  found.length = kept;
+  found.length = resultCount;
   return { found, count, more };
 }
 
@@ -97,14 +100,14 @@ export function selectPart(
     : visitAscending(store, selection, moment, part);
   const found = isByKey ? part.found : firstSorted(store, selection, part.found);
   store.work += SORT_WORK * part.found.length;
-  const further =
+  const countBeyondLimit =
     rest !== null && part.isAtLimit && selection.countsRest === true
       ? countPart(store, rest, revision, PART_KEYS_MAX - part.scanned)
       : { count: 0, rest };
-  const counted = { count: part.count + further.count, rest: further.rest };
+  const totals = { count: part.count + countBeyondLimit.count, rest: countBeyondLimit.rest };
   return selection.wantsPacked === true
-    ? { kvs: [], packed: packRecords(store, found, keysOnly), ...counted }
-    : { kvs: found.map((version) => store.recordOf(version, !keysOnly)), ...counted };
+    ? { kvs: [], packed: packRecords(store, found, keysOnly), ...totals }
+    : { kvs: found.map((version) => store.recordOf(version, !keysOnly)), ...totals };
 }
 
 /** Collects the records of one part, and tracks whether the part is full. */
@@ -230,7 +233,10 @@ export function comparisonBy(
   }
 }
 
-/** Copies the records of `versions` for a reply. The store keeps each key right before its value. */
+/**
+ * Packs the records of `versions` for a reply. The store keeps each key directly before its value,
+ * so one copy moves both.
+ */
 function packRecords(
   store: VersionStore,
   versions: readonly number[],

@@ -13,7 +13,10 @@ import {
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** A step scans or compares this many keys: one or two milliseconds. */
+/**
+ * How many keys are scanned or compared before yielding to the event loop. Such a step takes one or
+ * two milliseconds.
+ */
 const STEP_WORK = 4096;
 const COUNT_WORK = 512;
 const SEEK_WORK = 16;
@@ -22,7 +25,7 @@ const COMPARED_BYTES = 2048;
 
 const NO_VERSIONS = new Uint32Array(0);
 
-/** Measures work, in scanned keys, to divide it into steps. */
+/** Counts work in units of one scanned key, and signals when it is time to yield. */
 export class WorkCounter {
   total = 0;
   #stepEnd = STEP_WORK;
@@ -45,29 +48,29 @@ export function* scanCompare(
   store: VersionStore,
   compare: Compare,
   revision: number,
-  effort: WorkCounter,
+  workCounter: WorkCounter,
 ): Steps<boolean> {
   const moment = { revision, sub: Infinity };
   const keyWork = 1 + (compare.target === "value" ? compare.operand.length / COMPARED_BYTES : 0);
-  const part = {
+  const visitor = {
     isFull: false,
     isEmpty: true,
     holds: true,
     add(version: number): void {
-      effort.total += keyWork;
+      workCounter.total += keyWork;
       if (version !== NONE) {
         this.isEmpty = false;
         this.holds = satisfies(compare, store, version);
       }
-      this.isFull = !this.holds || effort.isStepOver;
+      this.isFull = !this.holds || workCounter.isStepOver;
     },
   };
-  for (let rest: KeyRange | null = compare; rest !== null && part.holds;) {
-    part.isFull = false;
-    rest = visitAscending(store, rest, moment, part);
-    if (effort.add(SEEK_WORK)) yield;
+  for (let rest: KeyRange | null = compare; rest !== null && visitor.holds;) {
+    visitor.isFull = false;
+    rest = visitAscending(store, rest, moment, visitor);
+    if (workCounter.add(SEEK_WORK)) yield;
   }
-  return part.isEmpty ? satisfies(compare, store, NONE) : part.holds;
+  return visitor.isEmpty ? satisfies(compare, store, NONE) : visitor.holds;
 }
 
 /**
@@ -80,25 +83,25 @@ export class RangeScan {
   count = 0;
   /** Whether the limit left out records. */
   more = false;
-  /** In the order of the reply. */
+  /** The selected versions, in the order of the reply. */
   versions: Uint32Array = NO_VERSIONS;
   readonly #store: VersionStore;
   readonly #moment: RevisionPoint;
-  readonly #effort: WorkCounter;
-  /** One more than the limit, to learn whether there are more. */
-  readonly #max: number;
+  readonly #workCounter: WorkCounter;
+  /** How many records to collect: one more than the limit, to detect whether the limit left any out. */
+  readonly #recordsMax: number;
 
   constructor(
     store: VersionStore,
     selection: RangeSelection,
     revision: number,
-    effort: WorkCounter,
+    workCounter: WorkCounter,
   ) {
     this.selection = selection;
     this.#store = store;
     this.#moment = { revision, sub: Infinity };
-    this.#effort = effort;
-    this.#max = selection.limit === 0 ? Infinity : selection.limit + 1;
+    this.#workCounter = workCounter;
+    this.#recordsMax = selection.limit === 0 ? Infinity : selection.limit + 1;
   }
 
   /** The memory that {@link select} takes. Known after {@link countKeys}. */
@@ -113,21 +116,21 @@ export class RangeScan {
     // Without a sort order or a filter, etcd takes the first keys, and sorts only those.
     const takesFirstKeys =
       sortTarget === "key" || (sortOrder === "none" && !hasFilter(this.selection));
-    return takesFirstKeys ? Math.min(this.count, this.#max) : this.count;
+    return takesFirstKeys ? Math.min(this.count, this.#recordsMax) : this.count;
   }
 
   *countKeys(): Steps {
     const { selection } = this;
     if (isOneKey(selection)) {
       this.count = this.#store.findAt(selection.key, this.#moment) === NONE ? 0 : 1;
-      if (this.#effort.add(SEEK_WORK)) yield;
+      if (this.#workCounter.add(SEEK_WORK)) yield;
       return;
     }
     for (let rest: KeyRange | null = selection; rest !== null;) {
       const part = countPart(this.#store, rest, this.#moment.revision, COUNT_WORK);
       this.count += part.count;
       rest = part.rest;
-      if (this.#effort.add(rest === null ? SEEK_WORK : COUNT_WORK)) yield;
+      if (this.#workCounter.add(rest === null ? SEEK_WORK : COUNT_WORK)) yield;
     }
   }
 
@@ -142,39 +145,45 @@ export class RangeScan {
 
   *#collect(): Steps<Uint32Array> {
     const { selection } = this;
-    const [store, effort] = [this.#store, this.#effort];
+    const [store, workCounter] = [this.#store, this.#workCounter];
     const found = new Uint32Array(this.#capacity);
     let length = 0;
-    const part = {
+    const visitor = {
       isFull: false,
       add(version: number): void {
-        effort.total += 1;
+        workCounter.total += 1;
         if (version !== NONE && isSelected(store, selection, version)) found[length++] = version;
-        this.isFull = length === found.length || effort.isStepOver;
+        this.isFull = length === found.length || workCounter.isStepOver;
       },
     };
     const isDescending = selection.sortTarget === "key" && selection.sortOrder === "descend";
     for (let rest: KeyRange | null = selection; rest !== null && length < found.length;) {
-      part.isFull = false;
-      rest = (isDescending ? visitDescending : visitAscending)(store, rest, this.#moment, part);
-      if (effort.add(SEEK_WORK)) yield;
+      visitor.isFull = false;
+      rest = (isDescending ? visitDescending : visitAscending)(store, rest, this.#moment, visitor);
+      if (workCounter.add(SEEK_WORK)) yield;
     }
     return found.subarray(0, length);
   }
 
-  /** A merge sort, in which ties stay in key order. Each run keeps only what the limit needs. */
+  /**
+   * A bottom-up merge sort, in which ties stay in key order. Each merged run is truncated to
+   * `#recordsMax`, since later records cannot be in the result.
+   */
   *#sort(versions: Uint32Array): Steps<Uint32Array> {
     const { sortTarget, sortOrder } = this.selection;
-    const [store, max, { length }] = [this.#store, this.#max, versions];
+    const [store, max, { length }] = [this.#store, this.#recordsMax, versions];
     const compare = comparisonBy(store, sortTarget);
     const direction = sortOrder === "descend" ? -1 : 1;
     let from = versions;
     let to: Uint32Array = new Uint32Array(length);
     for (let width = 1; width < length; width *= 2) {
-      const kept = Math.min(width, max);
+      const runLength = Math.min(width, max);
       for (let start = 0; start < length; start += 2 * width) {
         let [left, right] = [start, Math.min(start + width, length)];
-        const [leftEnd, rightEnd] = [Math.min(left + kept, length), Math.min(right + kept, length)];
+        const [leftEnd, rightEnd] = [
+          Math.min(left + runLength, length),
+          Math.min(right + runLength, length),
+        ];
         const end = start + Math.min(max, leftEnd - left + rightEnd - right);
         for (let at = start; at < end; at++) {
           const [a, b] = [from[left] ?? 0, from[right] ?? 0];
@@ -183,7 +192,7 @@ export class RangeScan {
           if (isLeft) left += 1;
           else right += 1;
           const bytes = sortTarget === "value" ? store.bytesOf(isLeft ? a : b) : 0;
-          if (this.#effort.add(1 + bytes / COMPARED_BYTES)) yield;
+          if (this.#workCounter.add(1 + bytes / COMPARED_BYTES)) yield;
         }
       }
       [from, to] = [to, from];

@@ -7,17 +7,21 @@ import { checkRevision } from "./revision-check.ts";
 import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
 import type { VersionStore } from "./version-store.ts";
 
-/** Freeing a version may move others, so it counts as this many scanned keys. */
+/**
+ * The cost of freeing a version, in scanned keys. It is high because freeing may relocate other
+ * versions.
+ */
 const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
 /**
- * The fraction of the free quota (the quota minus current keys and values) that old versions
- * retained for a view may take.
+ * Old versions that are retained for a view may use this fraction of the free quota (the quota
+ * minus the current keys and values).
  */
 const HISTORY_MAX_SHARE = 3 / 4;
 /**
- * Quota that a waiting view leaves free. It exceeds the largest write, because the store refuses a
- * write that does not fit, and so can block writes without ever exceeding its quota.
+ * How much of the quota a view must leave free while it waits for its client. This is more than the
+ * largest write: the store refuses a write that does not fit, so a view could otherwise block
+ * writes while the store is still below its quota.
  */
 const WRITE_HEADROOM_BYTES = 8 * 1024 * 1024;
 
@@ -57,9 +61,12 @@ export class RangeView implements PinHolder {
   readonly #store: VersionStore;
   readonly #listener: ViewListener;
   #pinnedCount = 0;
-  /** The first version that is still pinned. */
+  /**
+   * The position of the first version that is still pinned: an index into `ranges`, and one into
+   * that range's versions.
+   */
   #nextRange = 0;
-  #nextAt = 0;
+  #nextVersionIndex = 0;
   #retainedBytes = 0;
 
   constructor(store: VersionStore, revision: number, listener: ViewListener) {
@@ -131,7 +138,7 @@ export class RangeView implements PinHolder {
     return selectPart(this.#store, rest, this.oldestRevision);
   }
 
-  /** Returns the memory that the other steps need. */
+  /** Counts the keys of each range. Returns how many bytes of memory {@link select} will need. */
   *count(): Steps<number> {
     for (const range of this.ranges) yield* range.countKeys();
     return this.ranges.reduce((sum, { neededBytes }) => sum + neededBytes, 0);
@@ -162,11 +169,11 @@ export class RangeView implements PinHolder {
 
   /** Unpins the next version, in the order of the reply. */
   advance(): void {
-    while (this.#nextAt === this.ranges[this.#nextRange]?.versions.length) {
+    while (this.#nextVersionIndex === this.ranges[this.#nextRange]?.versions.length) {
       this.#nextRange += 1;
-      this.#nextAt = 0;
+      this.#nextVersionIndex = 0;
     }
-    const version = this.ranges[this.#nextRange]?.versions[this.#nextAt++] ?? 0;
+    const version = this.ranges[this.#nextRange]?.versions[this.#nextVersionIndex++] ?? 0;
     this.#pinnedCount -= 1;
     this.pinnedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
     this.effort.total += this.#store.pins.unpin(version) ? FREE_WORK : UNPIN_WORK;

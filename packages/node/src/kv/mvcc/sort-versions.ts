@@ -16,7 +16,7 @@ export interface RangeSource {
   fieldsOf(version: number): RecordRevisions;
 }
 
-/** A source that also knows the size of a record's key and value. */
+/** A `RangeSource` that also knows the size of a record's key and value. */
 export type SizedSource = RangeSource & { bytesOf(version: number): number };
 
 type Order = Pick<RangeSelection, "sortTarget" | "sortOrder" | "limit">;
@@ -49,7 +49,10 @@ export function firstSorted(
   return smallest(versions, count, numberOf, (a, b) => direction * (a - b));
 }
 
-/** Like {@link firstSorted}. Comparing large values takes long, so it sorts runs and merges them. */
+/**
+ * Like {@link firstSorted}, but it yields to the event loop. Comparing large values is slow, so a
+ * sort by value is split into short runs, which are then merged.
+ */
 export function* firstSortedInSteps(
   store: SizedSource,
   selection: Order,
@@ -92,14 +95,14 @@ export function sortedByKey(
     store.work += 4 + (store.keyBytesOf(version) >>> 8);
     return store.keyOf(version);
   };
-  const keys: SizedSource = {
+  const keysAsValues: SizedSource = {
     keyOf,
     viewOf: keyOf,
     fieldsOf: (version) => store.fieldsOf(version),
     bytesOf: (version) => 512 + store.keyBytesOf(version),
   };
   const order = { sortTarget: "value", sortOrder: "ascend", limit: 0 } as const;
-  return firstSortedInSteps(keys, order, versions, pace);
+  return firstSortedInSteps(keysAsValues, order, versions, pace);
 }
 
 /**
@@ -122,7 +125,7 @@ export function keysInOrder(
       .filter((key) => compare(key, after) > 0)
       .sort(compare);
   }
-  // Testing a bit is ten times faster than a lookup in the set.
+  // Convert the set to a bitmap, because testing a bit is ten times faster than a lookup in a Set.
   const bits = new Uint8Array(([...slots].reduce((a, b) => Math.max(a, b)) >>> 3) + 1);
   for (const slot of slots) bits[slot >>> 3] = (bits[slot >>> 3] ?? 0) | (1 << (slot & 7));
   const keys: Uint8Array[] = [];
@@ -155,13 +158,13 @@ function smallest<Rank>(
     kept.sort((a, b) => compare(a.rank, b.rank));
     kept.length = count;
   };
-  let last: Rank | undefined;
+  let cutoffRank: Rank | undefined;
   for (const version of versions) {
     const rank = rankOf(version);
-    if (last !== undefined && compare(rank, last) >= 0) continue;
+    if (cutoffRank !== undefined && compare(rank, cutoffRank) >= 0) continue;
     if (kept.push({ version, rank }) < 2 * count) continue;
     trim();
-    last = kept.at(-1)?.rank;
+    cutoffRank = kept.at(-1)?.rank;
   }
   trim();
   return kept.map(({ version }) => version);

@@ -4,29 +4,34 @@ import { compareBytes } from "../primitives/compare-bytes.ts";
 import type { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** `version` is {@link NONE} for a key that does not exist, which fails any condition on its value. */
+/**
+ * Whether a key's version satisfies a transaction's compare. `version` is {@link NONE} if the key
+ * does not exist. Any compare on the value then fails.
+ */
 export function satisfies(compare: Compare, store: VersionStore, version: number): boolean {
   const fields = version === NONE ? null : store.fieldsOf(version);
   const { target, result, operand } = compare;
   switch (target) {
     case "version":
-      return isResult(result, (fields?.version ?? 0) - operand);
+      return matchesOperator(result, (fields?.version ?? 0) - operand);
     case "create":
-      return isResult(result, (fields?.createRevision ?? 0) - operand);
+      return matchesOperator(result, (fields?.createRevision ?? 0) - operand);
     case "mod":
-      return isResult(result, (fields?.modRevision ?? 0) - operand);
+      return matchesOperator(result, (fields?.modRevision ?? 0) - operand);
     case "value":
-      return version !== NONE && isResult(result, compareBytes(store.viewOf(version), operand));
+      return (
+        version !== NONE && matchesOperator(result, compareBytes(store.viewOf(version), operand))
+      );
     case "lease": {
       const lease = fields === null ? null : leaseIdOf(fields);
-      if (lease === operand) return isResult(result, 0);
+      if (lease === operand) return matchesOperator(result, 0);
       store.work += 8;
-      return isResult(result, Number(leaseNumber(lease) - leaseNumber(operand)));
+      return matchesOperator(result, Number(leaseNumber(lease) - leaseNumber(operand)));
     }
   }
 }
 
-function isResult(result: CompareResult, difference: number): boolean {
+function matchesOperator(result: CompareResult, difference: number): boolean {
   switch (result) {
     case "equal":
       return difference === 0;

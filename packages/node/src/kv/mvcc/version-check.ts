@@ -10,7 +10,10 @@ import { VersionHashInput } from "./version-hash-input.ts";
 import { VERSION_BYTES } from "./version-pins.ts";
 import type { Rows, VersionFields } from "./version-table.ts";
 
-/** A run of snapshot versions within a larger buffer: their rows, and their key-value pairs. */
+/**
+ * Consecutive key versions of a snapshot, within a larger buffer. Each has a metadata row and a
+ * key-value pair.
+ */
 export interface VersionRun extends PairRun, Rows {
   readonly rowsAt: number;
 }
@@ -84,14 +87,14 @@ export class VersionCheck {
     let pairAt = at;
     for (let number = 0; number < count; number++) {
       const rowAt = rowsAt + number * rowBytes;
-      if (!this.#isPair(view, pairAt, end) || !hasSafeNumbers(view, rowAt)) {
+      if (!this.#isValidPair(view, pairAt, end) || !hasSafeNumbers(view, rowAt)) {
         throw damaged("a version is malformed");
       }
       const keyBytes = view.getUint32(pairAt + 4);
       const pairBytes = keyBytes + view.getUint32(pairAt + 8);
       const revision = getInteger(view, rowAt + 8);
       const sub = view.getUint32(rowAt + 40);
-      const startsKey = this.#takeKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
+      const startsKey = this.#advanceToKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
       if (startsKey) this.#endKey();
       else if (!this.#isAfterLast(revision, sub)) throw damaged(OUT_OF_ORDER);
       this.#startsKey[number] = startsKey ? 1 : 0;
@@ -130,7 +133,7 @@ export class VersionCheck {
     };
   }
 
-  #isPair(view: DataView, at: number, end: number): boolean {
+  #isValidPair(view: DataView, at: number, end: number): boolean {
     if (at + PAIR_HEADER_BYTES > end || view.getUint32(at) !== this.#versionCount) return false;
     const keyBytes = view.getUint32(at + 4);
     const valueBytes = view.getUint32(at + 8);
@@ -139,8 +142,11 @@ export class VersionCheck {
     );
   }
 
-  /** Makes this the last key. Returns whether it differs from the one before. */
-  #takeKey(bytes: Uint8Array, keyAt: number, keyBytes: number): boolean {
+  /**
+   * Checks that this key is in order, and stores it as `#lastKey`. Returns whether it differs from
+   * the previous key.
+   */
+  #advanceToKey(bytes: Uint8Array, keyAt: number, keyBytes: number): boolean {
     const last = this.#lastKey;
     const sharedMax = Math.min(keyBytes, this.#lastKeyBytes);
     let at = 0;
@@ -170,7 +176,10 @@ export class VersionCheck {
     this.#versionCount += 1;
   }
 
-  /** The state hash includes only the newest version of each key. */
+  /**
+   * Adds the last version seen to the state hash, which includes only the newest version of each
+   * key.
+   */
   #endKey(): void {
     if (this.#lastHashInput === null) return;
     this.#keyCount += 1;

@@ -2,23 +2,27 @@ import { getInteger } from "../encoding/integers.ts";
 import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
 import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
 
-/** Above the length of any key. */
+/**
+ * The multiplier for packing a number together with a key's length. It is greater than any key's
+ * length.
+ */
 const KEY_BYTES_SPAN = 2 ** 16;
 
 /**
- * Builds the array of numbers that represents a key's newest version in the state hash, reusing one
- * array for all keys. Each result is valid until the next call.
+ * Builds the array of numbers that represents a key's newest version in the state hash. The array
+ * is reused, so each result is valid only until the next call.
  *
- * The version's stamp (write time and author) is packed into two existing elements: the type tag (0
- * for keys; sessions and leases have other tags) and the key's length. Stamps therefore add no
- * hashing cost to a put, and a version without a stamp hashes as in earlier releases.
+ * The version's stamp (write time and author) has no elements of its own. Its high word goes into
+ * element 0, the type tag, which is otherwise 0 for keys. Its low word shares element 2 with the
+ * key's length. Stamps therefore add no hashing cost to a put, and a version without a stamp hashes
+ * as in earlier releases.
  */
 export class VersionHashInput {
   readonly #withLease = new Float64Array(9);
   readonly #withoutLease: Float64Array = this.#withLease.subarray(0, 7);
 
   of(versions: VersionTable, version: number, keyBytes: number): Float64Array {
-    versions.describe(version, this.#withLease);
+    versions.writeHashInput(version, this.#withLease);
     return this.#complete(keyBytes);
   }
 
@@ -55,7 +59,8 @@ export class VersionHashInput {
   #complete(keyBytes: number): Float64Array {
     const input = this.#withLease;
     input[2] = (input[2] ?? 0) * KEY_BYTES_SPAN + keyBytes;
-    // Without a lease, the hash must equal that of 0.1, which has no leases.
+    // Omit the lease elements if there is no lease, so that the hash equals that of release 0.1,
+    // which had no leases.
     return input[7] === 0 && input[8] === 0 ? this.#withoutLease : input;
   }
 }

@@ -11,14 +11,20 @@ export const VERSION_BYTES = 88;
  * this many bytes since the scan began.
  */
 const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
-/** Dropped versions are charged to readers in steps of this size. */
+/**
+ * Readers are charged for compacted versions that their pins keep in memory. The charges are
+ * updated whenever that memory has changed by this much.
+ */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
-/** A reader of one revision, as the store sees it. */
+/** What the store needs to know about a reader that pins versions. */
 export interface PinHolder {
   /** The oldest revision that it reads. */
   readonly oldestRevision: number;
-  /** Its scan may also delay the sweep while the store, with its history, is within this size. */
+  /**
+   * Even past `SCAN_SUPERSEDED_MAX_BYTES`, this reader may delay the sweep while the store,
+   * including its history, is within this size.
+   */
   readonly storeMaxBytes: number;
   /**
    * Whether the reader is waiting for its client. It may then delay the sweep only within
@@ -83,7 +89,7 @@ export class VersionPins {
 
   noteProgress(holder: PinHolder): void {
     if (this.#holders.delete(holder)) this.#holders.add(holder);
-    this.settle();
+    this.updateCharges();
   }
 
   /** Call once `holder` has no pins left. */
@@ -92,7 +98,10 @@ export class VersionPins {
     if (this.#chargedBytes > 0) this.#chargeHolders();
   }
 
-  /** Call when a snapshot replaces the store, which its readers would otherwise keep in memory. */
+  /**
+   * Invalidates all readers. Call when a snapshot replaces the store, or they would keep the old
+   * store in memory.
+   */
   abandon(): void {
     for (const holder of this.#holders) holder.lose("replaced");
   }
@@ -127,27 +136,31 @@ export class VersionPins {
     this.#droppedBytes += VERSION_BYTES + this.#store.bytesOf(version);
   }
 
-  /** The sweep may free what the revisions below this one have superseded. */
+  /**
+   * Returns the revision up to which the sweep may go: it may free the versions that were
+   * superseded before that revision. Invalidates scans that have delayed the sweep too much.
+   */
   sweepLimit(): number {
     const { compactRevision, supersededBytes } = this.#store;
     let limit = compactRevision;
     if (this.#scans.size === 0) return limit;
     const storeBytes = this.#store.payloadBytes + this.#store.oldVersionBytes;
-    for (const [scan, began] of this.#scans) {
+    for (const [scan, atScanStart] of this.#scans) {
       if (scan.oldestRevision + 1 >= compactRevision) continue;
-      // The quota ignores per-version overhead, but that is most of the memory if keys and values
-      // are small.
-      const overheadBytes = VERSION_BYTES * (this.#store.changes.end - began.changes);
-      const grownBytes = supersededBytes - began.bytes + overheadBytes;
-      const isLong = scan.isWaiting || grownBytes > SCAN_SUPERSEDED_MAX_BYTES;
-      if (isLong && storeBytes + overheadBytes > scan.storeMaxBytes) scan.lose("compacted");
-      else limit = Math.min(limit, scan.oldestRevision + 1);
+      // Add the per-version overhead. The quota ignores it, but it is most of the memory if keys
+      // and values are small.
+      const overheadBytes = VERSION_BYTES * (this.#store.changes.end - atScanStart.changes);
+      const grownBytes = supersededBytes - atScanStart.bytes + overheadBytes;
+      const isPastAllowance = scan.isWaiting || grownBytes > SCAN_SUPERSEDED_MAX_BYTES;
+      if (isPastAllowance && storeBytes + overheadBytes > scan.storeMaxBytes) {
+        scan.lose("compacted");
+      } else limit = Math.min(limit, scan.oldestRevision + 1);
     }
     return limit;
   }
 
   /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
-  settle(): void {
+  updateCharges(): void {
     const changedBytes = Math.abs(this.#droppedBytes - this.#chargedBytes);
     if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeHolders();
   }
@@ -160,8 +173,8 @@ export class VersionPins {
     let leftBytes = this.#droppedBytes;
     this.#chargedBytes = leftBytes;
     for (const holder of this.#holders) {
-      const isOvertaken = holder.oldestRevision < this.#store.compactRevision;
-      const bytes = isOvertaken ? Math.min(leftBytes, holder.pinnedBytes) : 0;
+      const isCompacted = holder.oldestRevision < this.#store.compactRevision;
+      const bytes = isCompacted ? Math.min(leftBytes, holder.pinnedBytes) : 0;
       leftBytes -= bytes;
       holder.charge(bytes);
     }

@@ -24,9 +24,10 @@ export interface VersionStoreTables {
 }
 
 /**
- * Fills an empty store with versions that a `VersionCheck` has accepted. That check relies on hashes
- * in two places, so the methods here still throw a `KvSnapshotError` for a file that was forged to
- * match them. Any other rule belongs in the check, which also runs without this class.
+ * Fills an empty store with a snapshot's versions, after `VersionCheck` has validated them.
+ * `VersionCheck` detects duplicate keys and missing changes only through hashes, which a forged
+ * file could match, so this class checks those two again and throws a `KvSnapshotError`. Add any
+ * other validation to `VersionCheck`, which also runs without this class.
  */
 export class VersionRestorer {
   readonly #tables: VersionStoreTables;
@@ -34,16 +35,16 @@ export class VersionRestorer {
   /** Where the current run's pairs were stored. */
   #locations = new Float64Array(0);
   #versionCount = 0;
-  #last = NONE;
+  #lastVersion = NONE;
   /** The versions that belong in the change log. */
-  #changed: Uint32Array;
-  #changedCount = 0;
+  #changeLogVersions: Uint32Array;
+  #changeLogCount = 0;
 
   /** `keys` is the approximate number of keys to expect. */
   constructor(tables: VersionStoreTables, span: RevisionSpan, keys: number) {
     this.#tables = tables;
     this.#span = span;
-    this.#changed = new Uint32Array(keys);
+    this.#changeLogVersions = new Uint32Array(keys);
     tables.index.reserve(keys);
   }
 
@@ -59,19 +60,19 @@ export class VersionRestorer {
       const rowAt = rowsAt + at * rowBytes;
       const keyBytes = view.getUint32(pairAt + 4);
       const isFirst = startsKey[at] === 1;
-      const keySlot = isFirst ? keys.take() : versions.keySlotOf(this.#last);
-      const version = versions.addRow(run, rowAt, keySlot, isFirst ? NONE : this.#last);
+      const keySlot = isFirst ? keys.take() : versions.keySlotOf(this.#lastVersion);
+      const version = versions.addRow(run, rowAt, keySlot, isFirst ? NONE : this.#lastVersion);
       this.#register(version, keySlot, locations[at] ?? 0);
       if (isFirst) {
         order.append(keySlot);
-        index.addSoon(keySlot, keyHash(seed, bytes, pairAt + PAIR_HEADER_BYTES, keyBytes));
+        index.addBatched(keySlot, keyHash(seed, bytes, pairAt + PAIR_HEADER_BYTES, keyBytes));
       }
       pairAt += sizeOf(keyBytes + view.getUint32(pairAt + 8));
     }
   }
 
   /** Adds a key's only version. Keys may come in any order. */
-  addOnly({ key, value, ...fields }: SingleVersion): void {
+  addSingle({ key, value, ...fields }: SingleVersion): void {
     const { index, values, order, keys, seed, versions } = this.#tables;
     const hash = keyHash(seed, key);
     if (index.find(key, hash) !== NONE) throw damaged("a key appears twice");
@@ -87,9 +88,9 @@ export class VersionRestorer {
     const { versions, changes, index } = this.#tables;
     const { firstRevision, revision } = this.#span;
     index.settle();
-    const changed = this.#changed.subarray(0, this.#changedCount);
-    if (hasGapsAtCompaction) this.#closeGaps(changed);
-    if (!pushInOrder(changes, versions, changed, [firstRevision, revision])) {
+    const changeLogVersions = this.#changeLogVersions.subarray(0, this.#changeLogCount);
+    if (hasGapsAtCompaction) this.#closeGaps(changeLogVersions);
+    if (!pushInOrder(changes, versions, changeLogVersions, [firstRevision, revision])) {
       throw damaged("changes are missing");
     }
   }
@@ -98,9 +99,9 @@ export class VersionRestorer {
    * Renumbers the changes of the compacted revision without gaps, so that the next snapshot can be
    * loaded by every release, including those that reject gaps.
    */
-  #closeGaps(changed: Uint32Array): void {
+  #closeGaps(changeLogVersions: Uint32Array): void {
     const { versions } = this.#tables;
-    const inOrder = changed
+    const inOrder = changeLogVersions
       .filter((version) => versions.modRevisionOf(version) === this.#span.compactRevision)
       .sort((a, b) => versions.subOf(a) - versions.subOf(b));
     for (const [sub, version] of inOrder.entries()) versions.setSub(version, sub);
@@ -111,18 +112,18 @@ export class VersionRestorer {
     versions.setLocation(version, location);
     keys.setNewest(keySlot, version);
     if (versions.modRevisionOf(version) >= this.#span.compactRevision) this.#noteChange(version);
-    this.#last = version;
+    this.#lastVersion = version;
     this.#versionCount += 1;
   }
 
   #noteChange(version: number): void {
-    const changed = this.#changed;
-    const count = this.#changedCount;
-    if (count === changed.length) {
-      this.#changed = new Uint32Array(2 * count + 64);
-      this.#changed.set(changed);
+    const changeLogVersions = this.#changeLogVersions;
+    const count = this.#changeLogCount;
+    if (count === changeLogVersions.length) {
+      this.#changeLogVersions = new Uint32Array(2 * count + 64);
+      this.#changeLogVersions.set(changeLogVersions);
     }
-    this.#changed[count] = version;
-    this.#changedCount = count + 1;
+    this.#changeLogVersions[count] = version;
+    this.#changeLogCount = count + 1;
   }
 }

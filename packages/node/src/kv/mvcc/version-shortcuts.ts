@@ -2,7 +2,7 @@ import { countWhile } from "../primitives/binary-search.ts";
 import type { VersionTable } from "./version-table.ts";
 import { NONE } from "./version-table.ts";
 
-/** The distance between two shortcuts, in versions. */
+/** A shortcut (skip pointer) is created after every this many versions of a key. */
 export const SHORTCUT_STEPS = 64;
 
 interface Shortcut {
@@ -20,7 +20,7 @@ export class VersionShortcuts {
   /** Versions that {@link after} has walked past, in total. */
   steps = 0;
   readonly #versions: VersionTable;
-  /** By key slot, oldest first. */
+  /** Each key's shortcuts, oldest first, by the key's slot (id). */
   readonly #byKey = new Map<number, readonly Shortcut[]>();
 
   constructor(versions: VersionTable) {
@@ -33,10 +33,10 @@ export class VersionShortcuts {
    */
   after(slot: number, from: number, revision: number): number {
     const versions = this.#versions;
-    const known = this.#byKey.get(slot) ?? [];
-    const position = countWhile(known, (shortcut) => shortcut.revision <= revision);
+    const shortcuts = this.#byKey.get(slot) ?? [];
+    const position = countWhile(shortcuts, (shortcut) => shortcut.revision <= revision);
     const added: Shortcut[] = [];
-    let at = known[position]?.version ?? from;
+    let at = shortcuts[position]?.version ?? from;
     for (let steps = 1; ; steps++) {
       const previous = versions.previousOf(at);
       if (previous === NONE || versions.modRevisionOf(previous) <= revision) break;
@@ -48,7 +48,7 @@ export class VersionShortcuts {
     if (added.length > 0) {
       this.#byKey.set(
         slot,
-        known.slice(0, position).concat(added.reverse(), known.slice(position)),
+        shortcuts.slice(0, position).concat(added.reverse(), shortcuts.slice(position)),
       );
     }
     return at;

@@ -65,8 +65,8 @@ interface Pair {
 }
 
 /**
- * Only key-value pairs of at least this size count towards `grownBytes`. Smaller pairs cost much
- * more memory and startup time in the log than their size suggests.
+ * Only key-value pairs of at least this size count towards `grownBytes`. Smaller pairs are excluded
+ * because keeping them in the log costs much more memory and startup time than their size suggests.
  */
 const LONG_PAIR_BYTES = 1024;
 /**
@@ -76,10 +76,11 @@ const LONG_PAIR_BYTES = 1024;
 const VERSION_WORK = 40;
 
 /**
- * Every version of every key since the last compaction, plus the newest version before it. The data
- * lives outside the JavaScript heap and grows in chunks, so a million keys are a few thousand
- * objects to the garbage collector. Versions are immutable. A snapshot or a reader of an old
- * revision therefore needs no copy, as long as the versions are not freed meanwhile.
+ * The MVCC storage: every version of every key since the last compaction, plus the newest version
+ * before it. A `version` here is the numeric id of one version, and a `slot` is the id of a key.
+ * The data lives outside the JavaScript heap and grows in chunks, so a million keys are a few
+ * thousand objects to the garbage collector. Versions are immutable. A snapshot or a reader of an
+ * old revision therefore needs no copy, as long as the versions are not freed meanwhile.
  */
 export class VersionStore {
   readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
@@ -149,7 +150,7 @@ export class VersionStore {
     );
   }
 
-  /** The part of {@link oldVersionBytes} that is the keys of deletions. */
+  /** The size of the keys in deletion markers (tombstones). Included in {@link oldVersionBytes}. */
   get deletionBytes(): number {
     return this.#visibleTotals?.deletionBytes ?? this.#deletionBytes;
   }
@@ -199,7 +200,7 @@ export class VersionStore {
 
   /** Call when a snapshot of the whole store is about to replace the log. */
   noteSnapshot(): void {
-    this.#values.forgetLenders();
+    this.#values.resetBorrowedBytes();
     this.#grownBytes = 0;
   }
 
@@ -231,10 +232,14 @@ export class VersionStore {
     const versions = this.#versions;
     let steps = 0;
     for (let at = this.#keys.newestOf(slot); at !== NONE; at = versions.previousOf(at)) {
-      const changed = versions.modRevisionOf(at);
+      const modRevision = versions.modRevisionOf(at);
       this.work += 1;
-      if (++steps === SHORTCUT_STEPS && changed > revision) at = this.#skip(slot, at, revision);
-      if (changed < revision || (changed === revision && versions.subOf(at) < sub)) return at;
+      if (++steps === SHORTCUT_STEPS && modRevision > revision) {
+        at = this.#seekWithShortcuts(slot, at, revision);
+      }
+      if (modRevision < revision || (modRevision === revision && versions.subOf(at) < sub)) {
+        return at;
+      }
     }
     return NONE;
   }
@@ -247,7 +252,9 @@ export class VersionStore {
   /** The key's first change at or after `revision`, which must not be compacted, or {@link NONE}. */
   firstChangeFrom(slot: number, revision: number): number {
     const newest = this.newestOf(slot);
-    return this.modRevisionOf(newest) < revision ? NONE : this.#skip(slot, newest, revision - 1);
+    return this.modRevisionOf(newest) < revision
+      ? NONE
+      : this.#seekWithShortcuts(slot, newest, revision - 1);
   }
 
   /** The newest version of the key in `slot`, which may be a deletion. */
@@ -367,7 +374,7 @@ export class VersionStore {
    * caller must not modify it.
    */
   valueOf(version: number): Uint8Array {
-    return this.#values.lastingAt(this.#versions.locationOf(version));
+    return this.#values.stableValueAt(this.#versions.locationOf(version));
   }
 
   /** The record of `version`, which is safe to retain: see {@link valueOf}. */
@@ -473,7 +480,10 @@ export class VersionStore {
     this.#shortcuts.clear();
   }
 
-  /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
+  /**
+   * Until {@link showWrites}, hides new writes from the size totals and from {@link changes}, and
+   * frees no versions.
+   */
   hideWrites(): void {
     const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount } = this;
     const { deletionBytes, putBytes } = this;
@@ -521,11 +531,14 @@ export class VersionStore {
       this.#freeBefore(version);
       this.#changes.shift();
     }
-    this.pins.settle();
+    this.pins.updateCharges();
     return left === 0;
   }
 
-  /** Adds a compacted version to `summary` if it is a deletion, or else the deletion that it replaced. */
+  /**
+   * Records a compacted deletion in `summary`: `version` itself if it is a deletion, or else the
+   * version before it, if that is one.
+   */
   summarize(version: number, summary: CompactedDeletes): void {
     const deletion = this.isDeletion(version) ? version : this.olderOf(version);
     if (deletion === NONE || !this.isDeletion(deletion)) return;
@@ -534,12 +547,16 @@ export class VersionStore {
     const older = this.olderOf(deletion);
     // If the same revision also put the key, that put is discarded too, so the summary cannot
     // describe the change as exactly one delete.
-    const isAlone = older === NONE || this.modRevisionOf(older) < revision;
-    summary.add(this.keyOf(deletion), revision, isAlone ? this.#versions.subOf(deletion) : null);
+    const isOnlyChangeOfKey = older === NONE || this.modRevisionOf(older) < revision;
+    summary.add(
+      this.keyOf(deletion),
+      revision,
+      isOnlyChangeOfKey ? this.#versions.subOf(deletion) : null,
+    );
     this.work += SPAN_WORK;
   }
 
-  #skip(slot: number, from: number, revision: number): number {
+  #seekWithShortcuts(slot: number, from: number, revision: number): number {
     const before = this.#shortcuts.steps;
     const version = this.#shortcuts.after(slot, from, revision);
     this.work += this.#shortcuts.steps - before;

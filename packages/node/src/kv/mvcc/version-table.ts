@@ -63,7 +63,7 @@ export class VersionTable {
    * set.
    */
   add(fields: VersionFields, previous: number): number {
-    const slot = this.#take();
+    const slot = this.#allocateSlot();
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
     view.setFloat64(at, fields.createRevision);
@@ -83,7 +83,7 @@ export class VersionTable {
 
   /** Like {@link add}, but reads the fields from a snapshot row without allocating an object. */
   addRow({ view: row, rowBytes }: Rows, from: number, keySlot: number, previous: number): number {
-    const slot = this.#take();
+    const slot = this.#allocateSlot();
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
     view.setFloat64(at, getInteger(row, from));
@@ -145,19 +145,19 @@ export class VersionTable {
     return this.#chunk(slot).getUint32(offsetOf(slot) + 36);
   }
 
-  /** Writes the fields that the state hash covers into `member`. */
-  describe(slot: number, member: Float64Array): void {
+  /** Writes the fields that the state hash covers into `hashInput`. */
+  writeHashInput(slot: number, hashInput: Float64Array): void {
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
-    member[0] = view.getUint32(at + 60);
-    member[2] = view.getUint32(at + 64);
-    member[1] = view.getUint32(at + 36);
-    member[3] = view.getUint32(at + 32);
-    member[4] = view.getFloat64(at);
-    member[5] = view.getFloat64(at + 8);
-    member[6] = view.getFloat64(at + 16);
-    member[7] = view.getUint32(at + 48);
-    member[8] = view.getUint32(at + 52);
+    hashInput[0] = view.getUint32(at + 60);
+    hashInput[2] = view.getUint32(at + 64);
+    hashInput[1] = view.getUint32(at + 36);
+    hashInput[3] = view.getUint32(at + 32);
+    hashInput[4] = view.getFloat64(at);
+    hashInput[5] = view.getFloat64(at + 8);
+    hashInput[6] = view.getFloat64(at + 16);
+    hashInput[7] = view.getUint32(at + 48);
+    hashInput[8] = view.getUint32(at + 52);
   }
 
   /** Whether the version is the deletion of its key. */
@@ -201,14 +201,15 @@ export class VersionTable {
     this.#chunk(slot).setFloat64(offsetOf(slot) + 24, location);
   }
 
-  #take(): number {
+  #allocateSlot(): number {
     this.#count += 1;
     let slot = this.#firstFree;
     if (slot === NONE) {
       slot = this.#slotCount;
       this.#slotCount += 1;
       if (slot % CHUNK_SLOTS === 0) {
-        // Shared memory, like the values, so that growing does not trigger garbage collection.
+        // `allocateSlab` uses a SharedArrayBuffer in the daemon. V8 does not count that as heap
+        // growth, so growing the table triggers no garbage collection.
         this.#chunks.push(new DataView(allocateSlab(CHUNK_SLOTS * SLOT_BYTES)));
       }
     } else {

@@ -1,4 +1,7 @@
-/** The number of leading items that pass `test`. None may pass after one has failed. */
+/**
+ * Binary search for the number of leading items that pass `test`. All items that pass must come
+ * before all that fail.
+ */
 export function countWhile<Item>(sorted: ArrayLike<Item>, test: (item: Item) => boolean): number {
   let low = 0;
   for (let high = sorted.length; low < high;) {

@@ -3,9 +3,9 @@ export const LOOP_MAX_BYTES = 48;
 
 /** Same order as `Buffer.compare`, and faster for a typical key. */
 export function compareBytes(one: Uint8Array, other: Uint8Array): number {
-  const shared = Math.min(one.length, other.length);
-  if (shared > LOOP_MAX_BYTES) return Buffer.compare(one, other);
-  for (let at = 0; at < shared; at++) {
+  const commonLength = Math.min(one.length, other.length);
+  if (commonLength > LOOP_MAX_BYTES) return Buffer.compare(one, other);
+  for (let at = 0; at < commonLength; at++) {
     const difference = (one[at] ?? 0) - (other[at] ?? 0);
     if (difference !== 0) return difference;
   }

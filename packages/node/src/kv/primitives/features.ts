@@ -51,7 +51,10 @@ export function formatOf(level: number): number {
   return level + 1;
 }
 
-/** The level after an upgrade command. A level from a later release counts as the newest. */
+/**
+ * The level after an upgrade command. It never decreases, and is capped at the newest level that
+ * this release knows.
+ */
 export function upgradedLevel(current: StoreLevel, wanted: number): StoreLevel {
   return Math.max(current, Math.min(wanted, NEWEST_LEVEL)) as StoreLevel;
 }

@@ -1,10 +1,11 @@
 import type { Random } from "../../ports/random.ts";
 
 /**
- * Higher than any log index, to avoid collisions: below store level (data format version) 3, a
- * session's id is a log index.
+ * Random ids start above any possible log index. This avoids collisions with sessions opened below
+ * store level (data format version) 3, whose ids are log indexes.
  */
 const RANDOM_ID_MIN = 2 ** 52;
+/** The range of one random draw. An id's 52 random bits are drawn as two halves of 26. */
 const HALF_RANGE = 2 ** 26;
 
 /** An id for a session or an epoch (one leader's tenure): a safe integer with 52 random bits. */

@@ -1,11 +1,14 @@
-/** When and by whom a version was written: 42 bits of ms since 1970, then 22 bits of its author. */
+/**
+ * When and by whom a version of a key was written, packed into two 32-bit words: 42 bits of ms
+ * since 1970, then 22 bits for the author's number.
+ */
 export interface Stamp {
   readonly stampHigh: number;
   readonly stampLow: number;
 }
 
 const AUTHOR_BITS = 22;
-const LOW_TIME_MS = 2 ** (32 - AUTHOR_BITS);
+const LOW_WORD_TIME_RANGE_MS = 2 ** (32 - AUTHOR_BITS);
 
 /** The latest time that fits in a stamp, which is in the year 2109. */
 export const STAMP_TIME_MAX_MS: number = 2 ** 42 - 1;
@@ -16,13 +19,13 @@ export const NO_STAMP: Stamp = { stampHigh: 0, stampLow: 0 };
 /** For both arguments, 0 means unknown. */
 export function packStamp(timeMs: number, author: number): Stamp {
   return {
-    stampHigh: Math.floor(timeMs / LOW_TIME_MS),
-    stampLow: (timeMs % LOW_TIME_MS) * 2 ** AUTHOR_BITS + author,
+    stampHigh: Math.floor(timeMs / LOW_WORD_TIME_RANGE_MS),
+    stampLow: (timeMs % LOW_WORD_TIME_RANGE_MS) * 2 ** AUTHOR_BITS + author,
   };
 }
 
 export function timeOf({ stampHigh, stampLow }: Stamp): number | null {
-  const timeMs = stampHigh * LOW_TIME_MS + (stampLow >>> AUTHOR_BITS);
+  const timeMs = stampHigh * LOW_WORD_TIME_RANGE_MS + (stampLow >>> AUTHOR_BITS);
   return timeMs === 0 ? null : timeMs;
 }
 

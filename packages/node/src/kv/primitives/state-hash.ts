@@ -2,51 +2,51 @@ const LOW_SEED = 0x9e3779b9;
 const HIGH_SEED = 0x85ebca6b;
 const TWO_32: number = 2 ** 32;
 
-/** The contribution of some members (elements of the hashed set) to a {@link StateHash}. */
+/** The contribution of some elements to a {@link StateHash}. */
 export interface HashSums {
   readonly low: number;
   readonly high: number;
 }
 
 /**
- * An incremental hash of a set: two sums, modulo 2^32, of a hash of each member. An update takes
- * constant time, and the order of updates does not matter. It detects corruption and divergence,
- * but not deliberate forgery.
+ * An incremental hash of a set. Each element is hashed to two 32-bit words, and these are summed
+ * modulo 2^32. An update takes constant time, and the order of updates does not matter. It detects
+ * corruption and divergence, but not deliberate forgery.
  */
 export class StateHash {
   #low = 0;
   #high = 0;
   /** The result of the last {@link StateHash.#fold}. */
-  #lowOfMember = 0;
-  #highOfMember = 0;
+  #elementLow = 0;
+  #elementHigh = 0;
 
-  /** Whether every member that was added has been removed again. */
+  /** Whether every element that was added has been removed again. */
   get isEmpty(): boolean {
     return this.#low === 0 && this.#high === 0;
   }
 
-  /** Adds a member, which is an array of non-negative safe integers. */
-  add(member: Float64Array): void {
-    this.#fold(LOW_SEED, HIGH_SEED, member);
-    this.#low = (this.#low + this.#lowOfMember) >>> 0;
-    this.#high = (this.#high + this.#highOfMember) >>> 0;
+  /** Adds an element, which is an array of non-negative safe integers. */
+  add(element: Float64Array): void {
+    this.#fold(LOW_SEED, HIGH_SEED, element);
+    this.#low = (this.#low + this.#elementLow) >>> 0;
+    this.#high = (this.#high + this.#elementHigh) >>> 0;
   }
 
-  /** Removes a member that was added earlier. */
-  remove(member: Float64Array): void {
-    this.#fold(LOW_SEED, HIGH_SEED, member);
-    this.#low = (this.#low - this.#lowOfMember) >>> 0;
-    this.#high = (this.#high - this.#highOfMember) >>> 0;
+  /** Removes an element that was added earlier. */
+  remove(element: Float64Array): void {
+    this.#fold(LOW_SEED, HIGH_SEED, element);
+    this.#low = (this.#low - this.#elementLow) >>> 0;
+    this.#high = (this.#high - this.#elementHigh) >>> 0;
   }
 
-  /** Computes the contribution of `members`, to be added with {@link include}. */
-  sumsOf(members: Iterable<Float64Array>): HashSums {
+  /** Computes the contribution of `elements`, to be added with {@link include}. */
+  sumsOf(elements: Iterable<Float64Array>): HashSums {
     let low = 0;
     let high = 0;
-    for (const member of members) {
-      this.#fold(LOW_SEED, HIGH_SEED, member);
-      low = (low + this.#lowOfMember) >>> 0;
-      high = (high + this.#highOfMember) >>> 0;
+    for (const element of elements) {
+      this.#fold(LOW_SEED, HIGH_SEED, element);
+      low = (low + this.#elementLow) >>> 0;
+      high = (high + this.#elementHigh) >>> 0;
     }
     return { low, high };
   }
@@ -61,18 +61,18 @@ export class StateHash {
     this.#high = (this.#high - high) >>> 0;
   }
 
-  /** Hashes the members and the `rest` of the state to 16 hexadecimal digits. */
+  /** Hashes the set, together with the state's other fields in `rest`, to 16 hexadecimal digits. */
   digest(rest: readonly number[]): string {
     this.#fold(this.#low, this.#high, Float64Array.from(rest));
-    return hex(this.#highOfMember) + hex(this.#lowOfMember);
+    return hex(this.#elementHigh) + hex(this.#elementLow);
   }
 
   /** On the hot path of every put, so it computes both hashes in one pass and allocates nothing. */
-  #fold(lowSeed: number, highSeed: number, member: Float64Array): void {
+  #fold(lowSeed: number, highSeed: number, element: Float64Array): void {
     let low = lowSeed;
     let high = highSeed;
-    for (let at = 0; at < member.length; at++) {
-      const value = member[at] ?? 0;
+    for (let at = 0; at < element.length; at++) {
+      const value = element[at] ?? 0;
       const lower = scramble(value | 0);
       low = mix(low, lower);
       high = mix(high, lower);
@@ -80,8 +80,8 @@ export class StateHash {
       low = mix(low, upper);
       high = mix(high, upper);
     }
-    this.#lowOfMember = low >>> 0;
-    this.#highOfMember = high >>> 0;
+    this.#elementLow = low >>> 0;
+    this.#elementHigh = high >>> 0;
   }
 }
 

@@ -6,7 +6,10 @@ import type { SavedChunks } from "./saved-chunks.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 
-/** Cuts an application's chunks into records: see {@link TAG_APPLICATION}. */
+/**
+ * Splits the chunks of an application's saved state into snapshot records: see
+ * {@link TAG_APPLICATION}.
+ */
 export class ApplicationWriter {
   readonly #chunks: SavedChunks;
   /** The unwritten part of the current chunk. */
@@ -39,7 +42,8 @@ export class ApplicationWriter {
       this.#rest = this.#rest.subarray(spaceBytes);
     }
     if (this.#rest.length > 0 || !this.#chunks.isEnded) return false;
-    // An empty state is written too, because it must replace the receiver's.
+    // Write a record even if the state is empty, so that loading the snapshot still replaces the
+    // application's old state.
     if (!this.#hasBegun) writeRecord(block, EMPTY);
     return true;
   }

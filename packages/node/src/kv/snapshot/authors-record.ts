@@ -41,8 +41,8 @@ export function readAuthors(reader: RecordReader, state: KvState): void {
   state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
-    const isNext = author > state.authors.last && author <= AUTHOR_MAX;
-    if (!isNext || !isAccessName(name)) throw damaged(malformed);
+    const isAscending = author > state.authors.last && author <= AUTHOR_MAX;
+    if (!isAscending || !isAccessName(name)) throw damaged(malformed);
     state.authors.add(author, name);
   }
 }

@@ -4,8 +4,8 @@ import type { KvRestorer } from "./kv-restorer.ts";
 import { KvSnapshotError } from "../encoding/snapshot-error.ts";
 
 /**
- * Finishes loading or checking the content of a backup. Saving, checking and restoring a backup all
- * end here, so they accept the same files.
+ * Finishes loading or checking the content of a backup. The commands that save, check and restore a
+ * backup all call this, so they agree on which files are valid.
  *
  * @throws BackupError if no node could restore it.
  */

@@ -26,7 +26,7 @@ export class BlockReader {
   #view = new DataView(this.#buffer.buffer);
   /** The part of the buffer that is being filled with the preamble, a block header or a body. */
   #part: Uint8Array<ArrayBuffer> = this.#buffer.subarray(0, PREAMBLE_BYTES);
-  #partBytes = 0;
+  #filledBytes = 0;
   #bodyCrc = 0;
 
   constructor(handlers: BlockHandlers) {
@@ -34,17 +34,17 @@ export class BlockReader {
   }
 
   get isBetweenBlocks(): boolean {
-    return this.#state === "blockHead" && this.#partBytes === 0;
+    return this.#state === "blockHead" && this.#filledBytes === 0;
   }
 
   /** @throws {KvSnapshotError} */
   write(chunk: Uint8Array): void {
     for (let at = 0; at < chunk.length;) {
-      const taken = Math.min(chunk.length - at, this.#part.length - this.#partBytes);
-      this.#part.set(chunk.subarray(at, at + taken), this.#partBytes);
-      this.#partBytes += taken;
+      const taken = Math.min(chunk.length - at, this.#part.length - this.#filledBytes);
+      this.#part.set(chunk.subarray(at, at + taken), this.#filledBytes);
+      this.#filledBytes += taken;
       at += taken;
-      if (this.#partBytes === this.#part.length) this.#readPart();
+      if (this.#filledBytes === this.#part.length) this.#readPart();
     }
   }
 
@@ -75,7 +75,7 @@ export class BlockReader {
 
   #expect(state: ReadState, sizeBytes: number): void {
     this.#state = state;
-    this.#partBytes = 0;
+    this.#filledBytes = 0;
     if (sizeBytes > this.#buffer.length) {
       this.#buffer = new Uint8Array(Math.max(sizeBytes, this.#buffer.length * 2));
       this.#view = new DataView(this.#buffer.buffer);

@@ -1,4 +1,7 @@
-/** Up to this size, a second copy costs less than mapping memory. */
+/**
+ * Up to this total size, parts are kept in ordinary arrays. Holding so little data twice is cheaper
+ * than mapping memory for a resizable buffer.
+ */
 const SMALL_BYTES = 2 * 1024 * 1024;
 const SEGMENT_BYTES = 4 * 1024 * 1024;
 
@@ -9,7 +12,7 @@ const SEGMENT_BYTES = 4 * 1024 * 1024;
  */
 export class ChunkJoiner {
   sizeBytes = 0;
-  /** The first parts, as they were given. */
+  /** The parts that were added before the total reached `SMALL_BYTES`. */
   readonly #head: Uint8Array[] = [];
   readonly #segments: ArrayBuffer[] = [];
 
@@ -25,7 +28,10 @@ export class ChunkJoiner {
     this.add(this.sizeBytes < SMALL_BYTES ? new Uint8Array(part) : part);
   }
 
-  /** Empties the joiner. Unlike `Buffer.concat`, it never returns a slice of Node's pool. */
+  /**
+   * Returns the concatenated parts, and empties the joiner. Unlike `Buffer.concat`, it never
+   * returns a slice of Node's shared buffer pool.
+   */
   take(): Buffer {
     const { sizeBytes } = this;
     const head = this.#head.splice(0);
@@ -35,18 +41,18 @@ export class ChunkJoiner {
       return Buffer.from(first.buffer);
     }
     // The new buffer's pages take physical memory only once they are written.
-    const whole = Buffer.alloc(sizeBytes);
+    const result = Buffer.alloc(sizeBytes);
     let at = 0;
     for (const part of head) {
-      whole.set(part, at);
+      result.set(part, at);
       at += part.length;
     }
     for (const segment of this.#segments.splice(0)) {
-      whole.set(new Uint8Array(segment), at);
+      result.set(new Uint8Array(segment), at);
       at += segment.byteLength;
       segment.resize(0);
     }
-    return whole;
+    return result;
   }
 
   #append(part: Uint8Array): void {

@@ -88,7 +88,7 @@ export class KvRestorer implements StateRestorer {
   #versions: VersionRestorer | null = null;
   /** Null before the trailer. */
   #summary: SnapshotSummary | null = null;
-  #fault: KvSnapshotError | null = null;
+  #error: KvSnapshotError | null = null;
 
   /**
    * @param onLoaded With null, the snapshot is only checked. The rules are the same, but no keys
@@ -106,10 +106,10 @@ export class KvRestorer implements StateRestorer {
   /** After an error, further chunks are ignored, and {@link finish} throws it. */
   write(chunk: Uint8Array): void {
     try {
-      if (this.#fault === null) this.#blocks.write(chunk);
+      if (this.#error === null) this.#blocks.write(chunk);
     } catch (error) {
       if (!(error instanceof KvSnapshotError)) throw error;
-      this.#fault = error;
+      this.#error = error;
     }
   }
 
@@ -140,7 +140,7 @@ export class KvRestorer implements StateRestorer {
   }
 
   #verify(): SnapshotSummary {
-    if (this.#fault !== null) throw this.#fault;
+    if (this.#error !== null) throw this.#error;
     if (this.#summary === null || !this.#blocks.isBetweenBlocks) {
       throw new KvSnapshotError("truncated", "the snapshot ends before its trailer");
     }
@@ -214,9 +214,9 @@ export class KvRestorer implements StateRestorer {
       throw damaged("it was compacted at a later revision than its own");
     }
     const keys = hasMvcc ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
-    // With etcd's API, revision 1 need not have changed a key.
-    const lastEmpty = hasFeature(this.#state, "etcdApi") ? 1 : 0;
-    const firstRevision = Math.max(compactRevision, Math.min(lastEmpty, revision));
+    // A store that serves etcd's API starts at revision 1, so that revision may have no change.
+    const initialRevision = hasFeature(this.#state, "etcdApi") ? 1 : 0;
+    const firstRevision = Math.max(compactRevision, Math.min(initialRevision, revision));
     const span = { compactRevision, firstRevision, revision };
     const { versions, hash } = this.#state;
     versions.compact(compactRevision);
@@ -228,7 +228,7 @@ export class KvRestorer implements StateRestorer {
     if (hasFeature(this.#state, "mvcc")) throw damaged("a key has the layout of an older format");
     const version = readSingleVersion(reader);
     check.addSingle(version);
-    this.#versions?.addOnly(version);
+    this.#versions?.addSingle(version);
   }
 
   #readVersions(reader: RecordReader, check: VersionCheck): void {
@@ -312,8 +312,8 @@ export class KvRestorer implements StateRestorer {
       if (response === null) throw damaged("a session has an invalid response");
       session.responses.set(serial, response);
     }
-    // Reject such a session: the next snapshot would assume that it became active after that
-    // snapshot began, and omit it.
+    // Reject a session whose last activity is after the applied index. The next snapshot would
+    // mistake it for one that changed while that snapshot was being written, and would omit it.
     if (session.lastActiveIndex > this.#state.appliedIndex) {
       throw damaged("a session was active after the last applied command");
     }

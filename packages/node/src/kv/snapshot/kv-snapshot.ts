@@ -85,18 +85,18 @@ export class KvSnapshot implements StateSnapshot {
   readonly #digest: string;
   readonly #sessionCount: number;
   readonly #sessions: Iterator<Session>;
-  /** The unwritten replies, newest first. */
+  /** The application's cached replies that are still to be written, newest first. */
   readonly #replies: (readonly [LogIndex, Uint8Array])[];
   readonly #leases: readonly OwnedLease[];
   #nextLease = 0;
   /** Sessions that were last active before this index are already written. */
   #sessionsDoneBelow = 0;
-  /** The sessions already written among those last active at exactly that index. */
-  readonly #written = new Set<number>();
+  /** The ids of the written sessions whose `lastActiveIndex` equals `#sessionsDoneBelow`. */
+  readonly #writtenSessionIds = new Set<number>();
   /** The unwritten versions of the current key, newest first. */
   readonly #keyVersions: number[] = [];
   /** The versions for the current block. */
-  readonly #run: number[] = [];
+  readonly #blockVersions: number[] = [];
   #versionsWritten = 0;
   /** The first unwritten key; null once all are written. */
   #nextKey: Uint8Array | null = FIRST_KEY;
@@ -157,17 +157,17 @@ export class KvSnapshot implements StateSnapshot {
 
   read(maxBytes: number): Uint8Array | null {
     if (this.#stage === "ended") return null;
-    const target = Math.max(1, Math.min(maxBytes, BLOCK_TARGET_MAX_BYTES));
+    const targetBytes = Math.max(1, Math.min(maxBytes, BLOCK_TARGET_MAX_BYTES));
     if (this.#stage === "preamble") return this.#begin();
-    this.#block ??= new BlockBuilder(Math.min(target, FIRST_BLOCK_BYTES));
+    this.#block ??= new BlockBuilder(Math.min(targetBytes, FIRST_BLOCK_BYTES));
     const block = this.#block;
     block.begin(0);
-    this.#writePreimages(block, target);
-    if (this.#stage === "leases") this.#writeLeases(block, target);
-    if (this.#stage === "sessions") this.#writeSessions(block, target);
-    if (this.#stage === "keys") this.#writeKeys(block, target);
-    if (this.#stage === "application") this.#writeApplication(block, target);
-    if (this.#stage === "trailer" && block.bodyBytes < target) {
+    this.#writePreimages(block, targetBytes);
+    if (this.#stage === "leases") this.#writeLeases(block, targetBytes);
+    if (this.#stage === "sessions") this.#writeSessions(block, targetBytes);
+    if (this.#stage === "keys") this.#writeKeys(block, targetBytes);
+    if (this.#stage === "application") this.#writeApplication(block, targetBytes);
+    if (this.#stage === "trailer" && block.bodyBytes < targetBytes) {
       if (this.#deletes !== null) writeDeletes(block, this.#deletes);
       this.#writeTrailer(block);
       this.release();
@@ -184,7 +184,9 @@ export class KvSnapshot implements StateSnapshot {
     this.#stage = "ended";
     const { versions, sessions } = this.#state;
     versions.endReading();
-    sessions.beforeChange = sessions.beforeChange.filter((keep) => keep !== this.#beforeChange);
+    sessions.beforeChange = sessions.beforeChange.filter(
+      (listener) => listener !== this.#beforeChange,
+    );
     this.#replies.length = 0;
     this.#preimages.length = 0;
     this.#application?.release();
@@ -213,8 +215,8 @@ export class KvSnapshot implements StateSnapshot {
     return block.takeBlock();
   }
 
-  #writePreimages(block: BlockBuilder, target: number): void {
-    while (block.bodyBytes < target && this.#nextPreimage < this.#preimages.length) {
+  #writePreimages(block: BlockBuilder, targetBytes: number): void {
+    while (block.bodyBytes < targetBytes && this.#nextPreimage < this.#preimages.length) {
       const record = this.#preimages[this.#nextPreimage];
       if (record !== undefined) block.append(record);
       this.#nextPreimage += 1;
@@ -224,17 +226,17 @@ export class KvSnapshot implements StateSnapshot {
     this.#nextPreimage = 0;
   }
 
-  #writeLeases(block: BlockBuilder, target: number): void {
+  #writeLeases(block: BlockBuilder, targetBytes: number): void {
     for (let lease; (lease = this.#leases[this.#nextLease]) !== undefined; this.#nextLease++) {
-      if (block.bodyBytes >= target) return;
+      if (block.bodyBytes >= targetBytes) return;
       writeLease(block, lease);
       this.#writeOwner(block, lease.owner);
     }
     this.#stage = "sessions";
   }
 
-  #writeSessions(block: BlockBuilder, target: number): void {
-    while (block.bodyBytes < target) {
+  #writeSessions(block: BlockBuilder, targetBytes: number): void {
+    while (block.bodyBytes < targetBytes) {
       const reply = this.#replies.pop();
       if (reply !== undefined) {
         writeReply(block, ...reply);
@@ -245,14 +247,14 @@ export class KvSnapshot implements StateSnapshot {
       // rest.
       if (next.done === true || next.value.lastActiveIndex > this.#appliedIndex) {
         this.#sessionsDoneBelow = this.#appliedIndex + 1;
-        this.#written.clear();
+        this.#writtenSessionIds.clear();
         this.#stage = "keys";
         return;
       }
       const { id, lastActiveIndex } = next.value;
-      if (lastActiveIndex > this.#sessionsDoneBelow) this.#written.clear();
+      if (lastActiveIndex > this.#sessionsDoneBelow) this.#writtenSessionIds.clear();
       this.#sessionsDoneBelow = lastActiveIndex;
-      this.#written.add(id);
+      this.#writtenSessionIds.add(id);
       writeSession(block, next.value);
       this.#writeOwner(block, next.value.owner);
     }
@@ -264,12 +266,12 @@ export class KvSnapshot implements StateSnapshot {
     setSafeInteger(block.view, at, owner);
   }
 
-  #writeKeys(block: BlockBuilder, target: number): void {
-    const run = this.#run;
-    run.length = 0;
-    this.#collectVersions(target - block.bodyBytes);
-    if (this.#isLevel1) for (const version of run) this.#writeKey(block, version);
-    else if (run.length > 0) this.#writeVersions(block, run);
+  #writeKeys(block: BlockBuilder, targetBytes: number): void {
+    const blockVersions = this.#blockVersions;
+    blockVersions.length = 0;
+    this.#collectVersions(targetBytes - block.bodyBytes);
+    if (this.#isLevel1) for (const version of blockVersions) this.#writeKey(block, version);
+    else if (blockVersions.length > 0) this.#writeVersions(block, blockVersions);
     const isEnd = this.#nextKey === null && this.#keyVersions.length === 0;
     if (isEnd && this.#preimages.length === 0) this.#stage = "application";
   }
@@ -277,21 +279,21 @@ export class KvSnapshot implements StateSnapshot {
   /** Collects about `bytes` of the next versions. */
   #collectVersions(bytes: number): void {
     const { versions } = this.#state;
-    let left = this.#takeKeyVersions(bytes);
+    let bytesLeft = this.#takeKeyVersions(bytes);
     const from = this.#nextKey;
     if (from === null) return;
     this.#nextKey = null;
     let scanned = 0;
     let last = NONE;
     versions.visitFrom(from, (slot) => {
-      if (left <= 0 || scanned >= KEYS_PER_READ_MAX) {
+      if (bytesLeft <= 0 || scanned >= KEYS_PER_READ_MAX) {
         this.#nextKey = last === NONE ? from : keyAfter(versions.keyOf(last));
         return false;
       }
       scanned += 1;
       last = versions.newestOf(slot);
       this.#findVersions(slot);
-      left = this.#takeKeyVersions(left);
+      bytesLeft = this.#takeKeyVersions(bytesLeft);
       return true;
     });
   }
@@ -301,18 +303,18 @@ export class KvSnapshot implements StateSnapshot {
    * remaining budget.
    */
   #takeKeyVersions(bytes: number): number {
-    let left = bytes;
-    while (left > 0) {
+    let bytesLeft = bytes;
+    while (bytesLeft > 0) {
       const version = this.#keyVersions.pop();
       if (version === undefined) break;
-      this.#run.push(version);
-      left -= this.#rowBytes + sizeOf(this.#state.versions.bytesOf(version));
+      this.#blockVersions.push(version);
+      bytesLeft -= this.#rowBytes + sizeOf(this.#state.versions.bytesOf(version));
     }
-    return left;
+    return bytesLeft;
   }
 
-  #writeApplication(block: BlockBuilder, target: number): void {
-    if (this.#isLevel1 || (this.#application?.write(block, target) ?? true)) {
+  #writeApplication(block: BlockBuilder, targetBytes: number): void {
+    if (this.#isLevel1 || (this.#application?.write(block, targetBytes) ?? true)) {
       this.#stage = "trailer";
     }
   }
@@ -333,7 +335,8 @@ export class KvSnapshot implements StateSnapshot {
       const modRevision = versions.modRevisionOf(at);
       if (modRevision > revision) continue;
       if (modRevision >= this.#compactRevision) {
-        // A watch may start at the compaction point, and one revision can change a key repeatedly.
+        // Keep every version from the compaction point on, because a watch may start there, and one
+        // revision can change a key repeatedly.
         found.push(at);
         oldestRevision = modRevision;
         continue;
@@ -359,19 +362,19 @@ export class KvSnapshot implements StateSnapshot {
     block.setBytes(at + KEY_RECORD_BYTES, pair);
   }
 
-  #writeVersions(block: BlockBuilder, run: readonly number[]): void {
+  #writeVersions(block: BlockBuilder, blockVersions: readonly number[]): void {
     const { versions } = this.#state;
     let pairsBytes = 0;
-    for (const version of run) pairsBytes += sizeOf(versions.bytesOf(version));
-    const rowsBytes = run.length * this.#rowBytes;
+    for (const version of blockVersions) pairsBytes += sizeOf(versions.bytesOf(version));
+    const rowsBytes = blockVersions.length * this.#rowBytes;
     const at = block.reserve(VERSIONS_RECORD_BYTES + rowsBytes + pairsBytes);
     const { view } = block;
     view.setUint8(at, TAG_VERSIONS);
-    view.setUint32(at + 1, run.length);
+    view.setUint32(at + 1, blockVersions.length);
     view.setUint32(at + 5, pairsBytes);
     let rowAt = at + VERSIONS_RECORD_BYTES;
     let pairAt = rowAt + rowsBytes;
-    for (const version of run) {
+    for (const version of blockVersions) {
       writeRow(view, rowAt, versions.fieldsOf(version), this.#rowBytes);
       rowAt += this.#rowBytes;
       const pair = versions.pairOf(version);
@@ -390,7 +393,7 @@ export class KvSnapshot implements StateSnapshot {
 
   #savePreimage(session: Session): void {
     const { id, lastActiveIndex, responses } = session;
-    const isWritten = lastActiveIndex < this.#sessionsDoneBelow || this.#written.has(id);
+    const isWritten = lastActiveIndex < this.#sessionsDoneBelow || this.#writtenSessionIds.has(id);
     if (isWritten || lastActiveIndex > this.#appliedIndex) return;
     const body = new BlockBuilder(
       SESSION_RECORD_BYTES + responses.size * RESPONSE_BYTES + OWNER_BYTES,

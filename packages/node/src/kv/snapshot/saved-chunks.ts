@@ -2,7 +2,10 @@ import type { Clock } from "../../ports/clock.ts";
 
 /** An application's state at one log index, as a queue of non-empty chunks. */
 export interface SavedChunks {
-  /** Removes the next chunk, which is valid until `fill`. Null if it is not ready, or at the end. */
+  /**
+   * Removes and returns the next chunk, which stays valid until the next call of `fill`. Null if it
+   * is not ready yet, or at the end.
+   */
   take(): Uint8Array | null;
   /** Whether all chunks have been taken. */
   readonly isEnded: boolean;
@@ -11,7 +14,10 @@ export interface SavedChunks {
   release?(): void;
 }
 
-/** Empties `chunks` as they are taken, so that each can be freed. */
+/**
+ * Wraps an array as a queue. Each chunk is removed from the array when it is taken, so that it can
+ * be freed.
+ */
 export function queueOf(chunks: Uint8Array[]): SavedChunks {
   chunks.reverse();
   return {

@@ -10,13 +10,13 @@ import type { RangeSet } from "../access/range-set.ts";
 import type { Rights } from "../access/rights.ts";
 import { NO_OWNER } from "../access/rights.ts";
 
-type Leases = Pick<KvState, "leases" | "versions">;
+type LeaseState = Pick<KvState, "leases" | "versions">;
 
 const SHOWN_MAX_BYTES = 80;
 const KEY_CHECK_WORK = 8;
 
 /** Refused because checking permissions on so many keys would block the event loop. */
-const TOO_MANY_LEASED: StoreRefusal = {
+const TOO_MANY_LEASED_KEYS: StoreRefusal = {
   code: "permissionDenied",
   message: `over ${LIMITS.listedLeaseKeys.value} keys have leases, so listing the leases needs permission to read every key`,
 };
@@ -26,7 +26,7 @@ const TOO_MANY_LEASED: StoreRefusal = {
  * position `end`.
  */
 const ALL_LEASES_CACHE = new WeakMap<
-  Leases["leases"],
+  LeaseState["leases"],
   { readonly end: number; readonly byKeys: WeakMap<RangeSet, boolean> }
 >();
 
@@ -34,7 +34,11 @@ const ALL_LEASES_CACHE = new WeakMap<
  * Returns null if `rights` allow `action`. A refusal's message reveals only keys that appear in the
  * action itself.
  */
-export function checkAction(state: Leases, rights: Rights, action: Action): StoreRefusal | null {
+export function checkAction(
+  state: LeaseState,
+  rights: Rights,
+  action: Action,
+): StoreRefusal | null {
   if (rights.isRoot) return null;
   const permissions = requiredPermissions(action);
   if (action.kind === "txn" && !rights.writable.coversAll) {
@@ -48,7 +52,7 @@ export function checkAction(state: Leases, rights: Rights, action: Action): Stor
       (checkedLeases ??= new Set()).add(permission.leaseId);
     }
     if (permission.kind === "readAllLeases" && hasTooManyLeasedKeys(state, rights)) {
-      return TOO_MANY_LEASED;
+      return TOO_MANY_LEASED_KEYS;
     }
     if (isGranted(state, rights, permission)) continue;
     const isLeaseDenied = permission.kind === "writeLease" || permission.kind === "renewLease";
@@ -67,7 +71,7 @@ export function checkAction(state: Leases, rights: Rights, action: Action): Stor
  * those keys without yielding to the event loop.
  */
 function checkLeaseScan(
-  { leases }: Leases,
+  { leases }: LeaseState,
   permissions: readonly RequiredPermission[],
 ): StoreRefusal | null {
   const leaseIds = new Set<LeaseId>();
@@ -82,11 +86,11 @@ function checkLeaseScan(
   return { code: "tooLarge", reason: "leaseFull", message };
 }
 
-function hasTooManyLeasedKeys({ leases }: Leases, { readable }: Rights): boolean {
+function hasTooManyLeasedKeys({ leases }: LeaseState, { readable }: Rights): boolean {
   return !readable.coversAll && leases.hasMoreKeysThan(LIMITS.listedLeaseKeys.value);
 }
 
-function isGranted(state: Leases, rights: Rights, permission: RequiredPermission): boolean {
+function isGranted(state: LeaseState, rights: Rights, permission: RequiredPermission): boolean {
   const { readable, writable } = rights;
   switch (permission.kind) {
     case "read":
@@ -109,15 +113,19 @@ function isGranted(state: Leases, rights: Rights, permission: RequiredPermission
   }
 }
 
-/** A lease that does not exist needs no right: the action then fails with `leaseNotFound`. */
-function mayWriteLease(state: Leases, rights: Rights, id: LeaseId): boolean {
+/**
+ * A lease with keys requires write permission on all of them. A lease without keys must be the
+ * user's own, or have no owner. A nonexistent lease is allowed here, and the action then fails with
+ * `leaseNotFound`.
+ */
+function mayWriteLease(state: LeaseState, rights: Rights, id: LeaseId): boolean {
   const { leases } = state;
   if (leases.keysOf(id).size > 0) return coversLease(state, rights.writable, id);
   const owner = leases.find(id)?.owner ?? NO_OWNER;
   return owner === NO_OWNER || owner === rights.owner;
 }
 
-function coversLease({ leases, versions }: Leases, keys: RangeSet, id: LeaseId): boolean {
+function coversLease({ leases, versions }: LeaseState, keys: RangeSet, id: LeaseId): boolean {
   if (keys.coversAll) return true;
   return leases.everyKey(id, keys, (slot) => {
     versions.work += KEY_CHECK_WORK;
@@ -130,7 +138,7 @@ function coversLease({ leases, versions }: Leases, keys: RangeSet, id: LeaseId):
  * checked twice and may be retried. It stays valid until the next write, since only writes attach
  * or detach keys.
  */
-function coversAllLeases(state: Leases, keys: RangeSet): boolean {
+function coversAllLeases(state: LeaseState, keys: RangeSet): boolean {
   const { end } = state.versions.changes;
   let cache = ALL_LEASES_CACHE.get(state.leases);
   if (cache?.end !== end) {

@@ -7,8 +7,8 @@ export const NO_AUTHOR = 0;
 const ADMIN_AUTHOR = 1;
 
 /**
- * Several times the limit on users, so a full table always contains a deleted user that can be
- * evicted.
+ * The capacity of the author table. It is several times the limit on users, so a full table always
+ * contains a deleted user that can be evicted.
  */
 export const AUTHORS_MAX = 4096;
 
@@ -36,13 +36,13 @@ export class Authors {
     return author === ADMIN_AUTHOR ? ADMIN_AUTHOR_NAME : (this.#names.get(author) ?? null);
   }
 
-  /** Adds the user if it is new. */
+  /** Returns the user's number, and assigns one if the user has none yet. */
   numberOf({ name }: Pick<Rights, "name">, users: Pick<AccessState, "hasUser">): number {
     if (name === null) return ADMIN_AUTHOR;
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
     if (this.#last === AUTHOR_MAX) return NO_AUTHOR;
-    if (this.#names.size >= AUTHORS_MAX) this.#forgetOne(users);
+    if (this.#names.size >= AUTHORS_MAX) this.#evictDeletedUser(users);
     this.add(this.#last + 1, name);
     return this.#last;
   }
@@ -54,7 +54,7 @@ export class Authors {
     this.#last = author;
   }
 
-  #forgetOne(users: Pick<AccessState, "hasUser">): void {
+  #evictDeletedUser(users: Pick<AccessState, "hasUser">): void {
     for (const [author, name] of this.#names) {
       if (users.hasUser(name)) continue;
       this.#names.delete(author);

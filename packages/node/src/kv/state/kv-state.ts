@@ -41,7 +41,10 @@ export class KvState {
   readonly leases: LeaseTable = new LeaseTable(this.hash);
   readonly pace: Pacer = new Pacer(this.versions);
   level: StoreLevel = 1;
-  /** The number of commands that have changed a key, plus one if revision 0 was skipped. */
+  /**
+   * The number of commands that have changed a key, plus one if {@link markEtcdApi} moved the empty
+   * store to revision 1.
+   */
   revision = 0;
   /** Whether a member serves etcd's API, as a leader last recorded it. */
   servesEtcd = false;
@@ -126,13 +129,13 @@ export class KvState {
     this.sessions.updateHash();
     if (!hasFeature(this, "mvcc")) return this.hash.digest([revision, clusterTimeMs]);
     const epoch = this.epochs.at(-1);
-    const ofEpoch = epoch === undefined ? [] : [epoch.number, epoch.id, epoch.revision];
+    const epochFields = epoch === undefined ? [] : [epoch.number, epoch.id, epoch.revision];
     return this.hash.digest([
       revision,
       clusterTimeMs,
       level,
       this.compactRevisionOf(content) + 1,
-      ...ofEpoch,
+      ...epochFields,
       ...(hasFeature(this, "access") ? this.access.digest() : []),
       ...(this.servesEtcd ? [1] : []),
     ]);
@@ -145,7 +148,8 @@ export class KvState {
 
   markEtcdApi(isServed: boolean): void {
     this.servesEtcd = isServed;
-    // To etcd's clients, revision 0 means "now" or "no such key", and never names a state.
+    // Skip revision 0: to etcd's clients it means "now" or "no such key", so it cannot identify a
+    // state of the store.
     if (isServed && this.revision === 0) this.revision = 1;
   }
 

@@ -108,21 +108,21 @@ export class LeaseTable {
     return [...this.#leases.keys()];
   }
 
-  /** All leases, ordered by expiry time, and otherwise as they were granted. */
-  byEnd(): Lease[] {
-    const all: Lease[] = [...this.#leases.values()];
+  /** All leases, ordered by expiry time. Ties keep the order in which they were granted. */
+  byExpiry(): Lease[] {
+    const leases: Lease[] = [...this.#leases.values()];
     // Sorting only the times, without a comparison function, is several times faster.
-    const ends = new Float64Array(all.length);
-    all.forEach(({ endsAtMs }, at) => (ends[at] = endsAtMs));
+    const ends = new Float64Array(leases.length);
+    leases.forEach(({ endsAtMs }, at) => (ends[at] = endsAtMs));
     const sortedEnds = ends.toSorted();
-    const ties = new Uint32Array(all.length);
-    const sorted = all.slice();
-    for (let at = 0; at < all.length; at++) {
+    const tieCounts = new Uint32Array(leases.length);
+    const sorted = leases.slice();
+    for (let at = 0; at < leases.length; at++) {
       const end = ends[at] ?? 0;
-      const first = countWhile(sortedEnds, (other) => other < end);
-      const earlier = ties[first] ?? 0;
-      ties[first] = earlier + 1;
-      sorted[first + earlier] = all[at] as Lease;
+      const firstTieIndex = countWhile(sortedEnds, (other) => other < end);
+      const earlierTies = tieCounts[firstTieIndex] ?? 0;
+      tieCounts[firstTieIndex] = earlierTies + 1;
+      sorted[firstTieIndex + earlierTies] = leases[at] as Lease;
     }
     return sorted;
   }
@@ -164,20 +164,20 @@ export class LeaseTable {
   dueAt(clusterTimeMs: number): IteratorObject<Lease> {
     if (clusterTimeMs < this.#noneEndsBeforeMs) return [].values();
     const due: Lease[] = [];
-    let first = Infinity;
+    let earliestExpiryMs = Infinity;
     for (const lease of this.#leases.values()) {
       if (lease.endsAtMs <= clusterTimeMs) due.push(lease);
-      else first = Math.min(first, lease.endsAtMs);
+      else earliestExpiryMs = Math.min(earliestExpiryMs, lease.endsAtMs);
     }
-    // The caller removes the expired leases.
-    this.#noneEndsBeforeMs = first;
+    // The new bound ignores the expired leases, because the caller removes them.
+    this.#noneEndsBeforeMs = earliestExpiryMs;
     return inOrder(due, compareByExpiry);
   }
 
   /** Attaches the key in `slot` to an existing lease. */
   attach(id: LeaseId, slot: number): void {
     const keys = this.#leases.get(id)?.keys.add(slot);
-    if (keys !== undefined) this.#checks.get(keys)?.attached(slot);
+    if (keys !== undefined) this.#checks.get(keys)?.onKeyAttached(slot);
   }
 
   detach(id: LeaseId, slot: number): void {

@@ -8,9 +8,9 @@ const OVERHEAD_BYTES = 512;
 /**
  * The application's replies that clients have not acknowledged, by the log index of their commands.
  *
- * Deduplication depends only on the session table, so dropping a reply is always safe. The state
- * hash can therefore omit the replies, and must: two versions of an application may reply
- * differently, and offline tools have no application at all.
+ * Deduplication depends only on the session table, so dropping a reply is always safe. Replies are
+ * left out of the state hash, because two versions of an application may reply differently, and
+ * offline tools have no application at all.
  */
 export class ReplyCache {
   /** Oldest first. */

@@ -48,7 +48,7 @@ export interface Session {
   readonly ttlMs: number;
   /** Index of the last entry that used the session. */
   readonly lastActiveIndex: number;
-  /** Cluster time of that command. */
+  /** The cluster time of that entry. */
   readonly lastActiveMs: number;
   readonly ackedBelow: number;
   readonly responses: Pick<SequenceMap<ChangeResult>, "get" | "size" | "entries">;
@@ -83,8 +83,8 @@ export class SessionTable {
   #sessions = new Map<number, LiveSession>();
   readonly #hash: StateHash;
   /**
-   * Sessions not included in the hash. They are hashed lazily: every put changes one, but the hash
-   * is rarely read.
+   * Sessions that have changed since the last {@link updateHash}, and so are missing from the hash.
+   * Hashing is lazy because every put changes a session, but the hash is rarely read.
    */
   readonly #unhashed = new Set<LiveSession>();
   readonly #sessionHashInput = new Float64Array(6);
@@ -131,13 +131,13 @@ export class SessionTable {
   /** Removes the sessions that have been idle for longer than their TTL. */
   expire(clusterTimeMs: number): void {
     if (clusterTimeMs <= this.#noneEndsBeforeMs) return;
-    let first = Infinity;
+    let earliestExpiryMs = Infinity;
     for (const session of this.#sessions.values()) {
       const endMs = session.lastActiveMs + session.ttlMs;
       if (endMs < clusterTimeMs) this.#remove(session);
-      else first = Math.min(first, endMs);
+      else earliestExpiryMs = Math.min(earliestExpiryMs, endMs);
     }
-    this.#noneEndsBeforeMs = first;
+    this.#noneEndsBeforeMs = earliestExpiryMs;
   }
 
   has(id: number): boolean {
@@ -161,9 +161,13 @@ export class SessionTable {
   admits({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
-    const kept = [...session.responses.entries()].filter(([other]) => other >= ackedBelow);
-    const isNew = kept.every(([other]) => other !== serial);
-    return isNew && serial >= session.ackedBelow && kept.length < LIMITS.sessionWrites.value;
+    const unacknowledged = [...session.responses.entries()].filter(
+      ([storedSerial]) => storedSerial >= ackedBelow,
+    );
+    const isNew = unacknowledged.every(([storedSerial]) => storedSerial !== serial);
+    return (
+      isNew && serial >= session.ackedBelow && unacknowledged.length < LIMITS.sessionWrites.value
+    );
   }
 
   open(id: number, ttlMs: number, { index, clusterTimeMs }: CommandTime, owner: OwnerId): void {
@@ -200,7 +204,7 @@ export class SessionTable {
   }
 
   /** Stores the response to a change. Call {@link touch} first. */
-  keep(id: number, serial: number, response: ChangeResult): void {
+  storeResponse(id: number, serial: number, response: ChangeResult): void {
     const session = this.#find(id);
     if (session === undefined) return;
     this.#extraReplies -= extraRepliesOf(session);
@@ -269,8 +273,9 @@ export class SessionTable {
   }
 
   /**
-   * One entry can use several sessions, and a snapshot does not record their order. Ties therefore
-   * go to the smallest id, so that every node evicts the same session.
+   * Evicts the least recently active session. Several sessions can tie, because one entry can use
+   * several, and a snapshot does not record their order. The smallest id is then chosen, so that
+   * every node evicts the same session.
    */
   #removeIdlest(): void {
     let idlest: LiveSession | null = null;

@@ -8,7 +8,7 @@ export interface StoreLimits {
    * are compacted to free space for them.
    */
   readonly maxBytes: number;
-  /** The store counts as at least this size times the number of its keys. Default: 0. */
+  /** The minimum size charged against the quota is this value times the number of keys. Default: 0. */
   readonly keyMinBytes?: number;
   /** Number of recent revisions to keep beyond `historyMs`, while their size is modest. */
   readonly historyRevisions: number;
@@ -23,7 +23,7 @@ export interface StoreLimits {
   readonly maxTxnOps?: number;
 }
 
-interface Keys {
+interface StoreSize {
   readonly payloadBytes: number;
   readonly keyCount: number;
 }
@@ -33,7 +33,7 @@ interface Keys {
  * compacted when writes need the space.
  */
 export function chargedBytes(
-  store: Keys,
+  store: StoreSize,
   { keyMinBytes = 0 }: Pick<StoreLimits, "keyMinBytes">,
 ): number {
   return Math.max(store.payloadBytes, store.keyCount * keyMinBytes);
@@ -56,9 +56,9 @@ export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): num
 export const ASSURED_REPLIES = 4;
 
 /**
- * The maximum numbers of leases and of extra stored replies. Neither counts towards the quota, but
- * both limits are derived from it. A lease takes 330 bytes of the heap and a reply 130, and the
- * heap grows to four times its live size.
+ * The maximum number of leases, and of replies that sessions store beyond {@link ASSURED_REPLIES}
+ * each. Neither counts towards the quota, but both limits scale with it. The divisors allow for 330
+ * bytes of heap per lease and 130 per reply, and for a heap that grows to four times its live size.
  */
 export function allowancesOf({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   readonly leases: number;

@@ -1,8 +1,9 @@
 /*
- * A fast path for "if this key is unchanged, put or delete it, else read it", which is nearly every
- * transaction of Kubernetes, `update` and locks. Such a transaction is too small to reach a cost
- * limit, and no step follows its write, so it needs no planning, write buffering or yielding. The
- * result must be exactly that of the general `TransactionRun`, which older members use.
+ * A fast path for "if this key is unchanged, put or delete it, else read it". Nearly all
+ * transactions from Kubernetes, from the client's `update` and from its locks have this shape. Such
+ * a transaction is too small to reach a cost limit, and no step follows its write, so it needs no
+ * planning, write buffering or yielding. The result must be exactly that of the general
+ * `TransactionRun`, which older members use.
  */
 import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
@@ -28,20 +29,26 @@ interface ConditionalWrite extends Transaction {
  */
 export function isConditionalWrite(transaction: Transaction): transaction is ConditionalWrite {
   const { compare, success, failure } = transaction;
-  return compare.length <= 1 && compare.every(isOneKey) && isShort(success) && isShort(failure);
+  return (
+    compare.length <= 1 &&
+    compare.every(isOneKey) &&
+    isSimpleBranch(success) &&
+    isSimpleBranch(failure)
+  );
 }
 
 /**
  * A leading count-only read is allowed, because the client sends one before a put with a lease, to
  * learn whether the key is new.
  */
-function isShort(steps: readonly Operation[]): boolean {
+function isSimpleBranch(steps: readonly Operation[]): boolean {
   const first = steps[0];
   const hasCount = first?.kind === "range" && first.countOnly;
-  return steps.length <= (hasCount ? 2 : 1) && steps.every(isOnCurrentKey);
+  return steps.length <= (hasCount ? 2 : 1) && steps.every(isSingleKeyAtHead);
 }
 
-function isOnCurrentKey(step: Operation): boolean {
+/** Whether the step addresses a single key at the current revision. */
+function isSingleKeyAtHead(step: Operation): boolean {
   if (step.kind === "range") return isOneKey(step) && step.revision === 0;
   return step.kind === "put" || (step.kind === "deleteRange" && isOneKey(step));
 }

@@ -27,10 +27,12 @@ interface DraftPut {
 }
 
 /**
- * The store as a transaction sees it: a stored revision, overlaid with the transaction's own writes. The
- * store changes only at {@link commit}, so the whole reply is known, and can be refused, before that.
+ * The store as a transaction sees it: a stored revision, overlaid with the transaction's own
+ * writes. The store changes only at {@link commit}, so the transaction can still be refused after
+ * its whole reply has been built.
  *
- * Records are addressed by number: stored versions from 0 up, drafted puts below {@link NONE}.
+ * Records are addressed by number. Stored versions have numbers from 0 up, and the draft's own puts
+ * have negative numbers below {@link NONE}.
  */
 export class TransactionDraft implements SizedSource {
   /** Keys that {@link visit} has scanned, including those that the draft hides. */
@@ -40,7 +42,10 @@ export class TransactionDraft implements SizedSource {
   readonly #base: RevisionPoint;
   readonly #pace: Pacer;
   readonly #puts: DraftPut[] = [];
-  /** In operation order. A range is a delete, whose keys are found again when it is committed. */
+  /**
+   * The puts and deletes, in operation order. A delete is stored as its key range, which is scanned
+   * again at commit.
+   */
   readonly #writes: (DraftPut | KeyRange)[] = [];
   #deletedCount = 0;
   /** Records that the draft has replaced or deleted. */
@@ -102,7 +107,7 @@ export class TransactionDraft implements SizedSource {
       return (isCurrent && this.#hidden.has(record)) || visitor(record);
     };
     if (isCurrent && this.#index.length < this.#puts.length) yield* this.#updateIndex();
-    const drafted = isCurrent ? this.#draftedIn(range) : [];
+    const drafted = isCurrent ? this.#putsInRange(range) : [];
     let next = 0;
     let wantsMore = true;
     yield* this.#pace.visit(
@@ -204,7 +209,7 @@ export class TransactionDraft implements SizedSource {
     return put;
   }
 
-  #draftedIn(range: KeyRange): number[] {
+  #putsInRange(range: KeyRange): number[] {
     const from = this.#countBelow(range.key);
     let end = from;
     for (let put = this.#index[end]; put !== undefined; put = this.#index[++end]) {

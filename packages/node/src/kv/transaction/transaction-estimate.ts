@@ -1,8 +1,9 @@
 /*
- * How store level (data format version) 2 decides that a transaction is too large. The estimate can
- * be too low: it ignores the previous values of puts, and sorted and keys-only reads. It can also
- * be too high: it charges every read for everything the transaction writes. It must never change,
- * because level 2 members and the logs they wrote depend on exactly these decisions.
+ * The size estimate by which a store at level (data format version) 2 refuses large transactions.
+ * It can be too low: it miscounts sorted and keys-only reads, and ignores the previous values of
+ * puts. It can also be too high: it charges every read for everything the transaction writes. It
+ * must never change, because level 2 members and the logs they wrote depend on exactly these
+ * decisions.
  */
 import type { Operation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";

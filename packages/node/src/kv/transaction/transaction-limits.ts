@@ -22,7 +22,10 @@ export interface CostLimits {
   readonly values: number;
 }
 
-/** How often conditions and deletes may scan the whole store, whatever its size. */
+/**
+ * How many full scans of the store a transaction's conditions and deletes may make before they
+ * count against a limit.
+ */
 export const FREE_SCANS = 3;
 
 /** Below store level 7. */
@@ -33,17 +36,17 @@ export const LEGACY_LIMITS: CostLimits = {
   records: LIMITS.returnedRecords.value,
   values: BODY_VALUES_MAX,
 };
-const USUAL_LIMITS: CostLimits = {
+const DEFAULT_LIMITS: CostLimits = {
   ...LEGACY_LIMITS,
   countsEveryScan: false,
   deleted: Infinity,
 };
 /**
- * Only for transactions that need a raised `max-txn-ops`, because released clients cannot decode
- * such long replies.
+ * Higher limits for transactions that exceed the default `max-txn-ops`. Other transactions do not
+ * get them, because released clients cannot decode such long replies.
  */
 const LONG_LIMITS: CostLimits = {
-  ...USUAL_LIMITS,
+  ...DEFAULT_LIMITS,
   operations: LIMITS.longTransactionOperations.value,
   records: LIMITS.longReturnedRecords.value,
   values: LIMITS.transactionFrameValues.value,
@@ -54,10 +57,13 @@ export function limitsOf(
   transaction: Transaction,
 ): CostLimits {
   if (!hasFeature(store, "largeRevisions")) return LEGACY_LIMITS;
-  return isLong(transaction) ? LONG_LIMITS : USUAL_LIMITS;
+  return isLong(transaction) ? LONG_LIMITS : DEFAULT_LIMITS;
 }
 
-/** The cost of a transaction. It is limited because reads collect their keys, and the reply is one frame. */
+/**
+ * The cost of a transaction. It is limited because reads hold all their keys in memory, and the
+ * reply must fit in one frame.
+ */
 export interface TransactionCost {
   /** Keys that it scans: see {@link CostLimits.countsEveryScan}. */
   keys: number;
@@ -122,7 +128,7 @@ export function exceedsFrame({ records, recordBytes }: TransactionCost): boolean
 }
 
 /** The messages do not say "transaction", because a client's deleteRange is sent as one too. */
-function tooLarge(limit: string, mayHavePrevious = false): StoreRefusal {
-  const other = mayHavePrevious ? ", or delete without previous values (prev_kv, prevKv)" : "";
-  return { code: "tooLarge", message: `${limit}: split the request${other}` };
+function tooLarge(limit: string, mayReturnPrevKv = false): StoreRefusal {
+  const prevKvHint = mayReturnPrevKv ? ", or delete without previous values (prev_kv, prevKv)" : "";
+  return { code: "tooLarge", message: `${limit}: split the request${prevKvHint}` };
 }

@@ -66,7 +66,10 @@ function collectWrites(operations: readonly Operation[], keys: string[]): Branch
   return branch;
 }
 
-/** etcd accepts a put of a key in an unbounded delete, and runs the operations in order. */
+/**
+ * Deletes without an upper bound are exempt from the check: etcd accepts a put inside such a range,
+ * and runs the operations in order.
+ */
 function isBounded(range: KeyRange): boolean {
   return isOneKey(range) || endOf(range) !== null;
 }
@@ -110,8 +113,8 @@ function forEachWrite({ deletes, nested, puts }: Branch, visit: (write: Write) =
 class Coverage {
   readonly #sums: Int32Array;
 
-  constructor(places: number) {
-    this.#sums = new Int32Array(places + 1);
+  constructor(keyCount: number) {
+    this.#sums = new Int32Array(keyCount + 1);
   }
 
   add({ from, to }: Write, count: number): void {
@@ -119,14 +122,14 @@ class Coverage {
     this.#addFrom(to, -count);
   }
 
-  has(place: number): boolean {
+  has(index: number): boolean {
     let count = 0;
-    for (let at = place + 1; at > 0; at -= at & -at) count += this.#sums[at] ?? 0;
+    for (let at = index + 1; at > 0; at -= at & -at) count += this.#sums[at] ?? 0;
     return count > 0;
   }
 
-  #addFrom(place: number, count: number): void {
+  #addFrom(index: number, count: number): void {
     const sums = this.#sums;
-    for (let at = place + 1; at < sums.length; at += at & -at) sums[at] = (sums[at] ?? 0) + count;
+    for (let at = index + 1; at < sums.length; at += at & -at) sums[at] = (sums[at] ?? 0) + count;
   }
 }

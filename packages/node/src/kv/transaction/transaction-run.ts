@@ -41,8 +41,8 @@ interface Plan {
 export interface TransactionOutcome {
   readonly hasChanged: boolean;
   /**
-   * Null if the reply would not fit into a frame. Only store level (data format version) 2 applies
-   * such a transaction.
+   * Null if the reply would not fit into a frame. That happens only at store level (data format
+   * version) 2. Later levels refuse such a transaction.
    */
   readonly answer: TransactionAnswer | null;
 }
@@ -103,7 +103,10 @@ export class TransactionRun {
     this.#steps = this.#run(transaction);
   }
 
-  /** Evaluates for about this much work. Returns false if there was nothing left to do. */
+  /**
+   * Evaluates the transaction for about `work` work units. Returns false if there was nothing left
+   * to do.
+   */
   advance(work: number): boolean {
     if (this.#result !== null) return false;
     const step = this.#pace.run(this.#steps, work);
@@ -121,7 +124,10 @@ export class TransactionRun {
     return this.#draft.commit();
   }
 
-  /** Applies the whole transaction, or refuses it and changes nothing. A repeat never changes anything. */
+  /**
+   * Applies the whole transaction, or refuses it and changes nothing. A retry (`isRepeat`) never
+   * changes anything.
+   */
   finish(): TransactionOutcome | StoreRefusal {
     while (this.#result === null) this.advance(Infinity);
     if ("code" in this.#result) return this.#result;
@@ -179,7 +185,9 @@ export class TransactionRun {
     let succeeded = true;
     for (const compare of transaction.compare) {
       if (this.#isPauseDue()) yield;
-      succeeded = isOneKey(compare) ? this.#holdsForKey(compare) : yield* this.#holds(compare);
+      succeeded = isOneKey(compare)
+        ? this.#holdsForKey(compare)
+        : yield* this.#holdsForRange(compare);
       if (!succeeded) break;
     }
     const steps: (Step | Plan)[] = [];
@@ -196,7 +204,7 @@ export class TransactionRun {
     return satisfies(compare, this.#store, version);
   }
 
-  *#holds(compare: Compare): Steps<boolean> {
+  *#holdsForRange(compare: Compare): Steps<boolean> {
     let isEmpty = true;
     let holds = true;
     const moment = { revision: this.start.revision, sub: Infinity };
@@ -293,8 +301,8 @@ export class TransactionRun {
         if (step.prevKv) found.push(record);
         // Stop once the refusal is certain. At store level 2 the estimate has already accepted the
         // transaction, so the delete must finish.
-        const isWithin = cost.deleted <= limits.deleted && found.length <= limits.records;
-        return isWithin || !this.#hasExactLimits;
+        const isWithinLimits = cost.deleted <= limits.deleted && found.length <= limits.records;
+        return isWithinLimits || !this.#hasExactLimits;
       });
     }
     this.#chargeScan(draft.scannedKeys - scannedBefore);
@@ -336,10 +344,10 @@ function maxKeyCountAt({ versions, revision: newest }: KvState, revision: number
 }
 
 /** Flattens a plan into its steps, in execution order. */
-function flattenPlan({ steps }: Plan, taken: Step[] = []): Step[] {
+function flattenPlan({ steps }: Plan, result: Step[] = []): Step[] {
   for (const step of steps) {
-    if ("kind" in step) taken.push(step);
-    else flattenPlan(step, taken);
+    if ("kind" in step) result.push(step);
+    else flattenPlan(step, result);
   }
-  return taken;
+  return result;
 }

@@ -1,20 +1,27 @@
 import type { Operation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 
-const VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
+const MESSAGEPACK_VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
 
 /**
  * The number of MessagePack values in a transaction as it is encoded in the log, or when forwarded
  * to the leader.
  */
 export function valuesIn({ compare, success, failure }: Transaction): number {
-  let count = VALUES.txn + VALUES.compare * compare.length;
-  for (const step of success) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
-  for (const step of failure) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
+  let count = MESSAGEPACK_VALUES.txn + MESSAGEPACK_VALUES.compare * compare.length;
+  for (const step of success) {
+    count += step.kind === "txn" ? valuesIn(step) : MESSAGEPACK_VALUES[step.kind];
+  }
+  for (const step of failure) {
+    count += step.kind === "txn" ? valuesIn(step) : MESSAGEPACK_VALUES[step.kind];
+  }
   return count;
 }
 
-/** What counts against `max-txn-ops`, as in etcd: the longest list, plus the longest nested transaction. */
+/**
+ * The length that is compared with `max-txn-ops`. As in etcd, it is the longest of `compare`,
+ * `success` and `failure`, plus the length of the longest nested transaction.
+ */
 export function lengthOf({ compare, success, failure }: Transaction): number {
   const nested = Math.max(longestIn(success), longestIn(failure));
   return Math.max(compare.length, success.length, failure.length) + nested;

@@ -6,7 +6,10 @@ import { decodeCheckpointLog, type SavedCheckpoint } from "../../trace/checkpoin
 import { TracedCore } from "../../trace/traced-core.ts";
 import { FLAWED_CORES } from "./flawed-core.ts";
 
-/** The current Raft core, restored from a checkpoint to replay the inputs that followed it. */
+/**
+ * Restores this release's Raft core from a trace's checkpoint, to replay the inputs recorded after
+ * it.
+ */
 export class CoreReplay {
   readonly core: TracedCore;
   readonly config: RaftConfig;

@@ -25,16 +25,12 @@ export async function exportTest(
     if (replay.verdict.inputs === 0) throw new Error(`${recording} contains no trace`);
   }
   // Keep any existing trace file until the new one is complete.
-  const unfinished = `${tracePath}.${process.pid}.part`;
+  const tempPath = `${tracePath}.${process.pid}.part`;
   try {
-    await pipeline(
-      lines,
-      createGzip(),
-      createWriteStream(unfinished, { flush: true, mode: 0o600 }),
-    );
-    renameSync(unfinished, tracePath);
+    await pipeline(lines, createGzip(), createWriteStream(tempPath, { flush: true, mode: 0o600 }));
+    renameSync(tempPath, tracePath);
   } finally {
-    rmSync(unfinished, { force: true });
+    rmSync(tempPath, { force: true });
   }
   writeFileSync(
     testPath,
@@ -43,7 +39,10 @@ export async function exportTest(
   return replay.verdict;
 }
 
-/** Prefers a package name that resolves from the test, so that the test can be committed. */
+/**
+ * The specifier with which the generated test imports the replay module. It prefers a package name
+ * to a machine-specific path, so that the test can be committed.
+ */
 function importSpecifierFor(testPath: string): string {
   const isFound = (name: string): boolean => {
     try {

@@ -43,8 +43,11 @@ export class ReplayRules {
   }
 
   #checkElectionSafety(id: NodeId, term: Term): void {
-    const known = this.#leaders.get(term) ?? id;
-    requireRule(known === id, () => `${known} and ${id} both lead term ${term} (Raft §5.2)`);
+    const knownLeader = this.#leaders.get(term) ?? id;
+    requireRule(
+      knownLeader === id,
+      () => `${knownLeader} and ${id} both lead term ${term} (Raft §5.2)`,
+    );
     this.#leaders.set(term, id);
   }
 }
@@ -84,7 +87,7 @@ function checkMessage(step: Step, from: NodeId, message: RaftMessage, termAt: Te
   if (message.type === "AppendEntries") checkAppendEntriesStep(step, from, message);
   if (message.type === "PreVote") checkPreVoteStep(step, message);
   if (message.type === "AppendEntriesReply") {
-    // A trace does not show whether other nodes lost data.
+    // A trace does not show whether other nodes lost data, so assume that they may have.
     checkReplyStep(step, from, message, { world: { hasLostEntries: () => true }, termAt });
   }
   const isNewVote = after.votedFor !== before.votedFor || after.currentTerm !== before.currentTerm;

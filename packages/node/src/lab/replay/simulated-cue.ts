@@ -12,6 +12,7 @@ export type SimulatedCue =
 export interface SimulatedPage {
   readonly id: NodeId;
   readonly bootId: string;
+  /** Whether this page starts a new trace, and so includes a checkpoint. */
   readonly isFresh: boolean;
   /** A `trace` line, as in a recording. */
   readonly line: string;

@@ -4,23 +4,23 @@ import { createGunzip } from "node:zlib";
 import { decodeLines, parseShallowJson } from "@quorate/wire/text";
 import type { TraceLine } from "../../trace/node-trace.ts";
 
-const LINE_MAX_UNITS = 16 * 1024 * 1024;
+const LINE_MAX_CHARS = 16 * 1024 * 1024;
 
 /**
  * Reads the trace pages of a recording. The last line may be truncated, if the recorder was killed.
  */
 export async function* readTraces(path: string): AsyncGenerator<TraceLine> {
   const file = createReadStream(path);
-  // An error in either stream surfaces when the last one is read.
+  // The callback can ignore errors: an error in either stream is thrown when `bytes` is read.
   const bytes = path.endsWith(".gz") ? pipeline(file, createGunzip(), () => undefined) : file;
-  let number = 0;
+  let lineNumber = 0;
   let isTruncated = false;
-  for await (const text of decodeLines(bytes, LINE_MAX_UNITS)) {
+  for await (const text of decodeLines(bytes, LINE_MAX_CHARS)) {
     if (text.trim() === "") continue;
     if (isTruncated) {
-      throw new Error(`line ${number} of ${path} is not a valid line of a recording`);
+      throw new Error(`line ${lineNumber} of ${path} is not a valid line of a recording`);
     }
-    number += 1;
+    lineNumber += 1;
     const line = parse(text);
     isTruncated = line === null;
     if (line?.kind === "trace") yield line as TraceLine;

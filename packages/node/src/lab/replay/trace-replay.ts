@@ -13,7 +13,7 @@ export interface ReplayResult {
   differs: string | null;
 }
 
-const SHOWN_MAX_UNITS = 300;
+const SHOWN_MAX_CHARS = 300;
 
 /** Replays the traces of any number of nodes, page by page. */
 export class TraceReplay {
@@ -35,7 +35,8 @@ export class TraceReplay {
       if (isEffect(input[0]) || input[0] === "time") continue;
       let end = at + 1;
       while (isEffect(rows[end]?.[0])) end += 1;
-      // Once a core diverges, the remaining inputs are replies to messages that it never sent.
+      // Stop replaying a core once it diverges, because its remaining inputs are replies to
+      // messages that it never sent.
       if (!this.#step(replay, input, rows.slice(at + 1, end))) this.#cores.delete(nodeId);
     }
   }
@@ -56,5 +57,5 @@ export class TraceReplay {
 }
 
 function formatRows(rows: unknown): string {
-  return JSON.stringify(rows).slice(0, SHOWN_MAX_UNITS);
+  return JSON.stringify(rows).slice(0, SHOWN_MAX_CHARS);
 }

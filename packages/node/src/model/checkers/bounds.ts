@@ -8,7 +8,7 @@ export type Bounds = Pick<
   "appendEntriesMaxBytes" | "inFlightMaxMessages" | "inFlightMaxBytes" | "uncommittedMaxBytes"
 >;
 
-/** Per entry, in addition to its data. */
+/** The bytes that the limits count for each entry, in addition to its data. */
 const OVERHEAD_BYTES = 32;
 /** A limit may be exceeded by one entry. This is its assumed size, unless a larger one was seen. */
 const ENTRY_MAX_BYTES = 4096;

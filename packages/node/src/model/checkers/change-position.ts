@@ -30,8 +30,8 @@ export function indexAt(position: number): LogIndex {
 }
 
 /**
- * Copies a batch's timestamps to one of its changes, which has none of its own. They apply even to
- * the first change, because a lease may have expired by the batch's time.
+ * Copies a batch's timestamps to one of its changes, which has none of its own. Even the batch's
+ * first change needs them, because a lease may have expired by the batch's time.
  */
 export function withTimesOf(batch: CommandEnvelope, change: ListedChange): ListedChange {
   const { clusterTimeMs, proposedAtMs } = batch;

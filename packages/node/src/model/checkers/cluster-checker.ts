@@ -25,7 +25,7 @@ import {
   checkCampaign,
   checkCaughtUp,
   checkInForce,
-  checkNames,
+  checkRetiredIds,
   checkOrigin,
 } from "./configuration-safety.ts";
 import { checkDurableProgress } from "./durable-progress.ts";
@@ -66,7 +66,10 @@ export interface LineageOptions {
    * 0.
    */
   readonly startIndex?: LogIndex;
-  /** False leaves `history` empty, for commands that its model does not know. Default: true. */
+  /**
+   * Whether to check commands against the key-value store's model. Set it to false if the log has
+   * commands that the model does not know: `history` then stays empty. Default: true.
+   */
   readonly checksStore?: boolean;
 }
 
@@ -83,7 +86,7 @@ export class ClusterChecker {
   readonly #votes = new VoteLedger();
   readonly #logs = new LogMatching();
   readonly #disks = new Map<NodeId, SimDisk>();
-  readonly #lost = new Set<NodeId>();
+  readonly #nodesWithLostDisks = new Set<NodeId>();
   readonly #processes = new Map<NodeId, ObservedProcess>();
   readonly #readIds = new Map<NodeId, Set<RequestId>>();
   readonly #stepWorld: StepWorld = {
@@ -95,10 +98,13 @@ export class ClusterChecker {
   /** Null disables the checks of limits. */
   readonly #bounds: Bounds | null;
   /** Size of the largest entry sent so far. */
-  #largestBytes = 0;
+  #largestEntryBytes = 0;
   /** The committed configurations, oldest first. */
   readonly #configurations: IndexedConfiguration[];
-  /** Uncommitted configurations that any server ever had. One may be in flight but in no log. */
+  /**
+   * Uncommitted configurations that any server ever had. They are kept because a message in flight
+   * may still carry one that is no longer in any log.
+   */
   #proposedConfigurations: readonly IndexedConfiguration[] = [];
 
   constructor(
@@ -151,7 +157,7 @@ export class ClusterChecker {
 
   /** The disk of `node` is permanently lost. Its past acknowledgements still count. */
   diskLost(node: NodeId): void {
-    this.#lost.add(node);
+    this.#nodesWithLostDisks.add(node);
   }
 
   /**
@@ -164,7 +170,7 @@ export class ClusterChecker {
       configurations.after(latest.index).map(({ configuration }) => configuration),
     );
     const onDisks = [...this.#disks].flatMap(([node, { entries }]) =>
-      this.#lost.has(node)
+      this.#nodesWithLostDisks.has(node)
         ? []
         : entries
             .filter(({ kind, index }) => kind === "configuration" && index > latest.index)
@@ -237,7 +243,7 @@ export class ClusterChecker {
     if (message.type === "AppendEntries") {
       this.#elections.leaderSeen(message.term, node);
       for (const entry of message.entries) {
-        this.#largestBytes = Math.max(this.#largestBytes, bytesOf([entry]));
+        this.#largestEntryBytes = Math.max(this.#largestEntryBytes, bytesOf([entry]));
       }
     }
     if (message.type === "RequestVote") this.#votes.voteGranted(message.term, node, node);
@@ -252,9 +258,10 @@ export class ClusterChecker {
     if (observed === undefined || disk === undefined) return;
     const view = observed.core.view();
     observed.transferTerm = term;
-    // The leader cannot know yet about entries that disk damage has just destroyed.
-    const hadAll = disk.chainHashAt(view.lastLogIndex) !== null;
-    const lastIndex = hadAll ? view.lastLogIndex : disk.lastIndex;
+    // Count entries that disk damage has just destroyed as present, because the leader cannot know
+    // of that loss yet.
+    const hadAllEntries = disk.chainHashAt(view.lastLogIndex) !== null;
+    const lastIndex = hadAllEntries ? view.lastLogIndex : disk.lastIndex;
     checkTarget(node, view, { to, lastIndex }, (index) => observed.core.entryAt(index));
   }
 
@@ -313,18 +320,20 @@ export class ClusterChecker {
     observed.view = view;
     checkTransition(before, view);
     checkViewProgress(node, before, view);
-    const usedBefore = this.#inForce(observed, before);
+    const previousConfiguration = this.#activeConfiguration(observed, before);
     this.#countSnapshotOverlaps(observed, before, view);
     const added = this.#followLog(observed, before, view);
     this.#checkMembers(observed, before, view, added);
     observed.isChangeRequested = false;
     if (view.role === "leader") this.#checkLeader(observed, before, view);
     else if (before.role === "leader") this.#leaderDeposed(node, view);
-    const knownBefore = this.ledger.lastIndex;
+    const previousCommitIndex = this.ledger.lastIndex;
     for (let index = before.commitIndex + 1; index <= view.commitIndex; index++) {
-      this.#committed(observed, view, index);
+      this.#recordCommit(observed, view, index);
     }
-    if (this.ledger.lastIndex > knownBefore) this.#checkCommit(observed, view, usedBefore);
+    if (this.ledger.lastIndex > previousCommitIndex) {
+      this.#checkCommit(observed, view, previousConfiguration);
+    }
     observed.steps?.observed(view);
   }
 
@@ -386,8 +395,8 @@ export class ClusterChecker {
     if (view.role !== before.role && view.votesGranted !== null) {
       this.#checkCampaign(observed, before, view);
     }
-    const beforeFirst = view.firstLogIndex - 1;
-    const latest = configurations.lastAfter(beforeFirst);
+    const baseIndex = view.firstLogIndex - 1;
+    const latest = configurations.lastAfter(baseIndex);
     const changed = added.length > 0 || view.configurationIndex !== before.configurationIndex;
     if (latest !== null && changed) {
       const { configurationIndex: index, configuration } = view;
@@ -395,13 +404,13 @@ export class ClusterChecker {
     }
     if (view.role !== "leader" || before.role !== "leader") return;
     if (view.currentTerm !== before.currentTerm) return;
-    const base = this.#configurationAt(beforeFirst);
+    const base = this.#configurationAt(baseIndex);
     for (const appended of added) {
       if (!observed.isChangeRequested) this.#checkPromoted(observed, view, appended);
       checkAppended({
         leader: node,
         leaderTerm: view.currentTerm,
-        before: configurations.between(beforeFirst, appended.index) ?? base,
+        before: configurations.between(baseIndex, appended.index) ?? base,
         appended,
         commitIndex: view.commitIndex,
         commitTerm: mirror.entryAt(view.commitIndex)?.term ?? 0,
@@ -414,7 +423,8 @@ export class ClusterChecker {
     before: RaftView,
     view: RaftView,
   ): void {
-    // If several ticks run at once, the first may start the campaign and a later one the stall.
+    // Fail only if the disk was stalled both before and after. If several ticks run at once, the
+    // campaign may have begun in the first and the stall in a later one.
     requireInvariant(
       !before.isStalled || !view.isStalled,
       "No Disruption",
@@ -433,21 +443,21 @@ export class ClusterChecker {
     view: RaftView,
     to: IndexedConfiguration,
   ): void {
-    const beforeFirst = view.firstLogIndex - 1;
-    const base = this.#configurationAt(beforeFirst);
-    const before = configurations.between(beforeFirst, to.index) ?? base;
+    const baseIndex = view.firstLogIndex - 1;
+    const base = this.#configurationAt(baseIndex);
+    const before = configurations.between(baseIndex, to.index) ?? base;
     for (const id of before.configuration.staging) {
       const peer = view.peers.find((one) => one.id === id);
-      const stagedAt = configurations.stagedAt(id, to.index, { ...base, index: beforeFirst });
+      const stagedAt = configurations.stagedAt(id, to.index, { ...base, index: baseIndex });
       if (peer === undefined || stagedAt === null) continue;
       if (to.configuration.voters.includes(id)) checkCaughtUp(node, stagedAt, peer);
     }
   }
 
   /** The configuration that the process must use, according to its log. */
-  #inForce({ configurations }: ObservedProcess, view: RaftView): Configuration {
-    const beforeFirst = view.firstLogIndex - 1;
-    const indexed = configurations.lastAfter(beforeFirst) ?? this.#configurationAt(beforeFirst);
+  #activeConfiguration({ configurations }: ObservedProcess, view: RaftView): Configuration {
+    const baseIndex = view.firstLogIndex - 1;
+    const indexed = configurations.lastAfter(baseIndex) ?? this.#configurationAt(baseIndex);
     return indexed.configuration;
   }
 
@@ -469,7 +479,7 @@ export class ClusterChecker {
   #configurationCommitted({ index, data }: LogEntry): void {
     const { configuration: before } = this.#configurationAt(index);
     const configuration = decodeConfiguration(data);
-    checkNames(index, before, configuration);
+    checkRetiredIds(index, before, configuration);
     checkOrigin(index, before, configuration);
     if (before.origin === undefined && configuration.origin !== undefined) {
       this.#coverage.add("originsMinted");
@@ -508,7 +518,7 @@ export class ClusterChecker {
     if (transferTerm === view.currentTerm) checkNoLease(node, core.leaseReadIndex());
     checkNoProposals(node, before, view, (index) => mirror.entryAt(index));
     if (this.#bounds !== null) {
-      checkWindows(node, view, this.#bounds, this.#largestBytes);
+      checkWindows(node, view, this.#bounds, this.#largestEntryBytes);
       if (view.lastLogIndex > before.lastLogIndex) {
         checkUncommitted(node, view, this.#bounds, (index) => mirror.entryAt(index));
       }
@@ -521,7 +531,7 @@ export class ClusterChecker {
     }
   }
 
-  #committed({ node, mirror }: ObservedProcess, view: RaftView, index: LogIndex): void {
+  #recordCommit({ node, mirror }: ObservedProcess, view: RaftView, index: LogIndex): void {
     const entry = mirror.entryAt(index);
     const chainHash = mirror.chainHashAt(index);
     if (entry === null || chainHash === null) return;
@@ -530,13 +540,17 @@ export class ClusterChecker {
   }
 
   /** This node has advanced the cluster's commit index, so a quorum's disks must hold the entry. */
-  #checkCommit(observed: ObservedProcess, view: RaftView, usedBefore: Configuration): void {
+  #checkCommit(
+    observed: ObservedProcess,
+    view: RaftView,
+    previousConfiguration: Configuration,
+  ): void {
     const { mirror } = observed;
     const index = view.commitIndex;
     checkCommitQuorum(
       index,
       mirror.chainHashAt(index) ?? 0,
-      [usedBefore, this.#inForce(observed, view)],
+      [previousConfiguration, this.#activeConfiguration(observed, view)],
       (id) => this.#disks.get(id)?.chainHashAt(index) ?? null,
     );
     if (view.role === "leader") {

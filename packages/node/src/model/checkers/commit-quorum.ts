@@ -3,24 +3,30 @@ import { hasQuorum } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * An entry may be committed only while a quorum of the configuration in force (of both halves, if
- * joint) has it and all earlier entries on disk. Disks of crashed nodes count (Raft §5.4.2, §6,
- * Diss. §10.2.1). `inForce` has the configurations before and after the turn that committed it.
+ * An entry may be committed only while a quorum has it and all earlier entries on disk. A joint
+ * configuration needs a quorum of both its old and its new voters. Disks of crashed nodes count
+ * (Raft §5.4.2, §6, Diss. §10.2.1). `configurations` are those in force before and after the event
+ * loop iteration that committed the entry.
  */
 export function checkCommitQuorum(
   index: LogIndex,
   chainHash: number,
-  inForce: readonly Configuration[],
+  configurations: readonly Configuration[],
   durableHashOf: (node: NodeId) => number | null,
 ): void {
   requireInvariant(
-    inForce.some((members) => hasQuorum(members, (node) => durableHashOf(node) === chainHash)),
+    configurations.some((members) =>
+      hasQuorum(members, (node) => durableHashOf(node) === chainHash),
+    ),
     "Committed On Quorum",
     () => `entry ${index} was committed, but no quorum has it on disk`,
   );
 }
 
-/** A leader counts only entries of its own term; earlier ones are committed with them (§5.4.2). */
+/**
+ * A leader counts replicas only for entries of its own term. Entries of earlier terms are committed
+ * along with those (Raft §5.4.2).
+ */
 export function checkCommitTerm(index: LogIndex, entryTerm: Term, leaderTerm: Term): void {
   requireInvariant(
     entryTerm === leaderTerm,

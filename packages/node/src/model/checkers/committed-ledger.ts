@@ -74,8 +74,8 @@ export class CommittedLedger {
 
   /**
    * `node` has won the election of `term`, so its log (hashed by `chainHashAt`) must contain
-   * everything committed in earlier terms. Votes can arrive so late that later terms have committed
-   * more. It need not have those entries, and can never overwrite them.
+   * everything committed in earlier terms. If its votes arrived late, leaders of later terms may
+   * already have committed more. `node` need not have those entries, and can never overwrite them.
    */
   leaderElected(node: NodeId, term: Term, chainHashAt: (index: LogIndex) => number | null): void {
     const last = this.#entries.findLast(({ committedInTerm }) => committedInTerm < term);
@@ -93,7 +93,7 @@ export class CommittedLedger {
   applied(node: NodeId, entry: LogEntry, stateHash: string): void {
     const known = this.#at(entry.index);
     requireInvariant(
-      known !== undefined && isSame(known.entry, entry),
+      known !== undefined && isSameEntry(known.entry, entry),
       "State Machine Safety",
       () => `${node} applied an entry at ${entry.index} that is not the committed one`,
     );
@@ -125,7 +125,7 @@ export class CommittedLedger {
   }
 }
 
-function isSame(left: LogEntry, right: LogEntry): boolean {
+function isSameEntry(left: LogEntry, right: LogEntry): boolean {
   return (
     left.term === right.term &&
     left.kind === right.kind &&

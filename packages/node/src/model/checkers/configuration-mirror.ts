@@ -28,19 +28,19 @@ export class ConfigurationMirror {
     return added;
   }
 
-  /** The last configuration with an index above `beforeFirst`, or null. */
-  lastAfter(beforeFirst: LogIndex): IndexedConfiguration | null {
+  /** The last configuration with an index above `baseIndex`, or null. */
+  lastAfter(baseIndex: LogIndex): IndexedConfiguration | null {
     const last = this.#configurations.at(-1);
-    return last === undefined || last.index <= beforeFirst ? null : last;
+    return last === undefined || last.index <= baseIndex ? null : last;
   }
 
   /**
-   * The last configuration with an index above `beforeFirst` and below `index`, or null if this log
+   * The last configuration with an index above `baseIndex` and below `index`, or null if this log
    * has none.
    */
-  between(beforeFirst: LogIndex, index: LogIndex): IndexedConfiguration | null {
+  between(baseIndex: LogIndex, index: LogIndex): IndexedConfiguration | null {
     const last = this.#configurations.findLast((indexed) => indexed.index < index) ?? null;
-    return last === null || last.index <= beforeFirst ? null : last;
+    return last === null || last.index <= baseIndex ? null : last;
   }
 
   /**

@@ -18,8 +18,8 @@ export interface AppendedConfiguration {
 
 /**
  * One membership change at a time (Raft §6): the previous one is committed, the leader has
- * committed an entry of its own term (the bug found in 2015), and every quorum of the previous
- * configuration overlaps every quorum of the next.
+ * committed an entry of its own term (the fix for the membership bug found in Raft in 2015), and
+ * every quorum of the previous configuration overlaps every quorum of the next.
  */
 export function checkAppended(change: AppendedConfiguration): void {
   const { leader, leaderTerm, before, appended, commitIndex, commitTerm } = change;
@@ -30,7 +30,7 @@ export function checkAppended(change: AppendedConfiguration): void {
       `${leader} appended a configuration at ${appended.index} while the one at ` +
       `${before.index} is uncommitted`,
   );
-  // A joint configuration has only one possible successor, whichever leader appends it.
+  // Leaving a joint configuration is exempt, because every leader would append the same successor.
   requireInvariant(
     commitTerm === leaderTerm || before.configuration.votersOutgoing.length > 0,
     "Configuration Safety",
@@ -61,14 +61,14 @@ export function checkInForce(
 }
 
 /**
- * A server campaigns only if it is a voter in one of `members`: the configurations from the last
- * that it knows to be committed to the latest in its log (Diss. §4.2.2).
+ * A server campaigns only if it is a voter in one of `configurations`. These range from the last
+ * one that it knows to be committed to the latest one in its log (Diss. §4.2.2).
  */
-export function checkCampaign(node: NodeId, members: readonly Configuration[]): void {
+export function checkCampaign(node: NodeId, configurations: readonly Configuration[]): void {
   requireInvariant(
-    members.some((one) => allVoters(one).includes(node)),
+    configurations.some((one) => allVoters(one).includes(node)),
     "Configuration Safety",
-    () => `${node} campaigns, but is a voter in none of ${members.map(describe).join(", ")}`,
+    () => `${node} campaigns, but is a voter in none of ${configurations.map(describe).join(", ")}`,
   );
 }
 
@@ -76,14 +76,18 @@ export function checkCampaign(node: NodeId, members: readonly Configuration[]): 
  * An id is never reused. A removed member is retired permanently, or it could return with an empty
  * disk and forget the votes that it cast.
  */
-export function checkNames(index: LogIndex, before: Configuration, after: Configuration): void {
+export function checkRetiredIds(
+  index: LogIndex,
+  before: Configuration,
+  after: Configuration,
+): void {
   const members = allMembers(after);
-  const gone = allMembers(before).filter((id) => !members.includes(id));
-  const forgotten = [...before.retired, ...gone].find((id) => !after.retired.includes(id));
+  const removed = allMembers(before).filter((id) => !members.includes(id));
+  const notRetired = [...before.retired, ...removed].find((id) => !after.retired.includes(id));
   requireInvariant(
-    forgotten === undefined,
+    notRetired === undefined,
     "Configuration Safety",
-    () => `the configuration at ${index} does not list ${forgotten ?? ""} as retired`,
+    () => `the configuration at ${index} does not list ${notRetired ?? ""} as retired`,
   );
   const rejoined = members.find((id) => after.retired.includes(id));
   requireInvariant(
@@ -108,9 +112,9 @@ export function checkOrigin(index: LogIndex, before: Configuration, after: Confi
 }
 
 /**
- * A leader promotes a staging server automatically only after a catch-up round (Diss. §4.2.1). The
- * server then has the leader's log as of the start of the round, which includes the entry that
- * staged it.
+ * A leader automatically promotes a staging server (a learner that is to become a voter) only after
+ * a catch-up round (Diss. §4.2.1). The server then has the leader's log as of the start of the
+ * round, so it must have the entry at `stagedAt`, which made it a staging server.
  */
 export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView): void {
   requireInvariant(

@@ -187,7 +187,7 @@ const ALL_MARKS: readonly CoverageMark[] = [
   ...ETCD_MARKS,
 ];
 
-/** How often another event must occur before a mark is required. */
+/** A mark is required only once the event `of` has occurred `atLeast` times. */
 export interface MarkThreshold {
   readonly of: CoverageMark | "seeds";
   readonly atLeast: number;

@@ -53,20 +53,20 @@ export class History {
   /** The number of changes in each batched entry. */
   readonly #changeCounts = new Map<LogIndex, number>();
   /** Changes whose condition did not hold. */
-  readonly #unmet = new Set<string>();
+  readonly #failedConditions = new Set<string>();
   readonly #refused = new Set<string>();
   /** Entries that contain an invalid command. */
-  readonly #invalid = new Set<LogIndex>();
+  readonly #invalidIndexes = new Set<LogIndex>();
   /**
-   * Changes that only one client sends, each with the newest session that had expired when it was
-   * first sent (0: none).
+   * Changes that only one client sends. Each maps to the newest session that the client knew to be
+   * expired when it first sent the change (0: none).
    */
-  readonly #unique = new Map<string, LogIndex>();
+  readonly #uniqueChanges = new Map<string, LogIndex>();
   /**
    * Changes that were committed, as an original or a retry, after their session had ended. Each
    * maps to the index that opened the newest such session.
    */
-  readonly #late = new Map<string, LogIndex>();
+  readonly #changesAfterExpiry = new Map<string, LogIndex>();
   readonly #onRepeated: () => void;
   #floor: LogIndex = 0;
   /** Called with the key of each write when its client receives the acknowledgement. */
@@ -77,7 +77,7 @@ export class History {
     this.#onRepeated = onRepeated;
   }
 
-  /** The log index that any operation sent from now on must reach. */
+  /** The highest log index that any client has seen. No reply to a later request may be older. */
   get floor(): LogIndex {
     return this.#floor;
   }
@@ -101,14 +101,17 @@ export class History {
     this.sessions.committed(entry, command);
     for (const [at, change] of command.changes.entries()) {
       const data = encodeCommand(change, change);
-      const timed = withTimesOf(command, change);
-      this.#commandCommitted({ ...entry, index: changePosition(entry.index, at), data }, timed);
+      const timestampedChange = withTimesOf(command, change);
+      this.#commandCommitted(
+        { ...entry, index: changePosition(entry.index, at), data },
+        timestampedChange,
+      );
     }
     this.store.committed(entry, command, false);
   }
 
   #commandCommitted(entry: LogEntry, command: DecodedCommand | null): void {
-    if (command?.kind === "invalid") this.#invalid.add(entry.index);
+    if (command?.kind === "invalid") this.#invalidIndexes.add(entry.index);
     const isFirst = command !== null && this.sessions.committed(entry, command);
     const changes = this.store.committed(entry, command, isFirst);
     for (const change of changes) this.#keyChanged(change);
@@ -116,7 +119,7 @@ export class History {
     const identity = identityOf(command, entry.data);
     if (command.session !== null) this.#checkSession(identity, command.session, entry.index);
     const takesEffect = isFirst && !this.store.isUnmet(entry.index);
-    if (isFirst && !takesEffect) this.#unmet.add(identity);
+    if (isFirst && !takesEffect) this.#failedConditions.add(identity);
     else if (command.session === null) this.#committedOnce(identity, entry.index);
     else this.#committedInSession(identity, entry.index, takesEffect);
   }
@@ -132,7 +135,7 @@ export class History {
   applied(node: NodeId, entry: LogEntry, result: KvResult): void {
     const isInvalid = result.kind === "invalid";
     requireInvariant(
-      isInvalid === this.#invalid.has(entry.index),
+      isInvalid === this.#invalidIndexes.has(entry.index),
       "Determinism",
       () =>
         `${node}: entry ${entry.index} is ${isInvalid ? "valid" : "invalid"}, but its result ` +
@@ -157,7 +160,7 @@ export class History {
     this.store.applied(node, entry, result);
   }
 
-  /** A command outside a session is never retried. */
+  /** A command outside a session is never retried, so it must be committed at most once. */
   #committedOnce(identity: string, index: LogIndex): void {
     const first = this.#committed.get(identity);
     requireInvariant(
@@ -170,7 +173,7 @@ export class History {
 
   /** Once a client has learned that its session expired, it sends no new change in that session. */
   #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
-    const expiredSession = this.#unique.get(identity) ?? 0;
+    const expiredSession = this.#uniqueChanges.get(identity) ?? 0;
     // Random ids have no order, so sessions are compared by the entries that opened them.
     const openedAt = this.sessions.openedAt(sessionId);
     requireInvariant(
@@ -180,12 +183,15 @@ export class History {
         `the change at ${index} uses the session of entry ${openedAt}, although its client ` +
         `already knew that the session of entry ${expiredSession} had expired`,
     );
-    if (this.sessions.isLate(index)) this.#late.set(identity, openedAt);
+    if (this.sessions.isLate(index)) this.#changesAfterExpiry.set(identity, openedAt);
   }
 
-  /** Only changes registered as unique are checked, because other clients may send equal ones. */
+  /**
+   * Checks that the change takes effect at most once. A change that is not registered as unique is
+   * skipped, because another client may have sent an identical one.
+   */
   #committedInSession(identity: string, index: LogIndex, takesEffect: boolean): void {
-    if (!this.#unique.has(identity)) return;
+    if (!this.#uniqueChanges.has(identity)) return;
     const first = this.#committed.get(identity);
     if (first !== undefined) this.#onRepeated();
     if (!takesEffect) return;
@@ -211,12 +217,12 @@ export class History {
    * `expiredSession` is the newest session that its client knows to have expired; 0: none.
    */
   registerUnique({ command }: Operation, expiredSession: LogIndex = 0): void {
-    if (command !== null) this.#unique.set(bytesText(command), expiredSession);
+    if (command !== null) this.#uniqueChanges.set(bytesText(command), expiredSession);
   }
 
   /** The newest session that had ended when a copy of this change arrived; 0: none. */
   expiredSessionFor({ command }: Operation): LogIndex {
-    return command === null ? 0 : (this.#late.get(bytesText(command)) ?? 0);
+    return command === null ? 0 : (this.#changesAfterExpiry.get(bytesText(command)) ?? 0);
   }
 
   /** A client learned that the session of its change has expired. Returns that session. */
@@ -231,13 +237,13 @@ export class History {
   }
 
   /**
-   * A unique change was acknowledged at `index`. `isNew`: the put created its key, or the delete
-   * found its key.
+   * A unique change was acknowledged at `index`. `changedExistence`: according to the reply, the
+   * put created its key or the delete removed an existing key.
    */
   uniqueAcknowledged(
     { client, key, command, floor }: Operation,
     index: LogIndex,
-    isNew: boolean,
+    changedExistence: boolean,
   ): void {
     const first = command === null ? undefined : this.#committed.get(bytesText(command));
     requireInvariant(
@@ -250,7 +256,7 @@ export class History {
     const before = this.#valueAt(bytesText(key), positionBefore(first));
     const isDelete = this.#valueAt(bytesText(key), first) === null;
     requireInvariant(
-      isNew === (isDelete ? before !== null : before === null),
+      changedExistence === (isDelete ? before !== null : before === null),
       "Exactly Once",
       () =>
         `a change of ${client} at ${first} found ${before ?? "no key"}, but its reply disagrees`,
@@ -263,7 +269,7 @@ export class History {
   conditionUnmet({ client, command }: Operation): void {
     const text = command === null ? "" : bytesText(command);
     requireInvariant(
-      this.#unmet.has(text) && !this.#committed.has(text),
+      this.#failedConditions.has(text) && !this.#committed.has(text),
       "Honest Outcomes",
       () => `${client} was told that its condition did not hold; the log says otherwise`,
     );
@@ -300,8 +306,8 @@ export class History {
   }
 
   /**
-   * A change in a session was acknowledged by the entry at `index`. `floor` dates from its first
-   * attempt.
+   * A change in a session was acknowledged by the entry at `index`. `floor` is the highest index
+   * that any client had seen when the change was first sent.
    */
   changeAcknowledged(
     change: { readonly sessionId: number; readonly serial: number; readonly floor: LogIndex },

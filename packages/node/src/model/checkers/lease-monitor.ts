@@ -25,9 +25,9 @@ export class LeaseMonitor {
   readonly #node: NodeId;
   readonly #stallMs: number;
   readonly #process: MonitoredProcess;
-  #pausedMs = 0;
-  #sent: Round = { term: 0, round: 0 };
-  #sentBeforeStall: Round = { term: 0, round: 0 };
+  #pausedAtMs = 0;
+  #lastRound: Round = { term: 0, round: 0 };
+  #lastRoundBeforeStall: Round = { term: 0, round: 0 };
 
   /** A pause longer than `stallMs` counts as a stall, which the process can detect. */
   constructor(node: NodeId, stallMs: number, process: MonitoredProcess) {
@@ -39,25 +39,25 @@ export class LeaseMonitor {
   messageSent(message: RaftMessage): void {
     if (message.type !== "AppendEntries") return;
     const { term, round } = message;
-    const { term: newest, round: last } = this.#sent;
-    if (term > newest || (term === newest && round > last)) this.#sent = { term, round };
+    const { term: newest, round: last } = this.#lastRound;
+    if (term > newest || (term === newest && round > last)) this.#lastRound = { term, round };
   }
 
   /** Must be called before the process is paused. */
   paused(): void {
-    if (!this.#process.isPaused) this.#pausedMs = this.#process.bootMs();
+    if (!this.#process.isPaused) this.#pausedAtMs = this.#process.bootMs();
   }
 
   /** Must be called before the process resumes. */
   resumed(): void {
     if (!this.#process.isPaused) return;
-    const isStall = this.#process.bootMs() - this.#pausedMs > this.#stallMs;
-    if (isStall) this.#sentBeforeStall = this.#sent;
+    const isStall = this.#process.bootMs() - this.#pausedAtMs > this.#stallMs;
+    if (isStall) this.#lastRoundBeforeStall = this.#lastRound;
   }
 
   /** The node, in the state `view`, would serve a read under its lease. */
   check({ currentTerm, confirmedRound }: RaftView): void {
-    const { term, round } = this.#sentBeforeStall;
+    const { term, round } = this.#lastRoundBeforeStall;
     requireInvariant(
       currentTerm !== term || confirmedRound > round,
       "Fresh Reads",
@@ -96,17 +96,17 @@ export function checkLeaseRead(
 }
 
 /**
- * A lease is valid only while no other node can be elected: at this moment of true time, a quorum
- * must still refuse to vote (Diss. §6.4.1). `inForce` has the committed configuration and its
- * successor. A new leader needs a quorum of each.
+ * A lease is valid only while no other node can be elected, so a quorum must still refuse to vote
+ * right now, whatever the leader's clock shows (Diss. §6.4.1). `configurations` are the committed
+ * one and its successor. A new leader needs a quorum of each, so blocking either is enough.
  */
 export function checkLeaseQuorum(
   node: NodeId,
-  inForce: readonly Configuration[],
+  configurations: readonly Configuration[],
   withholdsVote: (id: NodeId) => boolean,
 ): void {
   requireInvariant(
-    inForce.some((members) => hasQuorum(members, withholdsVote)),
+    configurations.some((members) => hasQuorum(members, withholdsVote)),
     "Fresh Reads",
     () => `${node} would serve a lease read, but no quorum withholds its votes any more`,
   );

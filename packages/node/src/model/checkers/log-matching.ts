@@ -5,8 +5,9 @@ import { requireInvariant } from "./invariant-violation.ts";
 const TERMS_MAX = 2 ** 20;
 
 /**
- * Log Matching (Raft §5.3): logs that hold an entry of the same index and term are equal up to
- * it. With a chain hash for each entry, one look-up compares whole logs.
+ * Log Matching (Raft §5.3): logs that hold an entry of the same index and term are equal up to it.
+ * Each entry has a chain hash, which covers it and all earlier entries, so one look-up compares
+ * whole logs.
  */
 export class LogMatching {
   readonly #chainHashes = new Map<number, number>();

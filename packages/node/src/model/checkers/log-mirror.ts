@@ -17,9 +17,10 @@ export interface LogChange {
  */
 export class LogMirror {
   committedHashAt: HashAt;
-  #beforeFirst: LogIndex = 0;
+  /** The index just before the first mirrored entry. */
+  #baseIndex: LogIndex = 0;
   readonly #entries: LogEntry[] = [];
-  /** Hash of the log up to `#beforeFirst`, then up to each entry. */
+  /** Element i is the hash of the log up to index `#baseIndex + i`. */
   readonly #chain: number[] = [EMPTY_CHAIN];
 
   /** `committedHashAt` supplies the hashes of the entries that snapshots have replaced. */
@@ -28,17 +29,17 @@ export class LogMirror {
   }
 
   get lastIndex(): LogIndex {
-    return this.#beforeFirst + this.#entries.length;
+    return this.#baseIndex + this.#entries.length;
   }
 
   /** Hash of the log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
-    const offset = index - this.#beforeFirst;
+    const offset = index - this.#baseIndex;
     return offset < 0 ? this.committedHashAt(index) : (this.#chain[offset] ?? null);
   }
 
   entryAt(index: LogIndex): LogEntry | null {
-    return this.#entries[index - 1 - this.#beforeFirst] ?? null;
+    return this.#entries[index - 1 - this.#baseIndex] ?? null;
   }
 
   /** Updates the mirror from the log: `entryAt` for indexes `firstIndex` to `lastIndex`. */
@@ -48,37 +49,42 @@ export class LogMirror {
     firstIndex: LogIndex = 1,
   ): LogChange {
     this.#startAfter(firstIndex - 1);
-    const lastBefore = this.lastIndex;
-    let kept = Math.min(lastBefore, lastIndex);
-    while (kept >= firstIndex && entryAt(kept) !== this.entryAt(kept)) kept--;
-    const dropped = this.#entries.splice(kept - this.#beforeFirst);
-    this.#chain.length = kept - this.#beforeFirst + 1;
-    let truncatedFrom = lastIndex < lastBefore ? lastIndex + 1 : null;
-    for (let index = kept + 1; index <= lastIndex; index++) {
+    const previousLastIndex = this.lastIndex;
+    let lastUnchangedIndex = Math.min(previousLastIndex, lastIndex);
+    while (
+      lastUnchangedIndex >= firstIndex &&
+      entryAt(lastUnchangedIndex) !== this.entryAt(lastUnchangedIndex)
+    ) {
+      lastUnchangedIndex--;
+    }
+    const dropped = this.#entries.splice(lastUnchangedIndex - this.#baseIndex);
+    this.#chain.length = lastUnchangedIndex - this.#baseIndex + 1;
+    let truncatedFrom = lastIndex < previousLastIndex ? lastIndex + 1 : null;
+    for (let index = lastUnchangedIndex + 1; index <= lastIndex; index++) {
       const entry = entryAt(index);
       requireInvariant(
         entry !== null && entry.index === index,
         "Log Matching",
         () => `entry ${index} of a log of ${lastIndex} is missing or misplaced`,
       );
-      const replaced = dropped[index - 1 - kept];
+      const replaced = dropped[index - 1 - lastUnchangedIndex];
       if (replaced !== undefined && replaced.term !== entry.term) {
         truncatedFrom = Math.min(truncatedFrom ?? index, index);
       }
       this.#chain.push(chainHash(this.#chain.at(-1) ?? UNKNOWN_CHAIN, entry));
       this.#entries.push(entry);
     }
-    return { truncatedFrom, newFrom: kept + 1 };
+    return { truncatedFrom, newFrom: lastUnchangedIndex + 1 };
   }
 
   /** A snapshot has replaced the log up to `index`. */
   #startAfter(index: LogIndex): void {
-    if (index === this.#beforeFirst) return;
+    if (index === this.#baseIndex) return;
     const hash = this.committedHashAt(index) ?? this.chainHashAt(index) ?? UNKNOWN_CHAIN;
-    const count = index - this.#beforeFirst;
+    const count = index - this.#baseIndex;
     this.#entries.splice(0, count);
     this.#chain.splice(0, count + 1, hash);
     this.#chain.length = this.#entries.length + 1;
-    this.#beforeFirst = index;
+    this.#baseIndex = index;
   }
 }

@@ -8,7 +8,7 @@ interface OpenSession {
   readonly ttlMs: number;
   lastActiveMs: number;
   ackedBelow: number;
-  /** Where each serial took effect. */
+  /** The log entry at which each change took effect, by its serial number in the session. */
   readonly done: Map<number, EntryId>;
 }
 
@@ -89,21 +89,21 @@ export class SessionLedger {
     const verdict = this.#verdicts.get(index);
     if (verdict === undefined) return;
     const { kind } = result;
-    const isEffect = "at" in result || kind === "refusal";
-    if (verdict.kind === "first" && isEffect && !this.#results.has(index)) {
+    const wasExecuted = "at" in result || kind === "refusal";
+    if (verdict.kind === "first" && wasExecuted && !this.#results.has(index)) {
       this.#results.set(index, result);
     }
     const firstEntry = verdict.kind === "repeat" ? verdict.of : { index, term };
     const original = this.#results.get(firstEntry.index);
-    const isRight =
+    const isExpectedResult =
       verdict.kind === "expired"
         ? kind === "sessionExpired"
         : verdict.kind === "dropped"
           ? kind === "serialDropped"
           : isCompacted(result) ||
-            (isEffect && belongsTo(result, firstEntry) && isSame(result, original));
+            (wasExecuted && belongsTo(result, firstEntry) && isSameResult(result, original));
     requireInvariant(
-      isRight,
+      isExpectedResult,
       "Exactly Once",
       () =>
         `${node}: entry ${index} is ${JSON.stringify(verdict)} of its session, but the result is ` +
@@ -124,7 +124,7 @@ export class SessionLedger {
     return this.#verdicts.get(index)?.kind === "expired";
   }
 
-  /** Where this serial took effect, or null. */
+  /** The index at which the change with this serial number took effect, or null. */
   firstOf(sessionId: number, serial: number): LogIndex | null {
     return this.#firstIndexes.get(`${sessionId}/${serial}`) ?? null;
   }
@@ -134,7 +134,9 @@ export class SessionLedger {
     const first = this.firstOf(sessionId, serial);
     const original = first === null ? undefined : this.#results.get(first);
     requireInvariant(
-      first !== null && original !== undefined && (isCompacted(result) || isSame(original, result)),
+      first !== null &&
+        original !== undefined &&
+        (isCompacted(result) || isSameResult(original, result)),
       "Exactly Once",
       () =>
         `serial ${serial} of session ${sessionId} got the reply ${JSON.stringify(result)}, but ` +
@@ -161,7 +163,7 @@ export class SessionLedger {
  * Whether two results are equal. Refusals are compared by code only, because a session retains
  * nothing else of them.
  */
-function isSame(one: KvResult, other: KvResult | undefined): boolean {
+function isSameResult(one: KvResult, other: KvResult | undefined): boolean {
   if (one.kind === "refusal" && other?.kind === "refusal") {
     return one.refusal.code === other.refusal.code;
   }

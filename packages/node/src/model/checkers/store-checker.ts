@@ -70,7 +70,7 @@ export class StoreChecker {
   applied(node: NodeId, { index }: LogEntry, result: KvResult): void {
     const { outcome, revision } = this.model.pointAt(index);
     if (outcome === null) return;
-    const isRight =
+    const matchesModel =
       outcome.kind === "refused"
         ? result.kind === "refusal" && result.refusal.code === outcome.code
         : Object.entries({ ...outcome.fields, revision }).every(([name, expected]) =>
@@ -80,7 +80,7 @@ export class StoreChecker {
             ),
           );
     requireInvariant(
-      isRight,
+      matchesModel,
       "Store As Modelled",
       () =>
         `${node}: entry ${index} returned ${JSON.stringify(toPlain(result))}; the model has ` +
@@ -103,7 +103,8 @@ export class StoreChecker {
       this.#checkSnapshot(node, index, machine);
     }
     const isFullCheck = isRestored || index % FULL_CHECK_INTERVAL === 0;
-    // Another node was checked at this index, and the state hashes catch any difference from it.
+    // Skip the rest: another node already passed it at this index, and the comparison of state
+    // hashes catches any difference between the two.
     if (!isFullCheck && index <= this.#checkedIndex) return;
     this.#checkedIndex = Math.max(this.#checkedIndex, index);
     const before = this.model.pointAt(index - 1).revision;
@@ -139,21 +140,26 @@ export class StoreChecker {
     const { revision, compactRevision } = machine;
     const { retainedFrom } = this.model;
     if (!hasFeature(machine, "mvcc")) return;
-    const known = compactRevision < retainedFrom ? retainedFrom : 0;
-    const selection = { ...wanted, fromRevision: Math.max(wanted.fromRevision, known) };
-    const made = this.model.changesFrom(0).filter(({ record }) => record.modRevision <= revision);
-    const expected = expectedHistory(made, compactRevision, selection).map(
+    const oldestComparableRevision = compactRevision < retainedFrom ? retainedFrom : 0;
+    const selection = {
+      ...wanted,
+      fromRevision: Math.max(wanted.fromRevision, oldestComparableRevision),
+    };
+    const modelChanges = this.model
+      .changesFrom(0)
+      .filter(({ record }) => record.modRevision <= revision);
+    const expected = expectedHistory(modelChanges, compactRevision, selection).map(
       ({ record, timeMs }) => ({
         kv: record,
         timeMs,
       }),
     );
-    const found = readHistory(machine, selection);
+    const actual = readHistory(machine, selection);
     requireInvariant(
-      isDeepStrictEqual(found, expected),
+      isDeepStrictEqual(actual, expected),
       "Store As Modelled",
       () =>
-        `${node} lists ${JSON.stringify(found)} for ${JSON.stringify(toPlain(selection))}; the ` +
+        `${node} lists ${JSON.stringify(actual)} for ${JSON.stringify(toPlain(selection))}; the ` +
         `model has ${JSON.stringify(expected)}`,
     );
   }
@@ -166,8 +172,8 @@ export class StoreChecker {
     answer: object,
   ): void {
     const { revision, compactRevision } = store;
-    const isPast = wanted < compactRevision ? "compacted" : null;
-    const expected = wanted > revision ? "futureRevision" : isPast;
+    const compactedCode = wanted < compactRevision ? "compacted" : null;
+    const expected = wanted > revision ? "futureRevision" : compactedCode;
     const code = "code" in answer ? answer.code : null;
     requireInvariant(
       code === expected,
@@ -213,37 +219,37 @@ export class StoreChecker {
       .changesFrom(from)
       .filter(({ record }) => record.modRevision <= to)
       .map(({ record }) => this.model.eventOf(record, machine.compactRevision));
-    const found: unknown[] = [];
+    const actual: unknown[] = [];
     const start = changes.placeOf(from);
-    for (let at = start; at < changes.end; at++) found.push(toPlain(machine.eventAt(at, true)));
+    for (let at = start; at < changes.end; at++) actual.push(toPlain(machine.eventAt(at, true)));
     requireInvariant(
-      isDeepStrictEqual(found, expected),
+      isDeepStrictEqual(actual, expected),
       "Store As Modelled",
       () =>
-        `${node} has these changes from revision ${from} on: ${JSON.stringify(found)}; the ` +
+        `${node} has these changes from revision ${from} on: ${JSON.stringify(actual)}; the ` +
         `model has ${JSON.stringify(expected)}`,
     );
   }
 
   #checkState(node: NodeId, machine: KvStateMachine, revision: number): void {
     const expected = this.model.select(EVERYTHING, revision).kvs;
-    const found = toPlain(readEverything(machine, revision));
+    const actual = toPlain(readEverything(machine, revision));
     requireInvariant(
-      isDeepStrictEqual(found, expected),
+      isDeepStrictEqual(actual, expected),
       "Store As Modelled",
       () =>
-        `${node} held ${JSON.stringify(found)} at revision ${revision}; the model has ` +
+        `${node} held ${JSON.stringify(actual)} at revision ${revision}; the model has ` +
         JSON.stringify(expected),
     );
   }
 
   #checkLeases(node: NodeId, machine: KvStateMachine): void {
-    const found = machine.leases().map(({ id, ttlMs, endsAtMs }) => ({ id, ttlMs, endsAtMs }));
+    const actual = machine.leases().map(({ id, ttlMs, endsAtMs }) => ({ id, ttlMs, endsAtMs }));
     const expected = this.model.leases();
     requireInvariant(
-      isDeepStrictEqual(found, expected),
+      isDeepStrictEqual(actual, expected),
       "Store As Modelled",
-      () => `${node} has the leases ${JSON.stringify(found)}, not ${JSON.stringify(expected)}`,
+      () => `${node} has the leases ${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`,
     );
   }
 }
@@ -252,10 +258,10 @@ export class StoreChecker {
 function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
   const kvs: unknown[] = [];
   for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
-    const part = machine.readRange({ ...EVERYTHING, ...rest, revision });
-    if ("code" in part) return part.code;
-    kvs.push(...part.kvs);
-    ({ rest } = part);
+    const page = machine.readRange({ ...EVERYTHING, ...rest, revision });
+    if ("code" in page) return page.code;
+    kvs.push(...page.kvs);
+    ({ rest } = page);
   }
   return kvs;
 }
@@ -264,10 +270,10 @@ function readHistory(machine: KvStateMachine, selection: ChangeSelection): unkno
   const changes: unknown[] = [];
   let { cursor } = selection;
   do {
-    const part = machine.history.list({ ...selection, cursor });
-    if ("code" in part) return part.code;
-    changes.push(...part.changes.map(({ kv, timeMs }) => ({ kv: toPlain(kv), timeMs })));
-    cursor = part.rest;
+    const page = machine.history.list({ ...selection, cursor });
+    if ("code" in page) return page.code;
+    changes.push(...page.changes.map(({ kv, timeMs }) => ({ kv: toPlain(kv), timeMs })));
+    cursor = page.rest;
   } while (cursor !== null);
   return changes;
 }

@@ -13,12 +13,14 @@ export function checkTarget(
   { to, lastIndex }: { readonly to: NodeId; readonly lastIndex: LogIndex },
   entryAt: (index: LogIndex) => LogEntry | null,
 ): void {
-  // A removed leader picks the best available successor, even if it is behind.
+  // No transfer to `to` is in progress, so this is a removed leader stepping down. It may pick a
+  // successor that is behind.
   if (view.transferTarget !== to) return;
-  // The same step may have appended the end of a joint change after it sent TimeoutNow.
-  const isSettled = entryAt(view.lastLogIndex)?.kind === "configuration";
+  // The target may lack the last entry if that is a configuration: the leader may have appended it,
+  // to finish a joint change, just after sending TimeoutNow.
+  const endsWithConfiguration = entryAt(view.lastLogIndex)?.kind === "configuration";
   requireInvariant(
-    lastIndex >= view.lastLogIndex - (isSettled ? 1 : 0),
+    lastIndex >= view.lastLogIndex - (endsWithConfiguration ? 1 : 0),
     "Leadership Transfer",
     () =>
       `${leader} sent TimeoutNow to ${to}, which has only ${lastIndex} of ${view.lastLogIndex} ` +

@@ -31,9 +31,10 @@ export class SimDisk {
   readonly #committedHashAt: HashAt;
   readonly #unsynced: WrittenBatch[] = [];
   #snapshot: SnapshotPoint;
-  #beforeFirst: EntryId = { index: 0, term: 0 };
+  /** The index and term just before the first entry of the log. */
+  #baseEntry: EntryId = { index: 0, term: 0 };
   #entries: LogEntry[] = [];
-  /** Hash of the log up to `#beforeFirst`, then up to each entry. */
+  /** Element i is the hash of the log up to index `#baseEntry.index + i`. */
   #chain: number[] = [EMPTY_CHAIN];
   #hardState: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
   #voteFloor: EntryId | null = null;
@@ -79,11 +80,11 @@ export class SimDisk {
 
   /** Last index of the durable log. */
   get lastIndex(): LogIndex {
-    return this.#beforeFirst.index + this.#entries.length;
+    return this.#baseEntry.index + this.#entries.length;
   }
 
   get lastTerm(): number {
-    return this.#entries.at(-1)?.term ?? this.#beforeFirst.term;
+    return this.#entries.at(-1)?.term ?? this.#baseEntry.term;
   }
 
   /** The entries of the durable log. */
@@ -98,7 +99,7 @@ export class SimDisk {
 
   /** Hash of the durable log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
-    const offset = index - this.#beforeFirst.index;
+    const offset = index - this.#baseEntry.index;
     if (offset < 0) return this.#committedHashAt(index);
     return this.#chain[offset] ?? this.#damaged.get(index) ?? null;
   }
@@ -150,13 +151,16 @@ export class SimDisk {
     return this.#voteFloor ?? { index: this.lastIndex, term: this.lastTerm };
   }
 
-  /** Adopts the state that a real directory with these contents recovered after damage. */
+  /**
+   * Mirrors a repair: adopts the state that a real data directory recovered after it was damaged.
+   * The directory had the same contents as this disk.
+   */
   repaired({ beforeFirst, entries, voteFloor }: RecoveredState): void {
     const lastIndex = beforeFirst.index + entries.length;
     this.damage(lastIndex + 1);
-    this.#entries.splice(0, beforeFirst.index - this.#beforeFirst.index);
-    this.#chain.splice(0, beforeFirst.index - this.#beforeFirst.index);
-    this.#beforeFirst = beforeFirst;
+    this.#entries.splice(0, beforeFirst.index - this.#baseEntry.index);
+    this.#chain.splice(0, beforeFirst.index - this.#baseEntry.index);
+    this.#baseEntry = beforeFirst;
     this.#voteFloor = voteFloor;
   }
 
@@ -164,7 +168,7 @@ export class SimDisk {
   wipe(configuration: Configuration): void {
     this.#unsynced.length = 0;
     this.#snapshot = emptyPoint(configuration);
-    this.#beforeFirst = { index: 0, term: 0 };
+    this.#baseEntry = { index: 0, term: 0 };
     this.#entries = [];
     this.#chain = [EMPTY_CHAIN];
     this.#hardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
@@ -180,7 +184,7 @@ export class SimDisk {
   static beginAfter(disk: SimDisk, { index, term }: EntryId): void {
     const point = { lastIncludedIndex: index, lastIncludedTerm: term, configurationIndex: index };
     disk.#snapshot = { ...disk.#snapshot, ...point };
-    disk.#beforeFirst = { index, term };
+    disk.#baseEntry = { index, term };
     disk.#hardState = { currentTerm: term, votedFor: null, commitIndex: index };
   }
 
@@ -192,7 +196,7 @@ export class SimDisk {
   ): SimDisk {
     const copy = new SimDisk(disk.#snapshot.configuration, onDurable, committedHashAt);
     copy.#snapshot = disk.#snapshot;
-    copy.#beforeFirst = disk.#beforeFirst;
+    copy.#baseEntry = disk.#baseEntry;
     copy.#entries = [...disk.#entries];
     copy.#chain = [...disk.#chain];
     copy.#hardState = disk.#hardState;
@@ -206,7 +210,7 @@ export class SimDisk {
       hardState: this.#hardState,
       entries: decodeEntries(encodeEntries(this.#entries)),
       snapshot: this.#snapshot,
-      beforeFirst: this.#beforeFirst,
+      beforeFirst: this.#baseEntry,
       voteFloor: this.#voteFloor,
     };
   }
@@ -234,23 +238,23 @@ export class SimDisk {
 
   #switchTo({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
     const { index } = beforeFirst;
-    assert(index >= this.#beforeFirst.index, "the start of the log went back");
+    assert(index >= this.#baseEntry.index, "the start of the log went back");
     assert(index <= point.lastIncludedIndex, "the log begins after a gap");
     this.#snapshot = point;
     if (keepsLog) {
       assert(index <= this.lastIndex, "a log that is kept ends before it begins");
-      this.#entries.splice(0, index - this.#beforeFirst.index);
-      this.#chain.splice(0, index - this.#beforeFirst.index);
+      this.#entries.splice(0, index - this.#baseEntry.index);
+      this.#chain.splice(0, index - this.#baseEntry.index);
     } else {
       this.#entries = [];
       this.#chain = [this.#committedHashAt(index) ?? UNKNOWN_CHAIN];
     }
-    this.#beforeFirst = beforeFirst;
+    this.#baseEntry = beforeFirst;
   }
 
   #truncateFrom(index: LogIndex): void {
     if (index > this.lastIndex) return;
-    const kept = index - 1 - this.#beforeFirst.index;
+    const kept = index - 1 - this.#baseEntry.index;
     assert(kept >= 0, `entry ${index} would overwrite an entry that a snapshot covers`);
     this.#entries.length = kept;
     this.#chain.length = kept + 1;

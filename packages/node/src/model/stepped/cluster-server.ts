@@ -41,7 +41,7 @@ export interface ServerObserver {
 }
 
 /** A server's initial disk contents and settings. */
-export interface ServerStart {
+export interface ServerSetup {
   readonly config: RaftConfig;
   readonly random: Random;
   readonly coreClass: typeof RaftCore;
@@ -65,21 +65,22 @@ interface ServerProcess {
   lastApplied: LogIndex;
   isRestoring: boolean;
   batch: PersistBatch | null;
+  /** Messages that must not be sent until their log batch is durable. */
   held: DeferredEnvelope[];
-  /** Completions of pending snapshot work: writing, receiving or restoring one. */
+  /** Callbacks that each complete one pending snapshot operation: writing, receiving or restoring. */
   files: (() => void)[];
 }
 
 /**
- * One server: the real core and state machine on a simulated disk, driven according to the driver's
- * duties (src/raft/README.md).
+ * One server: the real Raft core and state machine on a simulated disk. It handles the core's
+ * output as src/raft/README.md requires of a driver.
  */
 export class ClusterServer {
   readonly id: NodeId;
   readonly disk: SimDisk;
   diskPace: DiskPace;
   isUp = false;
-  readonly #start: ServerStart;
+  readonly #setup: ServerSetup;
   readonly #observer: ServerObserver;
   readonly #checker: ClusterChecker | null;
   /** Snapshots, each stored as the single message that carries it to a follower. */
@@ -87,15 +88,15 @@ export class ClusterServer {
   #snapshotIndex: LogIndex = 0;
   #process: ServerProcess;
 
-  constructor(start: ServerStart, observer: ServerObserver) {
-    this.id = start.config.nodeId;
-    this.diskPace = start.diskPace;
-    this.#start = start;
+  constructor(setup: ServerSetup, observer: ServerObserver) {
+    this.id = setup.config.nodeId;
+    this.diskPace = setup.diskPace;
+    this.#setup = setup;
     this.#observer = observer;
     const { checker } = observer;
-    this.#checker = start.isChecked ? checker : null;
+    this.#checker = setup.isChecked ? checker : null;
     this.disk = new SimDisk(
-      start.configuration,
+      setup.configuration,
       (before, disk) => {
         this.#checker?.becameDurable(this.id, before, disk);
         this.#checkSnapshot();
@@ -103,10 +104,10 @@ export class ClusterServer {
       (index) => checker.ledger.chainHashAt(index),
     );
     checker.nodeAdded(this.id, this.disk);
-    const { hardState, entries } = start;
+    const { hardState, entries } = setup;
     this.disk.write({ sequence: 0, hardState, entries });
     this.disk.sync(1);
-    this.#process = this.#begin();
+    this.#process = this.#startProcess();
   }
 
   /** The server's Raft core. If the server is down, this is the core of its last process. */
@@ -135,7 +136,7 @@ export class ClusterServer {
 
   restart(): void {
     if (this.isUp) throw new Error(`${this.id} is already running`);
-    this.#process = this.#begin();
+    this.#process = this.#startProcess();
     this.#drain();
   }
 
@@ -189,8 +190,8 @@ export class ClusterServer {
     return this.#process;
   }
 
-  #begin(): ServerProcess {
-    const { config, random, coreClass } = this.#start;
+  #startProcess(): ServerProcess {
+    const { config, random, coreClass } = this.#setup;
     const core = new coreClass(config, this.disk.recover(), random, CODEC);
     const machine = new KvStateMachine();
     const empty = { lastApplied: 0, isRestoring: false, batch: null };
@@ -243,9 +244,9 @@ export class ClusterServer {
   #finishBatch(proc: ServerProcess, { sequence }: PersistBatch): void {
     this.disk.sync(1);
     proc.batch = null;
-    const freed = proc.held.filter(({ afterSequence }) => afterSequence <= sequence);
+    const sendable = proc.held.filter(({ afterSequence }) => afterSequence <= sequence);
     proc.held = proc.held.filter(({ afterSequence }) => afterSequence > sequence);
-    for (const { to, message } of freed) this.#send(to, message);
+    for (const { to, message } of sendable) this.#send(to, message);
     proc.core.persisted(sequence);
   }
 

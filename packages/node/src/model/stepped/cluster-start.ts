@@ -4,10 +4,10 @@ import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { RaftConfig } from "../../raft/index.ts";
 import { RaftCore } from "../../raft/index.ts";
 import type { Bounds } from "../checkers/bounds.ts";
-import type { DiskPace, ServerStart } from "./cluster-server.ts";
+import type { DiskPace, ServerSetup } from "./cluster-server.ts";
 import { TICKS } from "./inputs.ts";
 
-export interface ClusterStart {
+export interface SteppedClusterSetup {
   /** The terms of the entries in each server's log, so that a figure of the paper can be set up. */
   readonly logs: Readonly<Record<NodeId, readonly Term[]>>;
   /**
@@ -20,11 +20,12 @@ export interface ClusterStart {
   readonly currentTerms?: Readonly<Record<NodeId, Term>>;
   readonly votedFor?: Readonly<Record<NodeId, NodeId | null>>;
   readonly config?: Partial<RaftConfig>;
-  /** Default: `whenSettled`. */
+  /** When disk writes complete. Default: `whenSettled`, which means during `Cluster.settle()`. */
   readonly diskPace?: DiskPace;
   /**
-   * Every server's random source. By default it picks the longest election timeout, so voters are
-   * willing to vote for another candidate well before they campaign themselves.
+   * Every server's random source: returns an integer below `exclusiveMax`. By default it selects
+   * the longest election timeout, so voters are willing to vote for another candidate well before
+   * they campaign themselves.
    */
   readonly below?: (exclusiveMax: number) => number;
   /** For tests of the checker: a faulty core, and the limits to enforce. */
@@ -47,9 +48,9 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
 };
 
 /** The range from which a core draws its first read id. */
-const READ_IDS = 2 ** 48;
+const READ_ID_RANGE = 2 ** 48;
 
-/** An entry of a server's initial log. Its value identifies it. */
+/** Creates an entry for a server's initial log: a put whose value is "index@term". */
 export function preparedEntry(index: LogIndex, term: Term, valueMinBytes = 0): LogEntry {
   const value = Buffer.from(`${index}@${term}`.padEnd(valueMinBytes));
   const data = encodeCommand({ kind: "put", key: Buffer.from("log"), value });
@@ -57,30 +58,34 @@ export function preparedEntry(index: LogIndex, term: Term, valueMinBytes = 0): L
 }
 
 /** The initial configuration. */
-export function initialConfiguration({ logs, voters, learners = [] }: ClusterStart): Configuration {
+export function initialConfiguration({
+  logs,
+  voters,
+  learners = [],
+}: SteppedClusterSetup): Configuration {
   const voting = voters ?? Object.keys(logs);
   return configurationOf({ voters: voting.toSorted(), learners: learners.toSorted() });
 }
 
 /** The initial state of each server. */
-export function initialServers(start: ClusterStart): ServerStart[] {
-  const bootstrap = initialConfiguration(start);
+export function initialServers(setup: SteppedClusterSetup): ServerSetup[] {
+  const bootstrap = initialConfiguration(setup);
   const members = [...bootstrap.voters, ...bootstrap.learners];
-  return Object.entries(start.logs).map(([nodeId, log], at) => {
-    const below = (max: number): number => (max === READ_IDS ? (at + 1) * 1_000_000 : max - 1);
+  return Object.entries(setup.logs).map(([nodeId, log], at) => {
+    const below = (max: number): number => (max === READ_ID_RANGE ? (at + 1) * 1_000_000 : max - 1);
     return {
-      config: { ...CONFIG, ...start.config, nodeId },
-      random: { below: start.below ?? below },
-      coreClass: start.coreClass ?? RaftCore,
+      config: { ...CONFIG, ...setup.config, nodeId },
+      random: { below: setup.below ?? below },
+      coreClass: setup.coreClass ?? RaftCore,
       configuration: members.includes(nodeId) ? bootstrap : configurationOf({ voters: [] }),
       hardState: {
-        currentTerm: start.currentTerms?.[nodeId] ?? log.at(-1) ?? 0,
-        votedFor: start.votedFor?.[nodeId] ?? null,
+        currentTerm: setup.currentTerms?.[nodeId] ?? log.at(-1) ?? 0,
+        votedFor: setup.votedFor?.[nodeId] ?? null,
         commitIndex: 0,
       },
       entries: log.map((term, offset) => preparedEntry(offset + 1, term)),
-      isChecked: start.isChecked ?? true,
-      diskPace: start.diskPace ?? "whenSettled",
+      isChecked: setup.isChecked ?? true,
+      diskPace: setup.diskPace ?? "whenSettled",
     };
   });
 }

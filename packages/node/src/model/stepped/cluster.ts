@@ -5,7 +5,7 @@ import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../raft
 import { Coverage } from "../checkers/coverage.ts";
 import { ClusterChecker } from "../checkers/cluster-checker.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { ClusterStart } from "./cluster-start.ts";
+import type { SteppedClusterSetup } from "./cluster-start.ts";
 import { initialConfiguration, initialServers } from "./cluster-start.ts";
 import { createTarget, TICKS } from "./inputs.ts";
 import type { ServerObserver } from "./cluster-server.ts";
@@ -31,8 +31,8 @@ export interface Read {
 const STEPS_MAX = 100_000;
 
 /**
- * Whole servers on a network where the test delivers, delays or drops each message. After every
- * step, the simulator's checkers inspect all memory, disks and messages.
+ * A cluster of simulated servers, on a network where the test delivers, delays or drops each
+ * message. After every step, the simulator's checkers inspect all memory, disks and messages.
  */
 export class Cluster implements ServerObserver {
   readonly coverage: Coverage = new Coverage();
@@ -46,10 +46,10 @@ export class Cluster implements ServerObserver {
   readonly #blocked = new Set<string>();
   readonly #reads = new Map<string, Read>();
 
-  constructor(start: ClusterStart) {
-    this.ids = Object.keys(start.logs);
-    this.checker = new ClusterChecker(this.coverage, initialConfiguration(start), start.bounds);
-    const servers = initialServers(start).map((one) => new ClusterServer(one, this));
+  constructor(setup: SteppedClusterSetup) {
+    this.ids = Object.keys(setup.logs);
+    this.checker = new ClusterChecker(this.coverage, initialConfiguration(setup), setup.bounds);
+    const servers = initialServers(setup).map((one) => new ClusterServer(one, this));
     this.#servers = new Map(servers.map((server) => [server.id, server]));
     for (const id of this.ids) this.step(id, () => undefined);
   }
@@ -115,15 +115,18 @@ export class Cluster implements ServerObserver {
     return result.index;
   }
 
-  /** An operator's membership change. New voters are added immediately, unless they are staged. */
+  /**
+   * Requests a membership change as an operator. New voters are added immediately, except those in
+   * `staging`, which catch up as learners first.
+   */
   changeMembers(
     id: NodeId,
     target: Parameters<typeof createTarget>[0],
     options: Partial<ChangeOptions> = {},
   ): ChangeResult {
     this.checker.changeRequested(id);
-    const all = { expectedIndex: null, force: false, ...options };
-    return this.step(id, (core) => core.changeMembers(createTarget(target), all));
+    const changeOptions = { expectedIndex: null, force: false, ...options };
+    return this.step(id, (core) => core.changeMembers(createTarget(target), changeOptions));
   }
 
   /** Requests a read, which must reflect everything committed so far (Diss. §6.4). */
@@ -185,8 +188,13 @@ export class Cluster implements ServerObserver {
     this.step(envelope.to, (core) => core.receive(envelope.from, envelope.message));
   }
 
-  /** Delivers and writes until only held messages remain. Returns the number delivered. */
-  settle(deliver: (posted: InFlightMessage) => void = (posted) => this.deliver(posted)): number {
+  /**
+   * Delivers messages and completes disk writes, until only the messages that `shouldHold` selects
+   * remain. Returns the number of messages delivered.
+   */
+  settle(
+    deliver: (inFlight: InFlightMessage) => void = (inFlight) => this.deliver(inFlight),
+  ): number {
     const servers = [...this.#servers.values()];
     let delivered = 0;
     for (let steps = 0; steps < STEPS_MAX; steps += 1) {
@@ -278,12 +286,12 @@ export class Cluster implements ServerObserver {
 
   #checkPair(one: NodeId, other: NodeId): void {
     const [a, b] = [this.view(one), this.view(other)];
-    let isAgreed = false;
+    let hasMatchingEntry = false;
     let index = Math.min(a.lastLogIndex, b.lastLogIndex);
     for (; index >= Math.max(a.firstLogIndex, b.firstLogIndex); index -= 1) {
       const [left, right] = [this.core(one).entryAt(index), this.core(other).entryAt(index)];
-      isAgreed ||= left?.term === right?.term;
-      if (isAgreed) assert.deepEqual(left, right, `${one} and ${other} at ${index}`);
+      hasMatchingEntry ||= left?.term === right?.term;
+      if (hasMatchingEntry) assert.deepEqual(left, right, `${one} and ${other} at ${index}`);
     }
   }
 }

@@ -2,7 +2,7 @@ import type { InstallSnapshot } from "@quorate/wire";
 import { configurationOf, decodeConfiguration, encodeConfiguration } from "@quorate/wire";
 import type { ConfigurationCodec, ConfigurationTarget } from "../../raft/index.ts";
 
-/** The wire's own encoding of configurations. */
+/** Encodes configurations in the real wire format. */
 export const CODEC: ConfigurationCodec = {
   encode: encodeConfiguration,
   decode: decodeConfiguration,
@@ -16,19 +16,19 @@ export const TICKS = { heartbeatTicks: 2, electionTicks: 10 } as const;
 
 /** The target of a membership change. Omitted lists are empty. */
 export function createTarget(
-  parts: Partial<ConfigurationTarget> & Pick<ConfigurationTarget, "voters">,
+  fields: Partial<ConfigurationTarget> & Pick<ConfigurationTarget, "voters">,
 ): ConfigurationTarget {
-  return { learners: [], staging: [], addresses: [], ...parts };
+  return { learners: [], staging: [], addresses: [], ...fields };
 }
 
 /** By default, a single-chunk snapshot from n2. */
 export function installSnapshot(
-  parts: Partial<InstallSnapshot> & Pick<InstallSnapshot, "term" | "lastIncludedIndex">,
+  fields: Partial<InstallSnapshot> & Pick<InstallSnapshot, "term" | "lastIncludedIndex">,
 ): InstallSnapshot {
   return {
     type: "InstallSnapshot",
     leaderId: "n2",
-    lastIncludedTerm: parts.term,
+    lastIncludedTerm: fields.term,
     configuration: configurationOf({ voters: ["n1", "n2", "n3"] }),
     configurationIndex: 0,
     snapshotId: "s1",
@@ -36,6 +36,6 @@ export function installSnapshot(
     offset: 0,
     data: new Uint8Array(8),
     done: true,
-    ...parts,
+    ...fields,
   };
 }

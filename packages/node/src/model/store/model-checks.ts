@@ -2,7 +2,7 @@ import type { KeyRange, Operation, Transaction } from "@quorate/wire";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 import type { ByteText } from "./model-store.ts";
-import { isIn, textOf } from "./model-store.ts";
+import { isKeyInRange, textOf } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
 const DEPTH_MAX = 128;
@@ -30,12 +30,12 @@ function checkStructure(
 ): ModelRefusal | null {
   const operations = Math.max(compare.length, success.length, failure.length);
   if (operations > (levelsLeft > 0 ? operationsLeft : 0)) return refusal("tooManyOperations");
-  const faults = [...success, ...failure].map((step) =>
+  const refusals = [...success, ...failure].map((step) =>
     step.kind === "txn"
       ? checkStructure(step, operationsLeft - operations, levelsLeft - 1)
       : checkStep(step),
   );
-  return [...compare.map(checkKey), ...faults].find((fault) => fault !== null) ?? null;
+  return [...compare.map(checkKey), ...refusals].find((fault) => fault !== null) ?? null;
 }
 
 function checkKey({ key }: Pick<KeyRange, "key">): ModelRefusal | null {
@@ -75,7 +75,7 @@ function changesOf(steps: readonly Operation[]): Changes | null {
     const success = changesOf(step.success);
     const failure = changesOf(step.failure);
     if (success === null || failure === null) return null;
-    // Only one of the two is run, so both may put the same key.
+    // Only one of the two branches runs, so both may put the same key.
     if (!add(new Set([...success.puts, ...failure.puts]))) return null;
     // As in etcd, a nested delete conflicts only with what follows it.
     deletes.push(...success.deletes, ...failure.deletes);
@@ -86,5 +86,5 @@ function changesOf(steps: readonly Operation[]): Changes | null {
 
 /** An open-ended range covers nothing here, because etcd allows a put alongside such a delete. */
 function covers(range: KeyRange, key: ByteText): boolean {
-  return textOf(range.rangeEnd) !== "\0" && isIn(range, key);
+  return textOf(range.rangeEnd) !== "\0" && isKeyInRange(range, key);
 }

@@ -1,6 +1,6 @@
 import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
 import type { ModelChange } from "./model-store.ts";
-import { isIn } from "./model-store.ts";
+import { isKeyInRange } from "./model-store.ts";
 
 /**
  * The expected result of a History request, across all pages, if the store has made `changes` and
@@ -13,13 +13,17 @@ export function expectedHistory(
 ): ModelChange[] {
   const { fromRevision, toRevision, isOldestFirst } = selection;
   const last = toRevision === 0 ? Infinity : toRevision;
-  const inRange = changes.filter(({ record }) => isIn(selection, record.key));
+  const inRange = changes.filter(({ record }) => isKeyInRange(selection, record.key));
   const untilCompaction = inRange.filter(({ record }) => record.modRevision <= compactRevision);
-  const older = [...new Map(untilCompaction.map((one) => [one.record.key, one])).values()]
+  const liveAtCompaction = [
+    ...new Map(untilCompaction.map((one) => [one.record.key, one])).values(),
+  ]
     .filter(({ record }) => record.version > 0 && record.modRevision < compactRevision)
     .sort((a, b) => (a.record.key < b.record.key ? -1 : 1));
-  const newer = inRange.filter(({ record }) => record.modRevision >= compactRevision);
-  return (isOldestFirst ? [...older, ...newer] : [...newer.reverse(), ...older]).filter(
-    ({ record }) => record.modRevision >= fromRevision && record.modRevision <= last,
-  );
+  const sinceCompaction = inRange.filter(({ record }) => record.modRevision >= compactRevision);
+  return (
+    isOldestFirst
+      ? [...liveAtCompaction, ...sinceCompaction]
+      : [...sinceCompaction.reverse(), ...liveAtCompaction]
+  ).filter(({ record }) => record.modRevision >= fromRevision && record.modRevision <= last);
 }

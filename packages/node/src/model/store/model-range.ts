@@ -18,13 +18,16 @@ const COMPARE: Readonly<
   mod: (a, b) => a.modRevision - b.modRevision,
 };
 
-/** Filters, sorts and limits `all`, the range's records in key order, as etcd does. */
+/**
+ * Filters, sorts and limits `records` as etcd does. They must be all the records of the range, in
+ * key order.
+ */
 export function applySelection(
-  all: readonly ModelRecord[],
+  records: readonly ModelRecord[],
   selection: RangeSelection,
 ): ModelSelection {
   const { limit, sortOrder, sortTarget, keysOnly, countOnly } = selection;
-  const count = all.length;
+  const count = records.length;
   if (countOnly) return { kvs: [], count, more: false };
   const bounds = [
     selection.minModRevision,
@@ -33,8 +36,9 @@ export function applySelection(
     selection.maxCreateRevision,
   ];
   const isFiltered = bounds.some((bound) => bound > 0);
-  let kvs = all.filter((record) => isWanted(record, selection));
-  // etcd reads only this many records, even if the sort target is not the key.
+  let kvs = records.filter((record) => isWanted(record, selection));
+  // In this case etcd reads only the first `limit + 1` keys before it sorts, even if it sorts by
+  // something other than the key.
   if (limit > 0 && sortOrder === "none" && !isFiltered) kvs = kvs.slice(0, limit + 1);
   const sign = sortOrder === "descend" ? -1 : 1;
   kvs = kvs.toSorted((a, b) => sign * COMPARE[sortTarget](a, b));

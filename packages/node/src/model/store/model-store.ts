@@ -25,7 +25,7 @@ export function textOf(bytes: Uint8Array): ByteText {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
 }
 
-/** Every change of every key, in the simplest form. It is never compacted. */
+/** A minimal multi-version store: a list of every change to every key. It is never compacted. */
 export class ModelStore {
   /** The revision of the newest change, including a transaction in progress. */
   revision = 0;
@@ -49,7 +49,7 @@ export class ModelStore {
       return found === null ? [] : [found];
     }
     return [...this.#byKey.keys()]
-      .filter((one) => isIn(range, one))
+      .filter((one) => isKeyInRange(range, one))
       .toSorted((a, b) => (a < b ? -1 : 1))
       .flatMap((one) => this.find(one, revision) ?? []);
   }
@@ -66,7 +66,7 @@ export class ModelStore {
     return this.changes.slice(low);
   }
 
-  /** Sets `key` as a part of the next revision, `revision`. */
+  /** Sets `key` at `revision`, which is the revision being created. */
   put(
     index: LogIndex,
     revision: number,
@@ -79,8 +79,8 @@ export class ModelStore {
   }
 
   delete(index: LogIndex, revision: number, key: ByteText): void {
-    const gone = { value: "", createRevision: 0, version: 0, lease: null };
-    this.#add(index, { key, modRevision: revision, ...gone });
+    const tombstone = { value: "", createRevision: 0, version: 0, lease: null };
+    this.#add(index, { key, modRevision: revision, ...tombstone });
   }
 
   #add(index: LogIndex, record: ModelRecord): void {
@@ -92,9 +92,9 @@ export class ModelStore {
   }
 }
 
-/** Whether `one` is in an etcd-style range: see `KeyRange`. */
-export function isIn({ key, rangeEnd }: KeyRange, one: ByteText): boolean {
+/** Whether `candidateKey` is in an etcd-style range: see `KeyRange`. */
+export function isKeyInRange({ key, rangeEnd }: KeyRange, candidateKey: ByteText): boolean {
   const end = textOf(rangeEnd);
-  if (end === "") return one === textOf(key);
-  return one >= textOf(key) && (end === "\0" || one < end);
+  if (end === "") return candidateKey === textOf(key);
+  return candidateKey >= textOf(key) && (end === "\0" || candidateKey < end);
 }

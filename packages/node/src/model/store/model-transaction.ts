@@ -3,7 +3,7 @@ import { validateTransaction } from "./model-checks.ts";
 import type { ModelSelection } from "./model-range.ts";
 import { applySelection } from "./model-range.ts";
 import type { ByteText, ModelRecord, ModelStore } from "./model-store.ts";
-import { isIn, textOf } from "./model-store.ts";
+import { isKeyInRange, textOf } from "./model-store.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 
@@ -42,11 +42,11 @@ export function transact(
   if (malformed !== null) return malformed;
   const { revision } = store;
   const steps = takenSteps(store, revision, transaction);
-  const faults = [
+  const refusals = [
     ...steps.map((step, at) => checkPut(store, step, steps.slice(0, at), context)),
     ...steps.map((step) => checkRange(revision, step, context)),
   ];
-  const fault = faults.find((one) => one !== null);
+  const fault = refusals.find((one) => one !== null);
   return fault ?? run(store, { index, revision: revision + 1 }, transaction);
 }
 
@@ -56,7 +56,7 @@ export function selectBranch(
   revisionBefore: number,
   { compare, success, failure }: Transaction,
 ): { readonly succeeded: boolean; readonly branch: readonly Operation[] } {
-  const succeeded = compare.every((one) => holds(store, revisionBefore, one));
+  const succeeded = compare.every((one) => evaluateCompare(store, revisionBefore, one));
   return { succeeded, branch: succeeded ? success : failure };
 }
 
@@ -70,25 +70,30 @@ function takenSteps(store: ModelStore, revisionBefore: number, transaction: Tran
 function checkPut(
   store: ModelStore,
   step: Step,
-  before: readonly Step[],
+  earlierSteps: readonly Step[],
   context: TransactionContext,
 ): ModelRefusal | null {
   if (step.kind !== "put") return null;
   const key = textOf(step.key);
   const keepsOld = step.ignoreValue || step.ignoreLease;
-  // Validation lets only an open-ended delete precede a put of the same key.
-  const isGone = before.some((one) => one.kind === "deleteRange" && isIn(one, key));
-  if (keepsOld && (isGone || store.find(key) === null)) return refusal("keyNotFound");
+  // An earlier step may have deleted the key: validation allows that if the delete's range is
+  // open-ended.
+  const wasDeleted = earlierSteps.some(
+    (one) => one.kind === "deleteRange" && isKeyInRange(one, key),
+  );
+  if (keepsOld && (wasDeleted || store.find(key) === null)) return refusal("keyNotFound");
   return step.lease === null || context.isAlive(step.lease) ? null : refusal("leaseNotFound");
 }
 
 function checkRange(
-  newest: number,
+  currentRevision: number,
   step: Step,
   { compactRevision }: TransactionContext,
 ): ModelRefusal | null {
   if (step.kind !== "range" || step.revision === 0) return null;
-  if (step.revision > newest) return refusal("futureRevision", `not yet at ${step.revision}`);
+  if (step.revision > currentRevision) {
+    return refusal("futureRevision", `not yet at ${step.revision}`);
+  }
   return step.revision < compactRevision ? refusal("compacted") : null;
 }
 
@@ -116,15 +121,15 @@ function run(
         return { kind: "deleteRange", deleted: found.length, prevKvs: step.prevKv ? found : [] };
       }
       case "range": {
-        const all = store.findAll(step, step.revision === 0 ? store.revision : step.revision);
-        return { kind: "range", ...applySelection(all, step) };
+        const records = store.findAll(step, step.revision === 0 ? store.revision : step.revision);
+        return { kind: "range", ...applySelection(records, step) };
       }
     }
   });
   return { succeeded, responses };
 }
 
-function holds(store: ModelStore, revision: number, compare: Compare): boolean {
+function evaluateCompare(store: ModelStore, revision: number, compare: Compare): boolean {
   const found = store.findAll(compare, revision);
   if (found.length > 0) return found.every((record) => matches(record, compare));
   const key = textOf(compare.key);

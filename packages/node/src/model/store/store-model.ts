@@ -48,7 +48,10 @@ export interface ModelPoint {
 export class StoreModel {
   readonly #store = new ModelStore();
   readonly #leases = new Map<LeaseId, ModelLease>();
-  /** Keyed by log position. An entry with several changes has several positions. */
+  /**
+   * Keyed by log position: the entry's index, plus a fraction for the changes within a batched
+   * entry.
+   */
   readonly #points = new Map<number, ModelPoint>();
   #lastIndex = 0;
   #level = 1;
@@ -71,8 +74,8 @@ export class StoreModel {
   }
 
   /**
-   * Real stores have a complete history only from this revision on, the first after the upgrade
-   * from the format of release 0.1, which does not record deletions.
+   * The first revision after the upgrade from the data format of release 0.1. That format does not
+   * record deletions, so real stores have a complete history only from here on.
    */
   get retainedFrom(): number {
     return this.#retainedFrom;
@@ -145,7 +148,7 @@ export class StoreModel {
     const outcome =
       command === null || command.kind === "invalid"
         ? null
-        : this.#command(entry, command, takesEffect);
+        : this.#applyCommand(entry, command, takesEffect);
     // At store level (data format version) 1, as in release 0.1, the store keeps only the latest
     // values.
     if (this.#level === 1 && this.revision > revision) this.#compactRevision = this.revision;
@@ -159,7 +162,7 @@ export class StoreModel {
     return this.revision > revision ? this.#store.changesFrom(revision + 1) : [];
   }
 
-  #command(
+  #applyCommand(
     { index, term }: EntryId,
     command: Exclude<DecodedCommand, { kind: "invalid" }>,
     takesEffect: boolean,
@@ -175,9 +178,9 @@ export class StoreModel {
       case "leaseGrant":
       case "leaseRevoke":
         if (!takesEffect) return null;
-        return this.#level < 2 ? refusal("notUpgraded") : this.#change(index, command);
+        return this.#level < 2 ? refusal("notUpgraded") : this.#applyStoreCommand(index, command);
       case "leaseKeepAlive":
-        return this.#keepLeases(command.leaseIds);
+        return this.#renewLeases(command.leaseIds);
       case "maintain":
         for (const lease of this.leases().toSorted(byExpiry)) {
           if (lease.endsAtMs > this.#clusterTimeMs) break;
@@ -219,7 +222,7 @@ export class StoreModel {
     return done({ kind: "deleted", deleted: found !== null });
   }
 
-  #change(
+  #applyStoreCommand(
     index: LogIndex,
     command: Extract<DecodedCommand, { kind: "txn" | "compact" | "leaseGrant" | "leaseRevoke" }>,
   ): ModelOutcome {
@@ -253,7 +256,7 @@ export class StoreModel {
   }
 
   /** An expired lease cannot be renewed. */
-  #keepLeases(ids: readonly LeaseId[]): ModelOutcome {
+  #renewLeases(ids: readonly LeaseId[]): ModelOutcome {
     const ttls = new Map<LeaseId, number>();
     for (const id of ids) {
       const lease = this.#leases.get(id);

@@ -20,7 +20,10 @@ import { Passwords } from "./passwords.ts";
 import { Policy } from "./policy.ts";
 import { budgetOwner } from "./budget-owner.ts";
 
-/** The longest that a refusal or a login waits for this node to catch up. */
+/**
+ * Before it refuses a request or checks a password, a node catches up with the leader, in case
+ * access rights have changed. It waits at most this long.
+ */
 const CATCH_UP_MAX_MS = 1000;
 
 /**
@@ -36,7 +39,7 @@ export class AccessControl {
   #lastNotified: AccessState;
   #configuration: Configuration | null = null;
   /** The callbacks of this event loop iteration's `catchUp` calls, which share one read index. */
-  #batch: ((isCaughtUp: boolean) => void)[] = [];
+  #catchUpWaiters: ((isCaughtUp: boolean) => void)[] = [];
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
@@ -63,10 +66,10 @@ export class AccessControl {
   ): Caller {
     const node = identity?.kind === "node" ? identity.name : null;
     const { store, security } = this.#node;
-    const direct = { ...connection, node, via: null };
+    const baseCaller = { ...connection, node, via: null };
     return identity?.kind === "user" && !security.isExternal
-      ? certificateCaller(direct, identity, store)
-      : { ...direct, principal: principalOf(identity) };
+      ? certificateCaller(baseCaller, identity, store)
+      : { ...baseCaller, principal: principalOf(identity) };
   }
 
   /**
@@ -108,10 +111,10 @@ export class AccessControl {
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const { progress, clock } = this.#node;
-    if (this.#batch.push(done) > 1) return;
+    if (this.#catchUpWaiters.push(done) > 1) return;
     clock.soon(() => {
-      const batch = this.#batch;
-      this.#batch = [];
+      const batch = this.#catchUpWaiters;
+      this.#catchUpWaiters = [];
       const finish = (isCaughtUp: boolean): void => {
         timeout.cancel();
         for (const waiter of batch.splice(0)) waiter(isCaughtUp);
@@ -134,8 +137,8 @@ export class AccessControl {
     isUnconfirmed = false,
   ): Refusal {
     this.audit.refused(type, caller, refusal);
-    const mayBeNew = isUnconfirmed && caller.principal?.kind === "user";
-    return mayBeNew && refusal.code !== "behind" ? toRetryable(refusal) : refusal;
+    const mayHaveNewRights = isUnconfirmed && caller.principal?.kind === "user";
+    return mayHaveNewRights && refusal.code !== "behind" ? toRetryable(refusal) : refusal;
   }
 
   /** Calls `listener` whenever rights may have been lost, before the next entry is applied. */
@@ -187,8 +190,8 @@ function principalOf(identity: Identity | null): Principal | null {
 }
 
 /**
- * Clients treat an access refusal as final. They retry this error instead, at a node that may be
- * more up to date.
+ * Converts an access refusal, which clients treat as final, into the error `behind`. They retry
+ * that at another node, which may be more up to date.
  */
 function toRetryable({ code, message = describeRefusal(code, null) }: Refusal): Refusal {
   return {

@@ -67,10 +67,11 @@ export class AccessRequests {
     done: Done,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
-    // A certificate that may be valid without being registered in the store is revoked twice: the
-    // first revocation removes its registration, and the second lists its serial as revoked.
+    // Some certificates are valid even without being registered in the store, so their revocation
+    // is proposed twice: the first removes any registration, and the second lists the serial as
+    // revoked.
     const changes = requested.flatMap((one): AccessChange[] =>
-      one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
+      one.kind === "revokeCertificate" && store.access.mayBeValidWithoutRecord(one.user, one.serial)
         ? [one, one]
         : [one],
     );
@@ -101,9 +102,10 @@ export class AccessRequests {
         "authentication cannot be disabled while nodes run with the setting `secure`: restart them without it first";
       return { code: "invalid", message };
     }
-    const missing = has("requireTls") && !store.access.isTlsRequired ? roster.withoutTls() : [];
-    if (missing.length === 0) return null;
-    const message = `requiring TLS would cut off ${missing.join(", ")}: every member must be up and connected with TLS; start each with --cluster-key FILE`;
+    const membersWithoutTls =
+      has("requireTls") && !store.access.isTlsRequired ? roster.withoutTls() : [];
+    if (membersWithoutTls.length === 0) return null;
+    const message = `requiring TLS would cut off ${membersWithoutTls.join(", ")}: every member must be up and connected with TLS; start each with --cluster-key FILE`;
     return { code: "invalid", message };
   }
 }

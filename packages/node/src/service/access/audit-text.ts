@@ -54,7 +54,8 @@ export function membersChangeText({ change, dryRun, force }: ChangeMembersReques
 }
 
 export function changesText(changes: readonly AccessChange[]): string {
-  // An invalid name may be a password that was typed in the wrong place.
+  // Do not print invalid changes: an invalid name may be a password that was typed in the wrong
+  // place.
   if (checkChanges(changes) !== null) return "invalid";
   const listed = changes.slice(0, LISTED_MAX).map(changeText).join(", ");
   return changes.length > LISTED_MAX ? `${listed} and ${changes.length - LISTED_MAX} more` : listed;

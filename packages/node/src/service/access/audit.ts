@@ -107,7 +107,10 @@ export class Audit {
     });
   }
 
-  /** `user` is null unless it exists: an unknown name may be a password typed in the wrong place. */
+  /**
+   * Pass null for a user that does not exist. Its name must not be logged, because it may be a
+   * password typed in the wrong place.
+   */
   loginFailed(user: string | null, { address }: Caller, { code }: Refusal): void {
     const whom = user === null ? "an unknown user" : `user ${user}`;
     this.#coalescers.loginFailed.add({

@@ -3,7 +3,10 @@ import type { Caller } from "../request-context.ts";
 import type { Policy } from "./policy.ts";
 import { sourceKey } from "./source-key.ts";
 
-/** The user that a caller's memory counts against. Without authentication, that is its host. */
+/**
+ * Whose share of the memory budget a caller uses: its user's, or its host's if authentication is
+ * disabled. The kind `stranger` is for a caller that has not authenticated.
+ */
 export function budgetOwner(
   caller: Caller,
   policy: Pick<Policy, "isAuthEnabled" | "rightsOf">,

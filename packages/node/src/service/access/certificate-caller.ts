@@ -5,20 +5,24 @@ import type { UnrecordedCredential } from "../../kv/access/restored-access.ts";
 import type { Caller } from "../request-context.ts";
 
 /**
- * Creates the caller for a user certificate that the cluster key issued. Whether the certificate
- * must be registered in the store depends on the user, which a node that has just joined may learn
- * only after the client has connected. So the principal is resolved lazily.
+ * Creates the caller for a user certificate that the cluster key issued. Some users' certificates
+ * are valid only if registered in the store, and others need no registration. A node that has just
+ * joined may not know the user yet when the client connects, so the principal is resolved lazily.
  */
 export function certificateCaller(
   connection: Omit<Caller, "principal">,
   { name, serial, validFromMs }: Identity,
   store: { readonly access: AccessState },
 ): Caller {
-  const recorded: Principal = { kind: "user", name, credential: { kind: "certificate", serial } };
+  const registeredPrincipal: Principal = {
+    kind: "user",
+    name,
+    credential: { kind: "certificate", serial },
+  };
   const issuedAtMs = issueTimeOf(serial, validFromMs);
-  if (issuedAtMs === null) return { ...connection, principal: recorded };
+  if (issuedAtMs === null) return { ...connection, principal: registeredPrincipal };
   const credential: UnrecordedCredential = { kind: "externalCertificate", serial, issuedAtMs };
-  const candidates: Principal[] = [recorded, { kind: "user", name, credential }];
+  const candidates: Principal[] = [registeredPrincipal, { kind: "user", name, credential }];
   const findValid = (): Principal | undefined =>
     candidates.find((one) => store.access.rightsOf(one) !== null);
   let principal = findValid();
@@ -26,7 +30,7 @@ export function certificateCaller(
   return {
     ...connection,
     get principal(): Principal {
-      return (principal ??= findValid()) ?? recorded;
+      return (principal ??= findValid()) ?? registeredPrincipal;
     },
   };
 }

@@ -9,7 +9,10 @@ const SOURCES_MAX = 4096;
 /** Limits failed logins by source, and so both password guessing and the processor time that it takes. */
 export class FailureBudget {
   readonly #clock: Pick<Clock, "nowMs">;
-  /** When each source has its whole budget again, in the order of their last failures. */
+  /**
+   * For each source, the time at which its budget is full again. Ordered by last failure, oldest
+   * first.
+   */
   readonly #restoredAtMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, "nowMs">) {

@@ -14,8 +14,8 @@ export interface HashJob {
 /**
  * Runs one password hash at a time, so that logins use at most one core and leave libuv's other
  * threads to snapshots and name lookups. Source addresses are served round-robin, and a full queue
- * drops the newest job of the source with the most jobs. So a flood from one source delays another
- * by only one hash at a time.
+ * drops the newest job of the source with the most jobs. So a flood from one source adds only one
+ * hash to the wait for each job of another source.
  */
 export class HashQueue {
   readonly #waiting: FairQueue<HashJob>;

@@ -34,7 +34,10 @@ export async function hashPassword(password: string): Promise<string> {
   return format(COST, salt, await derive(password, salt, COST));
 }
 
-/** Takes as long without a hash as with one. */
+/**
+ * Whether `password` matches `hash`. A null hash (an unknown user, or one without a password) never
+ * matches, but takes just as long to check.
+ */
 export async function verifyPassword(password: string, hash: string | null): Promise<boolean> {
   const [, memoryKiB, passes, parallelism, salt, tag] = FORMAT.exec(hash ?? DUMMY_HASH) ?? [];
   if (salt === undefined || tag === undefined) return false;

@@ -59,10 +59,10 @@ export class Passwords {
       // them had failed.
       if (this.#failures.isExhausted(source)) return TOO_MANY_FAILURES;
       const stored = this.#store.access.passwordOf(user);
-      const isRight = await verifyPassword(password, stored?.hash ?? null);
+      const isMatch = await verifyPassword(password, stored?.hash ?? null);
       // The password may have been changed while it was checked.
       const version = this.#store.access.passwordOf(user)?.version;
-      if (isRight && version !== undefined && version === stored?.version) {
+      if (isMatch && version !== undefined && version === stored?.version) {
         return { kind: "user", name: user, credential: { kind: "password", version } };
       }
       this.#failures.noteFailure(source);
@@ -117,8 +117,8 @@ export class Passwords {
       reject: () => this.#clock.soon(() => done(BUSY)),
       run: (finished) => {
         const end = (result: Result | Refusal): void => {
-          // Scheduled through the clock, so that an embedded node's failure boundary catches any
-          // exception.
+          // Call `done` through the clock, not from the promise. In an embedded node, the clock
+          // catches any exception and halts the node.
           this.#clock.soon(() => done(result));
           finished();
         };

@@ -10,14 +10,14 @@ import type { AccessControl } from "./access-control.ts";
  */
 export class PermissionCheck {
   readonly #access: AccessControl;
-  readonly #hold: () => () => void;
+  readonly #beginWait: () => () => void;
   /** Null if the node has not tried to catch up since the last reset. */
   #isCaughtUp: boolean | null = null;
 
-  /** @param hold Called when a wait begins. It returns what to call when the wait has ended. */
-  constructor(access: AccessControl, hold: () => () => void) {
+  /** @param beginWait Called when a wait begins. It returns a function to call when the wait ends. */
+  constructor(access: AccessControl, beginWait: () => () => void) {
     this.#access = access;
-    this.#hold = hold;
+    this.#beginWait = beginWait;
   }
 
   /**
@@ -32,7 +32,7 @@ export class PermissionCheck {
     return "wait";
   }
 
-  /** Audits a refusal from {@link judge}, and returns the error for the caller. */
+  /** Audits a refusal from {@link authorize}, and returns the error for the caller. */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }
@@ -43,7 +43,7 @@ export class PermissionCheck {
   }
 
   #catchUp(): void {
-    const release = this.#hold();
+    const release = this.#beginWait();
     this.#access.catchUp((isCaughtUp) => {
       this.#isCaughtUp = isCaughtUp;
       release();
@@ -52,8 +52,8 @@ export class PermissionCheck {
 }
 
 /**
- * Runs the check, including any wait, for a request that blocks no others. Resolves to null if it
- * is allowed.
+ * The promise form of {@link PermissionCheck}, for a request that has no others queued behind it.
+ * Resolves to the refusal, or to null if the request is allowed.
  */
 export async function checkPermission(
   access: AccessControl,

@@ -39,7 +39,8 @@ const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   backup: ["backup"],
   root: ["root"],
   node: ["root"],
-  // For a request whose row in request-traits.ts has no `action`.
+  // Key permissions are normally checked per key. This fallback applies to a request whose row in
+  // request-traits.ts has no `action`.
   keys: ["root"],
 };
 
@@ -106,9 +107,9 @@ export class Policy {
   ): Refusal | null {
     const { lastApplied, live } = this.#node.driver;
     if (caller.principal?.kind === "user" && lastApplied < this.replayedUpTo) return REPLAYING;
-    // A new leader may not have applied all that earlier leaders acknowledged. So it refuses
-    // callers whose rights depend on their certificate's issue time (which matters after a
-    // restore): that time is not checked again when a command is applied.
+    // After a restore, a certificate's validity can depend on when it was issued. That is checked
+    // only here, and not again when the command is applied, so it needs up-to-date state. A new
+    // leader may not have applied all committed entries yet, so it asks such callers to retry.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
     if (isNewLeader && issueTimeIn(caller.principal) !== undefined) return { code: "notReady" };
     const rights = this.rightsOf(caller);
@@ -146,8 +147,8 @@ function checkNode(request: ClientRequest, permission: Permission, name: string)
       `the certificate of node ${name} is not a user's: connect with a credentials file`,
     );
   }
-  const isOwn = "id" in request && typeof request.id === "string" && isNameOf(request.id, name);
-  return isOwn ? null : denied(`node ${name} may join only under its own name`);
+  const isOwnName = "id" in request && typeof request.id === "string" && isNameOf(request.id, name);
+  return isOwnName ? null : denied(`node ${name} may join only under its own name`);
 }
 
 function isNameOf(id: NodeId, name: string): boolean {

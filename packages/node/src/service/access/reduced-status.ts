@@ -46,7 +46,7 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
 function reducedSecurity(security: SecurityStatus | null): SecurityStatus | null {
   if (security === null) return null;
   const { mode, isAuthEnabled, listensBeyondLoopback, signer, certificateExpiresAtMs } = security;
-  const unlisted = {
+  const hiddenFields = {
     trusted: [],
     plaintextPeers: [],
     plaintextClients: [],
@@ -58,7 +58,7 @@ function reducedSecurity(security: SecurityStatus | null): SecurityStatus | null
     listensBeyondLoopback,
     signer,
     certificateExpiresAtMs,
-    ...unlisted,
+    ...hiddenFields,
   };
 }
 

@@ -22,9 +22,9 @@ import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * A reply ends with the entry that brings it to this size. A reader has only one request in flight,
- * so to keep up with large puts it needs as many bytes per reply as a node accepts from one
- * connection at a time.
+ * Entries are added to a reply until it reaches this size. It equals the bytes that a node accepts
+ * from one writer's connection at a time, so that a reader, which has only one request in flight,
+ * can keep up with large puts.
  */
 const REPLY_BYTES = 4 * 1024 * 1024;
 /**
@@ -90,9 +90,9 @@ export function readAppliedEntries(
 }
 
 /**
- * Re-encodes guarded (conditional) writes in the form that older releases know. Versions 0.3 and
- * 0.4 keep replaying an archive after an upgrade entry that they do not know. They would skip
- * guarded writes, and could restore a wrong state without noticing.
+ * Re-encodes guarded (conditional) writes in the form that older releases know. Otherwise versions
+ * 0.3 and 0.4 would silently skip these writes when they replay an archived log, and restore a
+ * wrong state: they do not stop at an upgrade entry that they do not know.
  */
 function forArchive(entry: LogEntry): LogEntry {
   const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;
@@ -112,8 +112,8 @@ function summarize(
 }
 
 /**
- * Whether losing the entry would not affect a restore, which renews every lease and drops sessions
- * and old revisions anyway.
+ * Whether the entry is housekeeping that a restore does not need. A restore renews every lease and
+ * drops sessions and old revisions anyway.
  */
 function isRoutine({ kind, data }: LogEntry): boolean {
   if (kind !== "command") return false;
@@ -151,13 +151,13 @@ function isFork({ driver, store }: EntrySource, after: LineagePosition): boolean
 }
 
 /**
- * Whether the position's epoch (leadership period) is missing from this store's `epochs`, or
- * reached a higher revision than it did here.
+ * Whether the reader's position lies outside this store's history: its epoch (leadership period) is
+ * not in `epochs`, or its revision is past the point at which that epoch ended here.
  */
 function divergesFromEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;
   const at = epochNumber - (epochs[0]?.number ?? 1);
-  // The store has forgotten that epoch.
+  // The epoch is older than any that the store remembers, so assume no divergence.
   if (at < 0) return false;
   return epochs[at]?.id !== epochId || (epochs[at + 1]?.revision ?? revision) < revision;
 }

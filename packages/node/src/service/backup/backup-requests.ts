@@ -28,8 +28,8 @@ const IDLE_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
 const KNOWN_MAX = 64;
 /**
- * Even a small backup may keep this many bytes of old values in memory, or `history-bytes` if that
- * is set.
+ * An open backup keeps old values from being freed. However small the backup is, it may retain this
+ * many bytes of them. The setting `history-bytes` overrides this.
  */
 const RETAINED_DEFAULT_BYTES = 64 * 1024 * 1024;
 const RETAINED_MIN_BYTES = 1024 * 1024;
@@ -119,7 +119,7 @@ export class BackupRequests {
     return Math.max(0, ...charges);
   }
 
-  /** Call after the read barrier, unless the request is stale. */
+  /** Opens a backup. Call after the read barrier, unless the request accepts stale data (`isStale`). */
   open(request: OpenBackupRequest, owner: RequestContext): ClientReply | Refusal {
     const { requestId, isStale } = request;
     const { store, clock, access } = this.#node;
@@ -249,7 +249,10 @@ export class BackupRequests {
     }
   }
 
-  /** Call when a snapshot has replaced the store. A backup would keep the old one in memory. */
+  /**
+   * Call when a snapshot has replaced the store. Drops all open backups, because they would keep
+   * the old store in memory.
+   */
   restored(): void {
     for (const backup of this.#streaming) {
       this.#drop(backup, "behind", "the node fell behind, and replaced its state");
@@ -324,8 +327,9 @@ export class BackupRequests {
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
     // The backup also retains the history from before it began, which uses quota that new keys may
     // need.
-    const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
-    const retainedBytes = Math.max(supersededBytes, overBytes);
+    const overQuotaBytes =
+      store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
+    const retainedBytes = Math.max(supersededBytes, overQuotaBytes);
     const isTooMuch =
       retainedBytes >
       Math.max(RETAINED_MIN_BYTES, allowedBytes, streaming.stream.estimatedBytes / 2);
@@ -335,9 +339,9 @@ export class BackupRequests {
     const shortfall = isTooMuch ? null : account.tryCharge("backups", unchargedBytes);
     streaming.chargedBytes = retainedBytes;
     if (!isTooMuch && shortfall === null) return;
-    const written = formatBytes(retainedBytes, "binary");
+    const retainedText = formatBytes(retainedBytes, "binary");
     const limit = shortfall === null ? "" : ", for which the node's memory budget has no room";
-    const why = `it was read too slowly, and kept ${written} of old values in memory${limit}; ${SLOW_REMEDY}`;
+    const why = `it was read too slowly, and kept ${retainedText} of old values in memory${limit}; ${SLOW_REMEDY}`;
     this.#drop(backup, "overloaded", why);
   }
 

@@ -55,7 +55,7 @@ export class BackupStream {
   readonly #snapshot: StateSnapshot;
   readonly #encoder: BackupEncoder;
   readonly #verifier = new KvRestorer(null);
-  #first: Uint8Array | null;
+  #firstChunk: Uint8Array | null;
   #isEnded = false;
 
   /** @throws {ApplicationError} if the application cannot save its state. */
@@ -77,7 +77,7 @@ export class BackupStream {
     this.#encoder = new BackupEncoder(this.header);
     this.#encoder.add(preamble);
     this.#verifier.write(preamble);
-    this.#first = Buffer.concat([this.#encoder.start, preamble]);
+    this.#firstChunk = Buffer.concat([this.#encoder.start, preamble]);
     const { keyCount, changes, payloadBytes } = store;
     const historyBytes = content === "whole" ? store.historyBytes : 0;
     // An upper bound: a version may be counted twice, as a key and as the change that created the
@@ -103,8 +103,8 @@ export class BackupStream {
    */
   read(): Uint8Array {
     if (this.#isEnded) return new Uint8Array(0);
-    const first = this.#first;
-    this.#first = null;
+    const first = this.#firstChunk;
+    this.#firstChunk = null;
     if (first !== null) return first;
     const chunk = this.#snapshot.read(CHUNK_BYTES);
     if (chunk === null) {

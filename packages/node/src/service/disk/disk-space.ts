@@ -19,8 +19,8 @@ const MEASURE_MS = 1000;
 /** The pause after a snapshot has run out of space although it seemed to fit, as under a disk quota. */
 const RETRY_MS = 5000;
 /**
- * After a snapshot, wait this multiple of its duration before taking another only for a follower's
- * sake.
+ * A snapshot that is needed only by a follower waits until this many times the previous snapshot's
+ * duration has passed.
  */
 const PAUSE_FACTOR = 10;
 /** An entry's size on disk, without its data. */
@@ -51,8 +51,8 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   /** The size of the leader's snapshot, if this node needs it. */
   #incomingBytes = 0;
   /**
-   * When to retry a snapshot. Set while writes lack space although the measurements show enough, as
-   * under a disk quota.
+   * When to retry a snapshot. Non-null only while writes fail for lack of space even though the
+   * measured free space is enough, as under a disk quota.
    */
   #retryAtMs: number | null = null;
   /**
@@ -100,9 +100,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   /**
-   * What a follower that is low on space reports to its leader. It accepts entries until they have
-   * used half of its free space. The other half is for the snapshot that ends the shortage once the
-   * store has shrunk.
+   * What a follower that is low on space reports to its leader. `windowBytes` is how many more
+   * bytes of entries it accepts. Entries may use only half of its free space. The other half is
+   * kept for a snapshot, which can free space once enough keys have been deleted.
    */
   report(): { freeBytes: number; windowBytes: number } {
     const { freeBytes, logFreeBytes = freeBytes } = this.#space;
@@ -128,10 +128,12 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     return true;
   }
 
+  /** Whether compaction should keep some entries that the snapshot covers, for lagging followers. */
   get keepsTrailing(): boolean {
     return !this.#isNearlyLow && !this.#isForFollower;
   }
 
+  /** Call before taking a snapshot. Returns whether the disk has space for it. */
   tryTake(): boolean {
     const snapshotBytes = this.#size.bytes;
     if (!this.#fits(snapshotBytes)) return false;
@@ -145,6 +147,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     return this.#fits(totalBytes);
   }
 
+  /** A snapshot ran out of disk space. */
   ranOut(): void {
     this.#retryAtMs = this.#node.clock.nowMs() + RETRY_MS;
     this.#replaceableBytes = Infinity;
@@ -178,14 +181,20 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     return Math.min(MARGIN_BYTES, this.#space.totalBytes / 4);
   }
 
-  /** What would be free while the next snapshot is complete, and the current one not yet deleted. */
+  /**
+   * The free space at its lowest point: when the next snapshot has been written, and the current
+   * one is not yet deleted.
+   */
   get #spareBytes(): number {
     const { freeBytes, logFreeBytes = Infinity, transientBytes } = this.#space;
     const nextBytes = Math.max(this.#size.lastingBytes, this.#incomingBytes);
     return Math.min(logFreeBytes, freeBytes - Math.max(0, nextBytes - transientBytes));
   }
 
-  /** Freeing starts one margin before space is low, so that writes need not be refused. */
+  /**
+   * Whether less than twice the margin is spare. The node starts to free space this early, so that
+   * it need not refuse writes.
+   */
   get #isNearlyLow(): boolean {
     return this.isShort || this.#spareBytes < 2 * this.#marginBytes;
   }
@@ -207,15 +216,15 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
       this.#isMeasuring = false;
       this.#space = space ?? UNLIMITED;
       this.#unmeasuredBytes -= measuredBytes;
-      this.#freeSpace(volume);
+      this.#reclaimSpace(volume);
       this.#callbacks.onMeasured();
     };
-    // Continue through the clock, whose failure boundary catches what an embedded application
-    // throws during a snapshot.
+    // Continue through the clock, because `finish` may start a snapshot. In an embedded node, the
+    // clock catches any exception from the application.
     volume.measure((space) => clock.soon(() => finish(space)));
   }
 
-  #freeSpace(volume: Volume): void {
+  #reclaimSpace(volume: Volume): void {
     const { clock, directory, driver } = this.#node;
     const nowMs = clock.nowMs();
     if (this.#spareBytes < this.#marginBytes) this.#retryAtMs = null;

@@ -40,7 +40,7 @@ export class Disk {
     this.#lostFiles.begin();
   }
 
-  /** Which file was deleted or replaced under this node, or null. */
+  /** Which of the node's files was deleted or replaced while it was running, or null. */
   get loss(): string | null {
     return this.#lostFiles.loss;
   }
@@ -48,7 +48,10 @@ export class Disk {
   /** Whether a pending write may never complete. */
   readonly isStuck = (): boolean => this.loss !== null || this.#node.directory.state() === "full";
 
-  /** Whether the log accepts entries. It still does while space is low, but not exhausted. */
+  /**
+   * Whether the log can be written. Unlike {@link state}, this is still `ok` while space is low but
+   * not exhausted.
+   */
   logState(): StorageState {
     // Lost files are reported as `stalled`, because released clients would not understand a new
     // state.
@@ -66,8 +69,8 @@ export class Disk {
 
   shortage(): Shortage | null {
     const { directory, store } = this.#node;
-    const waiting = this.#node.faults?.disk.shortage ?? directory.shortage();
-    if (waiting !== null || !this.space.isShort) return waiting;
+    const writeShortage = this.#node.faults?.disk.shortage ?? directory.shortage();
+    if (writeShortage !== null || !this.space.isShort) return writeShortage;
     const remedy = `Free disk space, or ${shrinkRemedyFor(store)}`;
     return { what: NO_SNAPSHOT_ROOM, remedy, isOfRoom: true };
   }

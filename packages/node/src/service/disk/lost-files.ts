@@ -56,8 +56,8 @@ export class LostFiles {
   }
 
   /**
-   * Schedules a new snapshot through the clock, whose failure boundary catches what an embedded
-   * application throws during it.
+   * Schedules a new snapshot. Even an immediate one goes through the clock, because in an embedded
+   * node the clock catches any exception from the application.
    */
   #retakeAfter(delayMs: number): void {
     this.#timer = this.#node.clock.after(delayMs, () => {

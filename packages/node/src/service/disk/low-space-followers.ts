@@ -4,7 +4,10 @@ import type { Replica } from "../../membership/replica.ts";
 import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
 
-/** Fits in the preallocated write-ahead log, so that deletes reach a disk with no free space. */
+/**
+ * A follower that the quorum needs is sent a backlog up to this size even if its disk is full, so
+ * that deletes can still commit. This much fits in its preallocated write-ahead log.
+ */
 const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
 
 interface SpaceReport {
@@ -16,14 +19,14 @@ interface SpaceReport {
 
 /**
  * Flow control for followers that lack disk space for their next snapshot. Each advertises how many
- * bytes of entries it still accepts. The leader withholds a larger backlog, which to Raft is a loss
- * of messages.
+ * bytes of entries it still accepts. If it lacks more than that, the leader drops the messages with
+ * those entries, which Raft tolerates like any message loss.
  */
 export class LowSpaceFollowers implements DriverObserver<unknown> {
   readonly #node: Replica;
   readonly #space: DiskSpace;
   readonly #reports = new Map<NodeId, SpaceReport>();
-  #needed: readonly NodeId[] = [];
+  #neededForQuorum: readonly NodeId[] = [];
 
   constructor(node: Replica, space: DiskSpace) {
     this.#node = node;
@@ -32,12 +35,12 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
 
   /** The voters that are low on space, if there is no quorum without them. */
   get needed(): readonly NodeId[] {
-    return this.#needed;
+    return this.#neededForQuorum;
   }
 
   /**
-   * Whether a follower has disk space for a snapshot of `bytes`, but not for what it would be sent
-   * now.
+   * Whether a new snapshot of `bytes` would help some follower: it has disk space for that, but not
+   * for the log entries or the existing snapshot that it would be sent now.
    */
   needSnapshotOf(bytes: number): boolean {
     const { driver } = this.#node;
@@ -70,7 +73,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   }
 
   onStep(_before: RaftView, { role, peers, configuration }: RaftView): void {
-    if (this.#reports.size === 0 && this.#needed.length === 0) return;
+    if (this.#reports.size === 0 && this.#neededForQuorum.length === 0) return;
     const isActive = (id: NodeId): boolean =>
       role === "leader" && peers.some((peer) => peer.id === id && peer.recentlyActive);
     for (const id of this.#reports.keys()) if (!isActive(id)) this.#reports.delete(id);
@@ -82,7 +85,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
       id === this.#node.identity.nodeId
         ? !this.#space.isShort
         : takesEntries(id) && !this.#reports.has(id);
-    this.#needed = hasQuorum(configuration, hasSpace)
+    this.#neededForQuorum = hasQuorum(configuration, hasSpace)
       ? []
       : [...this.#reports.keys()].filter((id) => isVoter(configuration, id));
   }
@@ -96,6 +99,6 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
     const firstIndex = Math.max(storedIndex + 1, driver.view().firstLogIndex);
     const bytes = (driver.entryAt(firstIndex)?.data.length ?? 0) + driver.bytesAfter(firstIndex);
     if (bytes <= windowBytes) return true;
-    return this.#needed.includes(id) && bytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
+    return this.#neededForQuorum.includes(id) && bytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
   }
 }

@@ -8,9 +8,10 @@ const ROW_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 const STEP_CHANGES = 32_768;
 
 /**
- * Estimates the size of the next snapshot from the store's totals. The totals include the values
- * that the oldest readable revision replaced, which a snapshot leaves out. After a large delete and
- * a compaction, those values are nearly everything, so this class counts and subtracts them.
+ * Estimates the size of the next snapshot from the store's totals. Those totals include some values
+ * that a snapshot leaves out: the ones that were overwritten or deleted in the oldest readable
+ * revision. After a large delete and a compaction, those values are nearly everything, so this
+ * class counts and subtracts them.
  */
 export class SnapshotSize {
   readonly #store: KvStateMachine;
@@ -19,7 +20,7 @@ export class SnapshotSize {
    * replace the store's state.
    */
   #counted: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
-  #next = 0;
+  #nextChange = 0;
   #replacedBytes = 0;
   #deletionBytes = 0;
 
@@ -36,8 +37,9 @@ export class SnapshotSize {
   }
 
   /**
-   * The estimate without the tombstones of the oldest revision. A compaction can discard them only
-   * after a later write, so their size must not cause that write to be refused.
+   * The estimate without the tombstones of the oldest revision, for deciding whether to refuse
+   * writes. Those tombstones can be compacted only after another write, so counting them could
+   * block the very write that frees them.
    */
   get lastingBytes(): number {
     return this.bytes - this.#ifCurrent(this.#deletionBytes);
@@ -54,13 +56,17 @@ export class SnapshotSize {
     const { changes } = versions;
     if (!this.#isCurrent) {
       this.#counted = { versions: new WeakRef(versions), revision };
-      this.#next = changes.placeOf(revision);
+      this.#nextChange = changes.placeOf(revision);
       this.#replacedBytes = 0;
       this.#deletionBytes = 0;
     }
     const end = changes.placeOf(revision + 1);
-    for (const stop = Math.min(end, this.#next + STEP_CHANGES); this.#next < stop; this.#next++) {
-      const version = changes.versionAt(this.#next);
+    for (
+      const stop = Math.min(end, this.#nextChange + STEP_CHANGES);
+      this.#nextChange < stop;
+      this.#nextChange++
+    ) {
+      const version = changes.versionAt(this.#nextChange);
       if (versions.isDeletion(version)) {
         this.#deletionBytes += versions.bytesOf(version) + ROW_BYTES;
       }
@@ -68,7 +74,7 @@ export class SnapshotSize {
       if (older === NONE || versions.isDeletion(older)) continue;
       this.#replacedBytes += versions.bytesOf(older) + ROW_BYTES;
     }
-    return this.#next < end;
+    return this.#nextChange < end;
   }
 
   /**

@@ -16,7 +16,10 @@ import type { RequestContext } from "../request-context.ts";
 import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-link.ts";
 
 const CHECK_INTERVAL_MS = 100;
-/** A leader that steps down gracefully replies to its pending requests within this many checks. */
+/**
+ * A link with pending requests is closed once this many consecutive checks have found it stale. The
+ * delay lets a leader that steps down gracefully reply to them.
+ */
 const STALE_CHECKS_MAX = 3;
 
 interface Dependencies extends ServiceDependencies {
@@ -41,7 +44,7 @@ interface Upstream {
 export class Forwarder {
   readonly #node: Dependencies;
   readonly #upstreams = new Map<RequestContext, Set<Upstream>>();
-  #check: Timer | null = null;
+  #staleCheckTimer: Timer | null = null;
   #isStopped = false;
 
   constructor(node: Dependencies) {
@@ -73,8 +76,8 @@ export class Forwarder {
 
   stop(): void {
     this.#isStopped = true;
-    this.#check?.cancel();
-    for (const { link } of this.#all()) link.close("this node is stopping");
+    this.#staleCheckTimer?.cancel();
+    for (const { link } of this.#allUpstreams()) link.close("this node is stopping");
   }
 
   #getOrOpenUpstream(
@@ -94,8 +97,8 @@ export class Forwarder {
     const account = access.openAccount(context.caller, (reason) => link.close(reason));
     const bytes = connectionBytes(security.hasCertificate);
     // The caller's connection is of no use without the link, so the link may exceed the user's
-    // share of connection memory. Only an essential request may exceed the whole pool's limit,
-    // because that evicts another connection.
+    // share of connection memory. Exceeding the limit for all users evicts another connection, so
+    // only an essential request (one that is served even when memory is short) may do that.
     if (isEssential(request)) {
       account.charge("connections", bytes);
     } else {
@@ -136,8 +139,8 @@ export class Forwarder {
   }
 
   #scheduleCheck(): void {
-    this.#check ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => {
-      this.#check = null;
+    this.#staleCheckTimer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => {
+      this.#staleCheckTimer = null;
       this.#closeStale();
       if (this.#upstreams.size > 0) this.#scheduleCheck();
     });
@@ -149,7 +152,7 @@ export class Forwarder {
    */
   #closeStale(): void {
     const { leaderId } = this.#node.driver.view();
-    for (const upstream of this.#all()) {
+    for (const upstream of this.#allUpstreams()) {
       const { link, needsLeader } = upstream;
       const { id, bootId } = link.route;
       const isConnected = this.#routeTo(id)?.bootId === bootId;
@@ -160,7 +163,7 @@ export class Forwarder {
     }
   }
 
-  #all(): Upstream[] {
+  #allUpstreams(): Upstream[] {
     return [...this.#upstreams.values()].flatMap((upstreams) => [...upstreams]);
   }
 }

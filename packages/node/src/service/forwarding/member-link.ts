@@ -55,7 +55,7 @@ interface Pending {
   readonly needsTls: boolean;
   readonly callerRequestId: RequestId;
   readonly done: ForwardCallback;
-  /** Null once it was sent: from then on the member may have the request. */
+  /** The encoded request. Null once it was sent: from then on the member may have the request. */
   frame: Uint8Array | null;
 }
 
@@ -84,7 +84,7 @@ export class MemberLink {
    */
   #actingAs: Caller | null = null;
   /** The ids of the ActAs requests that have no reply yet. */
-  readonly #unconfirmed = new Set<RequestId>();
+  readonly #pendingActAsIds = new Set<RequestId>();
   /** Whether the member has accepted an ActAs. */
   #isActAsAccepted = false;
   #isClosed = false;
@@ -139,9 +139,9 @@ export class MemberLink {
       return;
     }
     // A request must not overtake the ActAs that names its caller.
-    const isNamed =
-      !connection.isEncrypted || (caller === this.#actingAs && this.#unconfirmed.size === 0);
-    if (request.type === "LeaseKeepAlive" && isNamed && supports(connection, type)) {
+    const canSkipQueue =
+      !connection.isEncrypted || (caller === this.#actingAs && this.#pendingActAsIds.size === 0);
+    if (request.type === "LeaseKeepAlive" && canSkipQueue && supports(connection, type)) {
       // Send the keep-alive ahead of queued frames. On a slow link the lease would otherwise expire
       // behind the caller's large writes.
       this.#pending.set(linkRequestId, { ...pending, frame: null });
@@ -212,7 +212,7 @@ export class MemberLink {
     const requestId = ++this.#lastRequestId;
     const { principal, address } = caller;
     this.#actingAs = caller;
-    this.#unconfirmed.add(requestId);
+    this.#pendingActAsIds.add(requestId);
     const issuedAtMs = issueTimeIn(principal);
     connection.send({ type: "ActAs", requestId, principal, address, issuedAtMs });
   }
@@ -225,7 +225,7 @@ export class MemberLink {
       this.close(`it sent an unexpected ${message.type}`);
     } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
       this.close(message.message);
-    } else if (this.#unconfirmed.delete(message.requestId)) {
+    } else if (this.#pendingActAsIds.delete(message.requestId)) {
       if (message.type === "ErrorReply") this.#onActAsRefused(message);
       else this.#isActAsAccepted = true;
     } else {

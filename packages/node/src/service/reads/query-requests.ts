@@ -11,7 +11,10 @@ import { ReadPacer } from "./read-pacer.ts";
 import { type ReadRequests, REVISION_TIMEOUT_MS, tooStale } from "./read-requests.ts";
 import { RevisionWaits } from "./revision-waits.ts";
 
-/** A client that wants to wait for longer asks again. */
+/**
+ * The longest that a query waits for an answer. A client that wants to wait longer repeats the
+ * query.
+ */
 const WAIT_MAX_MS = 60_000;
 
 interface Dependencies extends ServiceDependencies {
@@ -35,7 +38,7 @@ export class QueryRequests {
   readonly #reads: ReadRequests;
   readonly #indexWaits: RevisionWaits;
   readonly #waiters: QueryWaiters;
-  readonly #spent = { work: 0 };
+  readonly #workCounter = { work: 0 };
   /** Separate from the store's pacer, so that no range read waits behind slow queries. */
   readonly #pacer: ReadPacer;
   #changeCount = 0;
@@ -45,10 +48,13 @@ export class QueryRequests {
     this.#reads = reads;
     this.#indexWaits = new RevisionWaits(node.clock);
     this.#waiters = new QueryWaiters(node);
-    this.#pacer = new ReadPacer(this.#spent, node.clock);
+    this.#pacer = new ReadPacer(this.#workCounter, node.clock);
   }
 
-  /** One read index covers the whole wait of a linearizable query, because the state only advances. */
+  /**
+   * Serves a query. A linearizable query needs only one read index however long it then waits,
+   * because the state only advances.
+   */
   query(request: QueryRequest, done: Done, context: RequestContext): void {
     const { store, driver, clock } = this.#node;
     if (!store.hasApplication) {
@@ -75,7 +81,7 @@ export class QueryRequests {
   #whenApplied(index: number, done: Done, serve: () => void): void {
     const { driver, progress, config } = this.#node;
     const finish = (isReached: boolean): void =>
-      isReached ? serve() : done(behind(`it has not applied entry ${index}`));
+      isReached ? serve() : done(behindRefusal(`it has not applied entry ${index}`));
     if (index <= driver.lastApplied) serve();
     else if (progress.isStuck) finish(false);
     else this.#indexWaits.add(index, pacedMs(REVISION_TIMEOUT_MS, config.slow), finish);
@@ -88,7 +94,7 @@ export class QueryRequests {
       const beganMs = clock.nowMs();
       const result = this.#evaluate(query);
       const nowMs = clock.nowMs();
-      this.#spent.work += (nowMs - beganMs) * QUERY_WORK_PER_MS;
+      this.#workCounter.work += (nowMs - beganMs) * QUERY_WORK_PER_MS;
       if (isUnanswered(result) && nowMs < deadlineMs) {
         return this.#wait(query, result, deadlineMs - nowMs);
       }
@@ -102,7 +108,8 @@ export class QueryRequests {
     const giveUp = this.#waiters.add(waitMs, {
       owner: context,
       isReady: () => !isUnanswered(this.#evaluate(query)),
-      // The answer is computed again under backpressure, or all waiters' answers would be held at once.
+      // `#serve` computes the answer again once the client can accept it. Keeping the answer from
+      // `isReady` would hold all waiters' answers in memory at once.
       done: (isReady) => (isReady ? this.#serve(query) : done(noAnswer)),
     });
     context.onCancel?.(request.requestId, giveUp);
@@ -114,7 +121,7 @@ export class QueryRequests {
       access.policy.judge(request, caller) ??
       this.#checkAge(request) ??
       store.queryable?.query(request.query) ??
-      behind("it is loading a snapshot");
+      behindRefusal("it is loading a snapshot");
     if ("code" in result) return result;
     return {
       type: "QueryReply",
@@ -131,7 +138,7 @@ export class QueryRequests {
     const ageMs = freshness.ageMs(driver.live, driver.lastApplied);
     if (maxStalenessMs !== null && ageMs > maxStalenessMs) return tooStale(ageMs, maxStalenessMs);
     const missing = ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
-    return missing === null ? null : behind(missing);
+    return missing === null ? null : behindRefusal(missing);
   }
 }
 
@@ -139,6 +146,6 @@ function isUnanswered(result: QueryReply | Refusal): boolean {
   return "type" in result && result.answer === null;
 }
 
-function behind(why: string): Refusal {
+function behindRefusal(why: string): Refusal {
   return { code: "behind", message: `this node cannot serve the query yet: ${why}` };
 }

@@ -23,18 +23,18 @@ interface Waiter {
 /** The queries that have no answer yet. */
 export class QueryWaiters {
   readonly #node: ServiceDependencies;
-  readonly #turns: TurnQueue;
+  readonly #checkQueue: TurnQueue;
   readonly #timeouts = new Map<Waiter, Timer>();
   /**
-   * The waiters that were checked against the current state. The others are queued for a check,
-   * only once however many commands follow.
+   * The waiters that were checked against the current state. Every other waiter has exactly one
+   * check queued, no matter how many commands are applied meanwhile.
    */
   readonly #idle = new Set<Waiter>();
   #probe: Timer | null = null;
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
-    this.#turns = new TurnQueue(node.clock);
+    this.#checkQueue = new TurnQueue(node.clock);
   }
 
   /** Returns a function that ends the wait early. */
@@ -49,7 +49,7 @@ export class QueryWaiters {
   /** Call when the state has changed. The waiters are checked over the next event loop iterations. */
   recheck(): void {
     if (this.#idle.size === 0) return;
-    for (const waiter of this.#idle) this.#turns.add(waiter.owner, () => this.#check(waiter));
+    for (const waiter of this.#idle) this.#checkQueue.add(waiter.owner, () => this.#check(waiter));
     this.#idle.clear();
   }
 
@@ -59,12 +59,13 @@ export class QueryWaiters {
     const beganMs = clock.nowMs();
     if (waiter.isReady()) this.#end(waiter, true);
     else this.#idle.add(waiter);
-    this.#turns.charge((clock.nowMs() - beganMs) * QUERY_WORK_PER_MS);
+    this.#checkQueue.charge((clock.nowMs() - beganMs) * QUERY_WORK_PER_MS);
   }
 
   /**
-   * To a waiter, a member that is partitioned, stuck or removed looks like a quiet cluster. A read
-   * index tells them apart. If it fails, the waits end, and the clients' next requests go elsewhere.
+   * Periodically requests a read index, to verify that this member is not partitioned, stuck or
+   * removed: to a waiting query, that would look like a cluster without writes. If the request
+   * fails, the waits end, and the clients' next requests go elsewhere.
    */
   #scheduleProbe(): void {
     const { clock, progress, config } = this.#node;

@@ -8,16 +8,17 @@ import { isScan } from "../request-traits.ts";
 type Connection = Pick<RequestContext, "whenWritable">;
 
 /**
- * Limits the scans of one event loop iteration. A front end paces reads by the size of their replies,
- * but a count or a filter scans much and replies little, and hundreds can become ready together.
+ * Limits how much scanning one event loop iteration does. Front ends pace reads by reply size,
+ * which is not enough: a count or a filtered read can scan many keys for a small reply, and
+ * hundreds of them can become ready together.
  */
 export class ReadPacer {
   readonly #store: Pick<KvStateMachine, "work">;
-  readonly #turns: TurnQueue;
+  readonly #scanQueue: TurnQueue;
 
   constructor(store: Pick<KvStateMachine, "work">, clock: Pick<Clock, "soon">) {
     this.#store = store;
-    this.#turns = new TurnQueue(clock);
+    this.#scanQueue = new TurnQueue(clock);
   }
 
   /**
@@ -40,13 +41,13 @@ export class ReadPacer {
     hasWaited: boolean,
   ): void {
     connection.whenWritable(request, () => {
-      if (!this.#turns.hasBudget(hasWaited)) {
-        this.#turns.add(connection, () => this.#tryScan(request, connection, read, true));
+      if (!this.#scanQueue.hasBudget(hasWaited)) {
+        this.#scanQueue.add(connection, () => this.#tryScan(request, connection, read, true));
         return;
       }
       const { work } = this.#store;
       read();
-      this.#turns.charge(this.#store.work - work);
+      this.#scanQueue.charge(this.#store.work - work);
     });
   }
 }

@@ -52,7 +52,8 @@ export class ReadRequests {
     } else if (request.consistency === "stale") {
       this.#atRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
     } else if (driver.leaseRead() !== null) {
-      // The lease was checked just now, and does not cover a read that has to wait for a revision.
+      // The leader lease is only known to be valid right now, so a read that has to wait for a
+      // revision uses a read index instead.
       const isReached = request.minRevision <= this.#node.store.revision;
       if (isReached) read();
       else this.#readLinearizable(request, done, read);
@@ -82,7 +83,7 @@ export class ReadRequests {
   }
 
   #readLinearizable(request: Pick<ReadRequest, "minRevision">, done: Done, read: () => void): void {
-    this.#confirm((outcome) => {
+    this.#awaitReadIndex((outcome) => {
       if (outcome.kind === "ready") this.#atRevision(request, done, read);
       else done(outcome);
     });
@@ -93,7 +94,7 @@ export class ReadRequests {
    * index was requested, so the index covers every write acknowledged before the read (Diss. §6.4).
    * A later read never joins an earlier round.
    */
-  #confirm(done: (outcome: ReadOutcome) => void): void {
+  #awaitReadIndex(done: (outcome: ReadOutcome) => void): void {
     const { progress, clock } = this.#node;
     this.#batch.push(done);
     if (this.#batch.length > 1) return;
@@ -131,8 +132,8 @@ export class ReadRequests {
     const { history } = this.#node.store;
     const { requestId } = request;
     if (request.type === "History") {
-      const part = history.list(request);
-      return "code" in part ? part : { type: "HistoryReply", requestId, ...part };
+      const page = history.list(request);
+      return "code" in page ? page : { type: "HistoryReply", requestId, ...page };
     }
     const revision = history.revisionAt(request.timeMs);
     return typeof revision === "number"
@@ -173,8 +174,8 @@ export class ReadRequests {
       return { type: "GetReply", requestId, found: store.read(key), revision, appliedIndex, ageMs };
     }
     if (!hasFeature(store, "mvcc")) return { code: "notUpgraded" };
-    const part = store.readRange(request);
-    return "code" in part ? part : { type: "RangeReply", requestId, revision, ...part, ageMs };
+    const page = store.readRange(request);
+    return "code" in page ? page : { type: "RangeReply", requestId, revision, ...page, ageMs };
   }
 }
 

@@ -30,8 +30,8 @@ export class EventBatch {
   /** The revision of the last event, or 0 if there is none. */
   lastRevision = 0;
   /**
-   * How many changes the batch covers: of the cursor's `pending` list, or of the history if the
-   * watcher is scanning it.
+   * How many changes the batch consumes. They come from the cursor's `pending` list, or from the
+   * history if the watcher is scanning it.
    */
   readonly count: number;
   readonly #store: KvStateMachine;
@@ -39,16 +39,16 @@ export class EventBatch {
    * The cursor before the batch. Its `pending` list holds only the covered changes and the next
    * one.
    */
-  readonly #from: WatchCursor;
+  readonly #startCursor: WatchCursor;
   #bytes = 0;
 
   /** Collects the events that follow `cursor`, without moving it. */
   constructor(store: KvStateMachine, cursor: WatchCursor) {
     const { request, range, revision, sub, pending, partRevision } = cursor;
     this.#store = store;
-    this.#from = { request, range, revision, sub, pending: null, partRevision };
+    this.#startCursor = { request, range, revision, sub, pending: null, partRevision };
     this.count = pending === null ? this.#scan() : this.#collect(pending);
-    this.#from.pending = pending?.slice(0, this.count + 1) ?? null;
+    this.#startCursor.pending = pending?.slice(0, this.count + 1) ?? null;
   }
 
   /**
@@ -56,14 +56,18 @@ export class EventBatch {
    * at the same position.
    */
   fits({ request, range, revision, sub, pending, partRevision }: WatchCursor): boolean {
-    const from = this.#from;
+    const startCursor = this.#startCursor;
     const isAtStart =
-      revision === from.revision && sub === from.sub && partRevision === from.partRevision;
-    if (!isAtStart || !hasSameFilters(request, from.request)) return false;
-    if (pending === null) return from.pending === null && isSameRange(range, from.range);
-    if (from.pending === null) return false;
+      revision === startCursor.revision &&
+      sub === startCursor.sub &&
+      partRevision === startCursor.partRevision;
+    if (!isAtStart || !hasSameFilters(request, startCursor.request)) return false;
+    if (pending === null) {
+      return startCursor.pending === null && isSameRange(range, startCursor.range);
+    }
+    if (startCursor.pending === null) return false;
     for (let at = 0; at <= this.count; at++) {
-      if (pending[at] !== from.pending[at]) return false;
+      if (pending[at] !== startCursor.pending[at]) return false;
     }
     return true;
   }
@@ -77,7 +81,7 @@ export class EventBatch {
   }
 
   #scan(): number {
-    const { range, revision, sub } = this.#from;
+    const { range, revision, sub } = this.#startCursor;
     const { changes } = this.#store;
     const start = changes.placeOf(revision) + sub;
     const stop = Math.min(changes.end, start + SCAN_MAX);
@@ -89,17 +93,18 @@ export class EventBatch {
   }
 
   /**
-   * A message that completes a split revision includes no later one, so a receiver that joins the
-   * parts buffers only one revision.
+   * Whether the change at `position` may join the batch. If a revision is split over several
+   * messages, the last of them includes no later revision, so that the receiver has to buffer only
+   * one revision.
    */
   #canAdd(position: number): boolean {
     if (this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX) return false;
-    const { partRevision } = this.#from;
+    const { partRevision } = this.#startCursor;
     return partRevision === 0 || this.#store.changes.revisionAt(position) <= partRevision;
   }
 
   #add(position: number): void {
-    const { prevKv, noPut, noDelete } = this.#from.request;
+    const { prevKv, noPut, noDelete } = this.#startCursor.request;
     const event = this.#store.eventAt(position, prevKv);
     if (event.type === "put" ? noPut : noDelete) return;
     this.lastRevision = event.kv.modRevision;

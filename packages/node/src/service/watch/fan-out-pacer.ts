@@ -1,12 +1,18 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 
-/** A change that fans out to fewer messages than this is never delayed. */
+/**
+ * A fan-out is "wide" if one change needs at least this many messages. Only wide fan-outs are
+ * delayed.
+ */
 const WIDE_MIN_MESSAGES = 20;
-/** The pause after a wide fan-out: a few times what a socket write costs, for each connection. */
+/**
+ * How much each notified connection adds to the pause after a wide fan-out. It is a few times the
+ * cost of a socket write.
+ */
 const PAUSE_MS_PER_SINK = 0.05;
 /**
- * The pause for each watch that gets its own message. Such a message costs the client more than it
- * costs the node.
+ * How much each watch that gets its own message adds to the pause. Such a message costs the client
+ * more than it costs the node.
  */
 const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
@@ -25,7 +31,7 @@ interface PacedWatcher {
 export class FanOutPacer<W extends PacedWatcher> {
   readonly #clock: Clock;
   readonly #notify: (watcher: W) => void;
-  #held: W[] = [];
+  #delayedWatchers: W[] = [];
   #pauseEndMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
 
@@ -36,11 +42,14 @@ export class FanOutPacer<W extends PacedWatcher> {
 
   /** Notifies the watchers that one change has woken, now or at the end of the pause. */
   add(watchers: readonly W[]): void {
-    if (watchers.length < WIDE_MIN_MESSAGES || pausesOf(watchers).size < WIDE_MIN_MESSAGES) {
+    if (
+      watchers.length < WIDE_MIN_MESSAGES ||
+      pausesByRecipient(watchers).size < WIDE_MIN_MESSAGES
+    ) {
       for (const watcher of watchers) this.#notify(watcher);
       return;
     }
-    for (const watcher of watchers) this.#held.push(watcher);
+    for (const watcher of watchers) this.#delayedWatchers.push(watcher);
     const leftMs = this.#pauseEndMs - this.#clock.nowMs();
     if (leftMs <= 0) this.release();
     else this.#timer ??= this.#clock.after(leftMs, () => this.release());
@@ -48,23 +57,29 @@ export class FanOutPacer<W extends PacedWatcher> {
 
   /** Notifies the waiting watchers now. */
   release(): void {
-    const held = this.#held;
+    const delayedWatchers = this.#delayedWatchers;
     this.clear();
-    const pauseMs = [...pausesOf(held).values()].reduce((sum, ms) => sum + ms, 0);
+    const pauseMs = [...pausesByRecipient(delayedWatchers).values()].reduce(
+      (sum, ms) => sum + ms,
+      0,
+    );
     this.#pauseEndMs = this.#clock.nowMs() + Math.min(PAUSE_MAX_MS, pauseMs);
-    for (const watcher of held) this.#notify(watcher);
+    for (const watcher of delayedWatchers) this.#notify(watcher);
   }
 
   /** Forgets the waiting watchers. */
   clear(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#held = [];
+    this.#delayedWatchers = [];
   }
 }
 
-/** The pause for each message that notifying `watchers` takes. */
-function pausesOf(watchers: readonly PacedWatcher[]): Map<object, number> {
+/**
+ * Maps each recipient of a message (a connection, or a watcher that gets its own) to the time that
+ * it adds to the pause, in ms.
+ */
+function pausesByRecipient(watchers: readonly PacedWatcher[]): Map<object, number> {
   const pauses = new Map<object, number>();
   for (const watcher of watchers) {
     if (watcher.sink.isSentPerWatch === true) pauses.set(watcher, PAUSE_MS_PER_WATCH);

@@ -4,6 +4,10 @@ import { keyText } from "../../kv/primitives/compare-bytes.ts";
 import type { IdleRange } from "../../kv/mvcc/idle-range.ts";
 import type { WatchCursor } from "./event-batch.ts";
 
+/**
+ * An incremental check that a key range had no events in compacted revisions. `watchers` counts the
+ * watchers that share it.
+ */
 interface Proof {
   readonly id: string;
   readonly range: IdleRange;
@@ -33,8 +37,8 @@ export class IdleProofs {
    * until {@link leave} is called.
    */
   join(watcher: WatchCursor): IdleRange {
-    const joined = this.#byWatcher.get(watcher);
-    if (joined !== undefined) return joined.range;
+    const existingProof = this.#byWatcher.get(watcher);
+    if (existingProof !== undefined) return existingProof.range;
     const { key, rangeEnd } = watcher.range;
     const { noPut } = watcher.request;
     const id = hash("sha256", `${noPut} ${key.length} ${keyText(key)}${keyText(rangeEnd)}`);
@@ -54,15 +58,15 @@ export class IdleProofs {
    * behind it.
    */
   step(watcher: WatchCursor): void {
-    const own = this.#byWatcher.get(watcher);
-    if (own === undefined) return;
-    const [oldest = own] = this.#queue;
-    const proof = own.hasBegun && !own.range.isComplete ? oldest : own;
+    const watcherProof = this.#byWatcher.get(watcher);
+    if (watcherProof === undefined) return;
+    const [oldest = watcherProof] = this.#queue;
+    const proof = watcherProof.hasBegun && !watcherProof.range.isComplete ? oldest : watcherProof;
     proof.hasBegun = true;
     proof.range.step();
-    for (const one of [proof, own]) {
-      if (one.range.isComplete) this.#queue.delete(one);
-      else this.#queue.add(one);
+    for (const affectedProof of [proof, watcherProof]) {
+      if (affectedProof.range.isComplete) this.#queue.delete(affectedProof);
+      else this.#queue.add(affectedProof);
     }
   }
 

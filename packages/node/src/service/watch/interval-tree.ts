@@ -79,19 +79,25 @@ function removeItem<Item extends Interval>(tree: Tree<Item>, item: Item): Tree<I
     return rebalance(tree);
   }
   if (tree.right === null) return tree.left;
-  let next = tree.right;
-  while (next.left !== null) next = next.left;
-  return rebalance({ ...tree, item: next.item, right: removeItem(tree.right, next.item) });
+  let successor = tree.right;
+  while (successor.left !== null) successor = successor.left;
+  return rebalance({
+    ...tree,
+    item: successor.item,
+    right: removeItem(tree.right, successor.item),
+  });
 }
 
 function rebalance<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
   const excess = heightOf(tree.left) - heightOf(tree.right);
-  const high = excess > 0 ? "left" : "right";
-  const low = excess > 0 ? "right" : "left";
-  const child = tree[high];
+  const tallerSide = excess > 0 ? "left" : "right";
+  const shorterSide = excess > 0 ? "right" : "left";
+  const child = tree[tallerSide];
   if (child === null || Math.abs(excess) < 2) return recompute(tree);
-  if (heightOf(child[low]) > heightOf(child[high])) tree[high] = rotate(child, low);
-  return rotate(tree, high);
+  if (heightOf(child[shorterSide]) > heightOf(child[tallerSide])) {
+    tree[tallerSide] = rotate(child, shorterSide);
+  }
+  return rotate(tree, tallerSide);
 }
 
 /** A rotation: the child on `side` takes the place of `tree`. */

@@ -12,8 +12,9 @@ import { WatcherIndex } from "./watcher-index.ts";
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
 /**
- * Maximum number of queued changes across all watchers, at 8 bytes each. Each watcher may always
- * queue `PENDING_MIN` changes, which the memory charged per watch covers.
+ * Maximum number of queued changes across all watchers, at 8 bytes each. Regardless of this limit,
+ * each watcher may queue `PENDING_MIN` changes: that memory is included in the fixed charge per
+ * watch.
  */
 const PENDING_ALL_MAX: number = 1024 * 1024;
 const PENDING_MIN = 32;
@@ -42,7 +43,7 @@ const PROGRESS_MS_PER_WATCHER = 2;
  * Changes are retained for one to two of these intervals, so that a compaction does not end a watch
  * whose client keeps up.
  */
-const HOLD_MS = 2500;
+const RETENTION_INTERVAL_MS = 2500;
 
 /** The destination of a watcher's events: one connection. */
 export interface WatchSink {
@@ -52,8 +53,8 @@ export interface WatchSink {
   ready(watcher: Watcher): void;
   /**
    * Whether the sink's watchers skip automatically compacted revisions that had no events for them.
-   * Other sinks' watchers are sent progress notifications instead, which etcd's clients do not
-   * expect.
+   * This is for etcd's clients, which do not expect the progress notifications that keep other
+   * watchers ahead of compaction.
    */
   readonly skipsCompacted?: boolean;
 }
@@ -92,14 +93,15 @@ export class WatchHub {
   readonly #index = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
   readonly #turns: TurnQueue;
-  readonly #proofs: IdleProofs;
+  /** Checks that a watcher's key range had no events in compacted revisions. */
+  readonly #idleRangeProofs: IdleProofs;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
-  #next = 0;
+  #dispatchPosition = 0;
   /**
-   * The value of {@link #next} at the previous `HOLD_MS` tick. At the next tick, the store may free
-   * the changes before it.
+   * The value of {@link #dispatchPosition} at the last tick of the retention timer. At the next
+   * tick, the store may free the changes before it.
    */
-  #nextBefore = 0;
+  #positionAtLastTick = 0;
   /** The last revision that was dispatched in full. */
   #dispatchedRevision = 0;
   #isScheduled = false;
@@ -112,7 +114,7 @@ export class WatchHub {
   /** The store's compactRevision when watchers were last checked against it. */
   #compactRevision = 0;
   #lastBatch: EventBatch | null = null;
-  #holdTimer: Timer | null = null;
+  #retentionTimer: Timer | null = null;
   #progressTimer: Timer | null = null;
 
   constructor(store: KvStateMachine, clock: Clock) {
@@ -120,7 +122,7 @@ export class WatchHub {
     this.#clock = clock;
     this.#pacer = new FanOutPacer(clock, (watcher) => this.#wake(watcher));
     this.#turns = new TurnQueue(clock);
-    this.#proofs = new IdleProofs(store);
+    this.#idleRangeProofs = new IdleProofs(store);
   }
 
   get watcherCount(): number {
@@ -139,7 +141,7 @@ export class WatchHub {
 
   /** Drops all watchers without notifying them. */
   stop(): void {
-    this.#holdTimer?.cancel();
+    this.#retentionTimer?.cancel();
     this.#progressTimer?.cancel();
     this.#pacer.clear();
     this.#watchers.clear();
@@ -169,7 +171,7 @@ export class WatchHub {
     this.#watchers.add(watcher);
     if (start > revision) this.#catchUp(watcher);
     else sink.ready(watcher);
-    this.#holdTimer ??= this.#clock.after(HOLD_MS, () => this.#moveHold());
+    this.#retentionTimer ??= this.#clock.after(RETENTION_INTERVAL_MS, () => this.#retentionTick());
     this.#progressTimer ??= this.#clock.after(PROGRESS_MIN_MS, () => this.#progressTick());
     return watcher;
   }
@@ -177,7 +179,7 @@ export class WatchHub {
   close(watcher: Watcher): void {
     if (watcher.pending !== null) this.#index.remove(watcher);
     this.#watchers.delete(watcher);
-    this.#proofs.leave(watcher);
+    this.#idleRangeProofs.leave(watcher);
     if (this.#watchers.size > 0) return;
     this.#store.holdChanges(Infinity);
     this.#lastBatch = null;
@@ -188,7 +190,8 @@ export class WatchHub {
    * and returns whether such a dispatch is due.
    */
   applied(): boolean {
-    // A compaction changes which previous records the events have.
+    // Discard the cached batch: a compaction may have removed the previous values (`prevKv`) that
+    // its events carry.
     this.#lastBatch = null;
     if (this.#isScheduled || this.#watchers.size === 0) return this.#isScheduled;
     const isCompacted = this.#store.compactRevision > this.#compactRevision;
@@ -207,7 +210,7 @@ export class WatchHub {
         watcher.sub = 0;
       }
       this.#fallBehind(watcher);
-      this.#proofs.leave(watcher);
+      this.#idleRangeProofs.leave(watcher);
       watcher.sink.ready(watcher);
     }
     if (this.#watchers.size > 0) this.#skipToEnd();
@@ -226,7 +229,7 @@ export class WatchHub {
     }
     // Apply the work budget. The sink's limit on bytes per iteration is not enough, because a long
     // scan may find nothing to send.
-    if (watcher.pending?.length !== 0 && this.#waitsForTurn(watcher)) return null;
+    if (watcher.pending?.length !== 0 && this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
     this.#turns.charge(this.#store.work - work + CHANGE_WORK * batch.count);
@@ -248,7 +251,7 @@ export class WatchHub {
   /** Moves the watcher back to the start of `revision`, from where it scans the history. */
   rewind(watcher: Watcher, revision: number): void {
     this.#fallBehind(watcher);
-    this.#proofs.leave(watcher);
+    this.#idleRangeProofs.leave(watcher);
     watcher.revision = revision;
     watcher.sub = 0;
     watcher.partRevision = 0;
@@ -257,7 +260,7 @@ export class WatchHub {
 
   /** Whether the watcher is behind, current or ahead. Do not call while entries are being applied. */
   standing(watcher: Watcher): WatchSyncState {
-    if (!this.#isPaused && this.#next < this.#store.changes.end) this.#dispatch();
+    if (!this.#isPaused && this.#dispatchPosition < this.#store.changes.end) this.#dispatch();
     if (this.#isPaused || watcher.pending?.length !== 0) return "behind";
     return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
   }
@@ -283,7 +286,7 @@ export class WatchHub {
     return (pending[0] ?? Infinity) < this.#store.changes.start;
   }
 
-  #waitsForTurn(watcher: Watcher): boolean {
+  #deferIfOverBudget(watcher: Watcher): boolean {
     if (this.#turns.hasBudget()) return false;
     this.#turns.add(watcher.sink, () => this.#wake(watcher));
     return true;
@@ -292,16 +295,16 @@ export class WatchHub {
   #skipCompacted(watcher: Watcher): WatchMessage | "compacted" | null {
     const { sink, request, revision, pending, partRevision } = watcher;
     if (sink.skipsCompacted !== true || pending !== null || partRevision > 0) return "compacted";
-    const proof = this.#proofs.join(watcher);
-    if (this.#waitsForTurn(watcher)) return null;
+    const proof = this.#idleRangeProofs.join(watcher);
+    if (this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
-    this.#proofs.step(watcher);
+    this.#idleRangeProofs.step(watcher);
     const events = proof.isComplete ? proof.eventsAt(revision, request) : [];
     this.#turns.charge(this.#store.work - work);
-    if (events === null || proof.refutes(revision)) return "compacted";
+    if (events === null || proof.hasMissedChange(revision)) return "compacted";
     sink.ready(watcher);
     if (!proof.isComplete) return null;
-    this.#proofs.leave(watcher);
+    this.#idleRangeProofs.leave(watcher);
     watcher.revision = proof.nextRevision ?? this.#store.revision + 1;
     watcher.sub = 0;
     return events.length === 0 ? null : { revision, isPart: false, events };
@@ -318,11 +321,12 @@ export class WatchHub {
       else watcher.sink.ready(watcher);
     } else {
       pending.splice(0, batch.count);
-      const [left] = pending;
+      const [nextPending] = pending;
       // A watcher that has scanned, or starts later, can be ahead of the dispatch.
-      const own = this.#next < changes.end ? changes.placeOf(watcher.revision) : 0;
-      this.#moveTo(watcher, left ?? Math.max(this.#next, own));
-      if (left !== undefined) watcher.sink.ready(watcher);
+      const watcherPosition =
+        this.#dispatchPosition < changes.end ? changes.placeOf(watcher.revision) : 0;
+      this.#moveTo(watcher, nextPending ?? Math.max(this.#dispatchPosition, watcherPosition));
+      if (nextPending !== undefined) watcher.sink.ready(watcher);
     }
     const message = this.#buildMessage(watcher, batch);
     // The dispatch has paused within this revision, and may find no further event for this watcher.
@@ -379,22 +383,23 @@ export class WatchHub {
   #skipUnwatched(): boolean {
     const { end } = this.#store.changes;
     // Leave a large number of changes to `#dispatch`, which can pause, unlike this loop.
-    if (end - this.#next > TURN_WORK / 4) return false;
-    for (let position = this.#next; position < end; position++) {
+    if (end - this.#dispatchPosition > TURN_WORK / 4) return false;
+    for (let position = this.#dispatchPosition; position < end; position++) {
       if (this.#index.mayWatch(this.#store.changedDigestAt(position))) return false;
     }
-    this.#next = end;
+    this.#dispatchPosition = end;
     this.#dispatchedRevision = this.#store.revision;
     return true;
   }
 
   #dispatch(): void {
     this.#isPaused = false;
-    // Without watchers no changes are retained, so the position may have been compacted.
+    // Without watchers no changes are retained, so the dispatch position may be compacted and must
+    // not be read.
     if (this.#watchers.size === 0) return;
     const { changes } = this.#store;
     let queued = 0;
-    let position = this.#next;
+    let position = this.#dispatchPosition;
     for (let work = 0; position < changes.end && work < TURN_WORK; position++) {
       work += 1;
       if (!this.#index.mayWatch(this.#store.changedDigestAt(position))) continue;
@@ -418,7 +423,7 @@ export class WatchHub {
       this.#pacer.add(woken);
       work += LOOKUP_WORK * (woken.length > 0 ? 2 : 1) + workOfBytes(key.length);
     }
-    this.#next = position;
+    this.#dispatchPosition = position;
     this.#isPaused = position < changes.end;
     this.#dispatchedRevision = this.#isPaused
       ? changes.revisionAt(position) - 1
@@ -428,10 +433,10 @@ export class WatchHub {
 
   /** Treats all changes so far as dispatched. */
   #skipToEnd(): void {
-    this.#next = this.#store.changes.end;
-    this.#nextBefore = this.#next;
+    this.#dispatchPosition = this.#store.changes.end;
+    this.#positionAtLastTick = this.#dispatchPosition;
     this.#dispatchedRevision = this.#store.revision;
-    this.#store.holdChanges(this.#next);
+    this.#store.holdChanges(this.#dispatchPosition);
   }
 
   get #pendingMax(): number {
@@ -470,11 +475,11 @@ export class WatchHub {
     this.#progressTimer = this.#clock.after(tickMs, () => this.#progressTick());
   }
 
-  #moveHold(): void {
-    this.#holdTimer = null;
+  #retentionTick(): void {
+    this.#retentionTimer = null;
     if (this.#watchers.size === 0) return;
-    this.#store.holdChanges(this.#nextBefore);
-    this.#nextBefore = this.#next;
-    this.#holdTimer = this.#clock.after(HOLD_MS, () => this.#moveHold());
+    this.#store.holdChanges(this.#positionAtLastTick);
+    this.#positionAtLastTick = this.#dispatchPosition;
+    this.#retentionTimer = this.#clock.after(RETENTION_INTERVAL_MS, () => this.#retentionTick());
   }
 }

@@ -18,12 +18,13 @@ export interface OpenWatch {
   /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
   next(): WatchEvents | Refusal | null;
   /**
-   * Whether its next message is `message`, which another watch has just returned. If so, the caller
-   * must deliver `message` to this watch too.
+   * Whether this watch's next message is `message`, which another watch has just returned. If so,
+   * the caller must deliver `message` to this watch too.
    */
   share(message: WatchEvents): boolean;
   /** Yields the events from the start of `revision` again. The caller has delivered none of them. */
   rewind(revision: number): void;
+  /** Whether the watch is behind, current with or ahead of the store's revision. */
   standing(): WatchSyncState;
   close(): void;
 }

@@ -9,7 +9,10 @@ export interface Watched {
   readonly range: KeyRange;
 }
 
-/** Sorts after the text of every key, whose characters are bytes. */
+/**
+ * The end of an unbounded range. Keys are strings with one byte per character, so this sorts after
+ * all of them.
+ */
 const NO_END = "\u0100";
 
 /** Selects the digest bits that form a key's bucket: a small integer, which is a fast map key. */
@@ -27,7 +30,7 @@ export class WatcherIndex<W extends Watched> {
     const start = keyText(key);
     if (isOneKey(watcher.range)) {
       const watchers = this.#byKey.get(start);
-      if (watchers === undefined) this.#count(key, 1);
+      if (watchers === undefined) this.#adjustBucketCount(key, 1);
       if (watchers === undefined) this.#byKey.set(start, new Set([watcher]));
       else watchers.add(watcher);
       return;
@@ -46,7 +49,7 @@ export class WatcherIndex<W extends Watched> {
       watchers?.delete(watcher);
       if (watchers?.size !== 0) return;
       this.#byKey.delete(start);
-      this.#count(key, -1);
+      this.#adjustBucketCount(key, -1);
       return;
     }
     const interval = this.#byRange.find({ start, end: endText(watcher.range) });
@@ -71,7 +74,7 @@ export class WatcherIndex<W extends Watched> {
     }
   }
 
-  #count(key: Uint8Array, change: number): void {
+  #adjustBucketCount(key: Uint8Array, change: number): void {
     const bucket = digestOf(key) & BUCKET_MASK;
     const count = (this.#keysInBucket.get(bucket) ?? 0) + change;
     if (count === 0) this.#keysInBucket.delete(bucket);

@@ -7,7 +7,10 @@ import { GRACE_MAX_MS, Outages } from "./outages.ts";
 
 /** While there are leases, a working leader proposes a timestamp at least this often. */
 const TIMESTAMP_GAP_MAX_MS = 1250;
-/** Without leases there are no regular timestamps. A new leader counts at most this much idle time. */
+/**
+ * The most idle time that a new leader adds to the clock. Long idle times occur without leases,
+ * because then no regular timestamps are proposed.
+ */
 const IDLE_MAX_MS = 10_000;
 
 type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
@@ -30,7 +33,7 @@ export class ClusterClock {
   readonly #store: Store;
   readonly #newestStampMs: () => number | null;
   readonly #outages: Outages;
-  #receivedMs: number;
+  #lastEntryReceivedMs: number;
   /** Null before the first step. */
   #currentTerm: Term | null = null;
   /** When this node last heard from the leader of its term. */
@@ -40,12 +43,15 @@ export class ClusterClock {
    * an entry.
    */
   #leaderLostMs: number | null = -Infinity;
-  #term: Term = 0;
+  #leaderTerm: Term = 0;
   /** Whether the store has every lease of the earlier terms. */
   #isCaughtUp = false;
-  /** When this leader was last known to be able to commit, and the clock's time then. */
-  #workingMs = 0;
-  #workingTimeMs = 0;
+  /**
+   * The local time at which this leader was last known to be able to commit, and the cluster time
+   * at that moment.
+   */
+  #lastWorkingLocalMs = 0;
+  #lastWorkingClusterMs = 0;
 
   /** `newestMs` returns the timestamp of the newest command in the log, or null. */
   constructor(
@@ -58,7 +64,7 @@ export class ClusterClock {
     this.#nowMs = nowMs;
     this.#store = store;
     this.#newestStampMs = newestMs;
-    this.#receivedMs = nowMs();
+    this.#lastEntryReceivedMs = nowMs();
   }
 
   /** Call after each step of the core, and several times a second on a leader. */
@@ -73,9 +79,9 @@ export class ClusterClock {
     const hasCommitted = after.commitIndex > before.commitIndex;
     // Ignore the no-op that a new leader appends, which has no timestamp. A leader's other entries
     // do count as received, because this node may be elected again.
-    if (!isSameLog && !becameLeader) this.#receivedMs = nowMs;
+    if (!isSameLog && !becameLeader) this.#lastEntryReceivedMs = nowMs;
     if (after.role === "leader") {
-      if (after.currentTerm !== this.#term) this.#takeOver(after.currentTerm, nowMs);
+      if (after.currentTerm !== this.#leaderTerm) this.#takeOver(after.currentTerm, nowMs);
       const wasIdle = before.commitIndex === before.lastLogIndex;
       if (acceptsWrites && (hasCommitted || wasIdle)) this.#noteWorking(nowMs);
     }
@@ -90,7 +96,7 @@ export class ClusterClock {
 
   /** Call after an entry of `term` was applied. */
   onApplied(term: Term): void {
-    if (this.#isCaughtUp || term !== this.#term) return;
+    if (this.#isCaughtUp || term !== this.#leaderTerm) return;
     this.#isCaughtUp = true;
     this.#noteWorking(this.#nowMs());
   }
@@ -103,11 +109,14 @@ export class ClusterClock {
   /** The timestamp, in whole ms, for a command that is proposed now in `term`. */
   stamp(term: Term): number {
     const nowMs = this.#nowMs();
-    if (term !== this.#term) this.#takeOver(term, nowMs);
+    if (term !== this.#leaderTerm) this.#takeOver(term, nowMs);
     return Math.floor(this.#timeAt(nowMs));
   }
 
-  /** An outage begins with the leader's last message: the election timer fires much later. */
+  /**
+   * Records when the leader was lost. A follower uses the time of the leader's last message,
+   * because its election timer fires much later.
+   */
   #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
     if (before.leaderId === after.leaderId) return;
     if (before.role === "leader") this.#leaderLostMs ??= nowMs;
@@ -128,36 +137,36 @@ export class ClusterClock {
   #takeOver(term: Term, nowMs: number): void {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
-    const silentMs = nowMs - this.#receivedMs;
+    const silentMs = nowMs - this.#lastEntryReceivedMs;
     // If the previous leader was frozen along with this node, or could not write, its loss was
-    // noticed late.
+    // noticed late. So the time by which its next timestamp is overdue also counts as downtime.
     const overdueMs = leaseCount > 0 ? silentMs - TIMESTAMP_GAP_MAX_MS : 0;
     const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
-    this.#term = term;
+    this.#leaderTerm = term;
     this.#isCaughtUp = false;
-    this.#workingMs = nowMs;
+    this.#lastWorkingLocalMs = nowMs;
     // A new store's clock starts at the longest grace period, so that it can be set back.
-    if (newestMs === 0) this.#workingTimeMs = GRACE_MAX_MS;
+    if (newestMs === 0) this.#lastWorkingClusterMs = GRACE_MAX_MS;
     else if (this.#outages.isOutage(downMs, nowMs)) {
-      this.#workingTimeMs = this.#setBack(newestMs, downMs);
+      this.#lastWorkingClusterMs = this.#setBack(newestMs, downMs);
     } else {
       const countedMs = Math.max(0, silentMs - downMs + this.#outages.chargedMs(downMs));
-      this.#workingTimeMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
+      this.#lastWorkingClusterMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
     }
     this.#outages.ended(downMs, nowMs);
   }
 
   #noteWorking(nowMs: number): void {
-    this.#workingTimeMs = this.#timeAt(nowMs);
-    this.#outages.ended(nowMs - this.#workingMs, nowMs);
-    this.#workingMs = nowMs;
+    this.#lastWorkingClusterMs = this.#timeAt(nowMs);
+    this.#outages.ended(nowMs - this.#lastWorkingLocalMs, nowMs);
+    this.#lastWorkingLocalMs = nowMs;
   }
 
   #timeAt(nowMs: number): number {
-    const downMs = nowMs - this.#workingMs;
+    const downMs = nowMs - this.#lastWorkingLocalMs;
     const timeMs = this.#outages.isOutage(downMs, nowMs)
-      ? this.#setBack(this.#workingTimeMs, downMs)
-      : this.#workingTimeMs + this.#outages.chargedMs(downMs);
+      ? this.#setBack(this.#lastWorkingClusterMs, downMs)
+      : this.#lastWorkingClusterMs + this.#outages.chargedMs(downMs);
     // Without leases there is no grace period: it would only prolong the leases that are granted
     // next.
     const { clusterTimeMs, leaseCount } = this.#store;

@@ -1,6 +1,6 @@
 /*
- * Refusals of transactions that depend on a leader's own estimate or setting, so that another
- * leader might decide otherwise.
+ * Refusals of transactions that are too long or too expensive. They depend on the leader's own work
+ * estimate or settings, so another leader might accept the same transaction.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
@@ -19,7 +19,7 @@ function nestedTransaction(levels: number): Transaction {
  */
 const TOO_DEEP = nestedTransaction(LIMITS.transactionDepth.value + 1);
 
-export function excessiveWork(work: number): Refusal {
+export function excessiveWorkRefusal(work: number): Refusal {
   const message =
     `the transaction could take too long: its work is estimated at ${work} units, and the limit is ` +
     `${LIMITS.transactionWork.value}. Split it, or read past revisions and sort by value outside a transaction`;
@@ -35,23 +35,26 @@ export function checkTransactionLength(
   const defaultMax = LIMITS.transactionOperations.value;
   const max = hasLongTransactions ? maxTxnOps : defaultMax;
   const isTooLong = lengthOf(transaction) > max;
-  // An older member would skip an entry with more values.
+  // With the default limit, also cap the number of encoded values: a member on an older version
+  // would skip an entry that has too many.
   if (!isTooLong && (max > defaultMax || valuesIn(transaction) < BODY_VALUES_MAX)) return null;
   const fault = isTooLong
     ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
-  const remedy = otherRemedy(lengthOf(transaction), maxTxnOps, hasLongTransactions);
+  const remedy = describeHowToRaiseLimit(lengthOf(transaction), maxTxnOps, hasLongTransactions);
   return { code: "tooManyOperations", message: `${fault}: split it; ${remedy}` };
 }
 
-function otherRemedy(length: number, setting: number, isEnabled: boolean): string {
+function describeHowToRaiseLimit(length: number, setting: number, isEnabled: boolean): string {
   const highest = LIMITS.longTransactionOperations.value;
   if (length > highest) return `no setting allows more than ${highest}`;
-  const raise = `or raise the setting max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
-  if (isEnabled) return raise;
-  const wait =
+  const raiseHint = `or raise the setting max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
+  if (isEnabled) return raiseHint;
+  const upgradeHint =
     "max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
-  return setting > LIMITS.transactionOperations.value ? wait : `${raise}. ${wait}`;
+  return setting > LIMITS.transactionOperations.value
+    ? upgradeHint
+    : `${raiseHint}. ${upgradeHint}`;
 }
 
 /**

@@ -6,10 +6,13 @@ import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
 
 /** A write's size in the log, without its keys and values. */
 const OVERHEAD_BYTES = 64;
-/** A connection may take this fraction of what is left of the reserve, so some is always left. */
+/**
+ * Once the log's regular growth allowance is used up, writes draw on a reserve. A connection may
+ * take only this fraction of the remaining reserve, so the reserve never runs out.
+ */
 const RESERVE_SHARE = 1 / 128;
 
-interface Account {
+interface GrowthAccount {
   readonly snapshotIndex: number;
   /** Includes the writes that are not applied yet. */
   admittedBytes: number;
@@ -24,7 +27,7 @@ interface Account {
  */
 export class LogAllowance {
   readonly #driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">;
-  #account: Account | null = null;
+  #account: GrowthAccount | null = null;
 
   constructor(driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">) {
     this.#driver = driver;
@@ -43,9 +46,14 @@ export class LogAllowance {
     const bytes = sizeBytes + OVERHEAD_BYTES;
     const usedBytes = Math.max(account.admittedBytes, appliedBytes);
     if (usedBytes - account.reserveUsedBytes >= releasedBytes) {
-      const ownBytes = (account.reserveByAddress.get(address) ?? 0) + bytes;
-      if (ownBytes > (releasedBytes + LOG_RESERVE_BYTES - usedBytes) * RESERVE_SHARE) return false;
-      account.reserveByAddress.set(address, ownBytes);
+      const connectionReserveBytes = (account.reserveByAddress.get(address) ?? 0) + bytes;
+      if (
+        connectionReserveBytes >
+        (releasedBytes + LOG_RESERVE_BYTES - usedBytes) * RESERVE_SHARE
+      ) {
+        return false;
+      }
+      account.reserveByAddress.set(address, connectionReserveBytes);
       account.reserveUsedBytes += bytes;
     }
     account.admittedBytes = usedBytes + bytes;

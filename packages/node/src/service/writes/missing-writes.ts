@@ -43,7 +43,7 @@ function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
   return changes.some((change) =>
     change.kind === "txn"
       ? mayPut(change.transaction, key)
-      : change.kind === "put" && isSame(change.key, key),
+      : change.kind === "put" && matchesKey(change.key, key),
   );
 }
 
@@ -51,10 +51,10 @@ function mayPut({ success, failure }: Transaction, key: Uint8Array | null): bool
   return [...success, ...failure].some((operation) =>
     operation.kind === "txn"
       ? mayPut(operation, key)
-      : operation.kind === "put" && isSame(operation.key, key),
+      : operation.kind === "put" && matchesKey(operation.key, key),
   );
 }
 
-function isSame(written: Uint8Array, key: Uint8Array | null): boolean {
-  return key === null || Buffer.compare(written, key) === 0;
+function matchesKey(writtenKey: Uint8Array, key: Uint8Array | null): boolean {
+  return key === null || Buffer.compare(writtenKey, key) === 0;
 }

@@ -1,7 +1,13 @@
-/** The longest grace period. A node that has restarted cannot time the outage, and grants this. */
+/**
+ * The longest grace period: the extra time that clients get to renew their leases after an outage.
+ * A restarted node cannot measure the outage, so it grants this maximum.
+ */
 export const GRACE_MAX_MS = 10_000;
 
-/** Longer than a failover with the default timeouts, and well below the shortest TTL. */
+/**
+ * A period without commits must be longer than this to count as an outage. It is longer than a
+ * failover with the default timeouts, and well below the shortest lease TTL.
+ */
 const OUTAGE_MIN_MS = 750;
 const SHORT_OUTAGE_MAX_MS = 5000;
 /** A node grants a grace period for this many short outages in a row, and then for one per interval. */
@@ -14,11 +20,17 @@ const SHORT_OUTAGE_INTERVAL_MS = 60_000;
  * leases alive forever.
  */
 export class Outages {
-  /** When the allowance for short outages is full again. */
+  /**
+   * The rate limit on short outages is a token bucket. This is the time at which the bucket is full
+   * again.
+   */
   #refilledMs = -Infinity;
   readonly #minMs: number;
 
-  /** With the setting `slow`, every commit takes two message delays, and that is no outage. */
+  /**
+   * `messageDelayMs` is the delay that the setting `slow` adds to each message. A commit then takes
+   * two such delays, which must not count as an outage.
+   */
   constructor(messageDelayMs: number) {
     this.#minMs = OUTAGE_MIN_MS + 2 * messageDelayMs;
   }
@@ -40,8 +52,8 @@ export class Outages {
   }
 
   /**
-   * A restarted node does not know how many grace periods were granted, so it begins without an
-   * allowance.
+   * Empties the token bucket, because a restarted node does not know how many grace periods were
+   * granted.
    */
   restarted(nowMs: number): void {
     this.#refilledMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;

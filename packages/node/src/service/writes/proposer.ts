@@ -54,8 +54,11 @@ export class Proposer {
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
     // An upgrade is proposed only once every member supports its level, so the upgrade entry itself
     // can already carry a wall-clock time.
-    const isTimed = hasFeature(command.kind === "upgrade" ? command : this.#store, "stamps");
-    const data = isTimed
+    const includesWallTime = hasFeature(
+      command.kind === "upgrade" ? command : this.#store,
+      "stamps",
+    );
+    const data = includesWallTime
       ? encodeCommand(command, {
           clusterTimeMs,
           session,
@@ -68,9 +71,9 @@ export class Proposer {
       const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
       return { code: "tooLarge", message };
     }
-    const isTooNew =
+    const needsUpgrade =
       data.length > EARLIER_ENTRY_MAX_BYTES && !hasFeature(this.#store, "largeValues");
-    if (isTooNew && role === "leader") {
+    if (needsUpgrade && role === "leader") {
       return largeValueRefusal("an encoded request", EARLIER_ENTRY_MAX_BYTES, data.length);
     }
     this.#driver.propose(markLasting(data), done);

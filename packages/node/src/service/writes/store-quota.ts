@@ -13,7 +13,7 @@ import type { WriteRequest } from "./write-requests.ts";
 import { growsStore } from "../request-traits.ts";
 
 /**
- * Rejects writes that would grow a full store, or its leases and stored replies beyond their allowances.
+ * Rejects writes that would grow a full store, or exceed the limits on leases and stored replies.
  * It sees only applied entries, so the writes in flight can exceed each limit.
  */
 export class StoreQuota {
@@ -23,7 +23,7 @@ export class StoreQuota {
   readonly #allowances: ReturnType<typeof allowancesOf>;
 
   /**
-   * The old values that open `backups` retain are charged to the memory budget, and not to this
+   * An open backup keeps old values in memory. Those are charged to the memory budget, not to this
    * quota.
    */
   constructor(store: KvStateMachine, limits: StoreLimits, backups?: BackupRequests) {
@@ -71,8 +71,8 @@ export class StoreQuota {
     const { maxBytes, keyMinBytes } = this.#limits;
     if (chargedBytes(this.#store, this.#limits) < maxBytes) return this.#delayForHistory(request);
     if (!growsStore(request)) return null;
-    const isByKeys = this.#store.payloadBytes < maxBytes;
-    const remedy = isByKeys
+    const isFullByKeyCount = this.#store.payloadBytes < maxBytes;
+    const remedy = isFullByKeyCount
       ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
       : "delete keys";
     const message =

@@ -8,7 +8,10 @@ import { isOneKey } from "../../kv/mvcc/key-range.ts";
 import { assert } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
-/** Each write's waiter is either settled or refused, exactly once. */
+/**
+ * Callbacks of the batcher. A `Waiter` is what the caller needs to reply to one write. Each is
+ * passed to either `settle` or `refuse`, exactly once.
+ */
 interface BatchHandlers<Waiter> {
   /**
    * Checked when the batch is proposed: the disk may have filled since its writes were admitted.
@@ -25,10 +28,10 @@ const BATCH_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * The size charged to a batch for each compare and operation of a transaction, besides its key and
- * value. This is far more than their encoded size, because each may read a stored value, and a
- * member applies an entry without a pause. A batch thus has no more steps than one large
- * transaction.
+ * The size charged to a batch for each step (compare or operation) of a transaction, besides its
+ * key and value. It is far more than the encoded size, so that a batch has no more steps than one
+ * large transaction. That matters because each step may read a stored value, and a member applies
+ * an entry without pausing.
  */
 const STEP_OVERHEAD_BYTES = 256;
 
@@ -37,11 +40,15 @@ export function fitsBatch(transaction: Transaction): boolean {
   return CHANGE_OVERHEAD_BYTES + weightOf(transaction) < BATCH_MAX_BYTES;
 }
 
+/** The bytes that a transaction counts towards the batch size limit. Infinity if it scans a range. */
 function weightOf({ compare, success, failure }: Transaction): number {
   let sum = 0;
-  for (const one of compare) {
-    if (!isOneKey(one)) return Infinity;
-    sum += STEP_OVERHEAD_BYTES + one.key.length + (one.target === "value" ? one.operand.length : 0);
+  for (const comparison of compare) {
+    if (!isOneKey(comparison)) return Infinity;
+    sum +=
+      STEP_OVERHEAD_BYTES +
+      comparison.key.length +
+      (comparison.target === "value" ? comparison.operand.length : 0);
   }
   for (const operation of success) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
   for (const operation of failure) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);

@@ -74,7 +74,10 @@ interface Waiter {
   readonly reply: Reply;
   readonly requestId: RequestId;
   readonly leaseId: LeaseId;
-  /** Null for all but the first write of a batch, whose latency stands for the whole batch. */
+  /**
+   * When the write was proposed, for the latency metric. In a batch only the first write is
+   * measured, and the others have null.
+   */
   readonly proposedMs: number | null;
 }
 
@@ -176,8 +179,8 @@ export class WriteRequests {
       return;
     }
     if (proposedMs !== null) telemetry.noteCommit(clock.nowMs() - proposedMs);
-    const built = replyFor(requestId, leaseId, outcome, store);
-    reply("type" in built ? built : errorReply(this.#node, requestId, built));
+    const response = replyFor(requestId, leaseId, outcome, store);
+    reply("type" in response ? response : errorReply(this.#node, requestId, response));
   }
 
   /**
@@ -296,7 +299,10 @@ export function validateWrite(request: WriteRequest): Refusal | null {
   };
 }
 
-/** The cluster time is 0 here, because the entry carries the timestamp. */
+/**
+ * Converts a request to a change. Its `clusterTimeMs` is 0, because the enclosing log entry carries
+ * the timestamp.
+ */
 function toChange(request: BatchableRequest, principal: Principal | null): ListedChange {
   if (request.type === "Txn") {
     const { transaction, session } = request;
@@ -312,7 +318,10 @@ function sessionOf(request: WriteRequest): SessionOperation | null {
   return "session" in request ? (request.session ?? null) : null;
 }
 
-/** The outcome is not `notApplied`, because a retry would apply the command twice. */
+/**
+ * The outcome is `unknown`, because `notApplied` would invite a retry, which would apply the
+ * command twice.
+ */
 const MALFORMED_REPLY: Refusal = {
   code: "invalid",
   outcome: "unknown",
@@ -326,6 +335,10 @@ const FORGOTTEN_REPLY: Refusal = {
     "the command was applied, but its reply was lost, and is too large or too old to be remembered: do not send it again",
 };
 
+/**
+ * The reply field that tells a client that sessions also deduplicate application commands, if they
+ * do.
+ */
 function sessionCoverage(store: ServiceDependencies["store"]): { readonly coversCommands?: true } {
   return store.hasApplication && hasFeature(store, "commandSessions")
     ? { coversCommands: true }

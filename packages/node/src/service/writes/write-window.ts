@@ -7,7 +7,10 @@ import type { Caller, RequestContext } from "../request-context.ts";
 import { LogAllowance, loggedBytes } from "./log-allowance.ts";
 import type { WriteRequest } from "./write-requests.ts";
 
-/** Smaller writes are not counted: a connection has too few in flight to fill a slow link for long. */
+/**
+ * Only writes of at least this size count against the window of bytes in flight. A connection
+ * cannot have enough smaller writes in flight to fill a slow link for long.
+ */
 const LARGE_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;
 const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
@@ -21,10 +24,13 @@ const TARGET_MS = 500;
  * further.
  */
 const POLL_MS = 5;
-/** Longer waits would outlast clients' timeouts, and abandoned writes would clog their connections. */
+/**
+ * How long a write may wait for a snapshot's progress before it is refused. Longer waits would
+ * outlast clients' timeouts, and abandoned writes would clog their connections.
+ */
 const ALLOWANCE_WAIT_MS = 2000;
 
-const OUTPACED: Refusal = {
+const WRITES_OUTPACE_DISK: Refusal = {
   code: "overloaded",
   message:
     "writes outpace the leader's disk, and wait for its snapshot: retry, or write more slowly",
@@ -55,7 +61,7 @@ interface QueuedWrite extends Write {
  */
 export class WriteWindow {
   readonly #node: ServiceDependencies;
-  readonly #allowance: LogAllowance;
+  readonly #logGrowthAllowance: LogAllowance;
   /**
    * Queued writes by the client's address, which forwarding preserves. The first queue in the map
    * is served next.
@@ -70,14 +76,14 @@ export class WriteWindow {
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
-    this.#allowance = new LogAllowance(node.driver);
+    this.#logGrowthAllowance = new LogAllowance(node.driver);
   }
 
   /** If true, `request` is admitted, and skips {@link add}. */
   tryPass(request: WriteRequest, { address }: Caller): boolean {
     const sizeBytes = loggedBytes(request);
     if (sizeBytes >= LARGE_BYTES || this.#queues.has(address)) return false;
-    return this.#allowance.tryAdmit(address, sizeBytes);
+    return this.#logGrowthAllowance.tryAdmit(address, sizeBytes);
   }
 
   /**
@@ -87,7 +93,7 @@ export class WriteWindow {
   add(write: Write, { address }: Caller): void {
     const sizeBytes = loggedBytes(write.request);
     const isNext = this.#queues.size === 0 && this.#fits(sizeBytes);
-    if (isNext && this.#allowance.tryAdmit(address, sizeBytes)) {
+    if (isNext && this.#logGrowthAllowance.tryAdmit(address, sizeBytes)) {
       this.#start(write, sizeBytes);
       return;
     }
@@ -103,8 +109,8 @@ export class WriteWindow {
    */
   release(context: RequestContext): void {
     for (const [address, queue] of this.#queues) {
-      const own = [...queue].filter((write) => write.context === context);
-      this.#refuse(address, own, DISCONNECTED);
+      const callerWrites = [...queue].filter((write) => write.context === context);
+      this.#refuse(address, callerWrites, DISCONNECTED);
     }
   }
 
@@ -132,13 +138,15 @@ export class WriteWindow {
     this.#inFlightBytes += sizeBytes;
     return (outcome) => {
       this.#inFlightBytes -= sizeBytes;
-      if (outcome.type !== "ErrorReply") this.#adapt(sizeBytes, this.#node.clock.nowMs() - startMs);
+      if (outcome.type !== "ErrorReply") {
+        this.#resizeWindow(sizeBytes, this.#node.clock.nowMs() - startMs);
+      }
       this.#drainSoon();
       reply(outcome);
     };
   }
 
-  #adapt(sizeBytes: number, tookMs: number): void {
+  #resizeWindow(sizeBytes: number, tookMs: number): void {
     if (tookMs > 2 * TARGET_MS) {
       this.#windowBytes = Math.max(WINDOW_MIN_BYTES, this.#windowBytes / 2);
     } else if (tookMs < TARGET_MS && this.#isWindowFull) {
@@ -166,9 +174,9 @@ export class WriteWindow {
       // Large writes do not pass each other, or the largest might never fit.
       this.#isWindowFull ||= !this.#fits(next.sizeBytes);
       if (this.#isWindowFull && next.sizeBytes >= LARGE_BYTES) continue;
-      if (!this.#allowance.tryAdmit(address, next.sizeBytes)) {
+      if (!this.#logGrowthAllowance.tryAdmit(address, next.sizeBytes)) {
         const isOverdue = this.#node.clock.nowMs() - next.sinceMs >= ALLOWANCE_WAIT_MS;
-        if (isOverdue) this.#refuse(address, [...queue], OUTPACED);
+        if (isOverdue) this.#refuse(address, [...queue], WRITES_OUTPACE_DISK);
         else this.#poll();
         continue;
       }
@@ -195,6 +203,6 @@ export class WriteWindow {
  */
 export function copyRequest(request: WriteRequest): WriteRequest {
   const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);
-  const isAlone = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;
-  return decodeBody(isAlone ? body : body.slice()) as WriteRequest;
+  const ownsBuffer = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;
+  return decodeBody(ownsBuffer ? body : body.slice()) as WriteRequest;
 }

@@ -2,9 +2,9 @@
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * Formats 3 to 11 have the same tables, but their logs may contain commands of store levels
- * (versions of the command set) 2 to 10, which earlier releases would skip. A directory with a
- * higher format is refused.
+ * The highest directory format that this release opens. Formats 3 to 11 have the same tables as
+ * format 2. They mark logs that may contain commands of store levels (versions of the command set)
+ * 2 to 10, which earlier releases would skip.
  */
 export const FORMAT_NEWEST = 11;
 

@@ -6,7 +6,10 @@ import type { StorageErrorRecord } from "../failures/storage-error.ts";
 
 /** The cluster and node that a directory belongs to, as assigned at bootstrap. */
 export interface DirectoryIdentity {
-  /** 2, or higher after {@link SqliteStorage.requireStoreLevel}. */
+  /**
+   * The version of the directory format. It starts at 2, and
+   * {@link SqliteStorage.requireStoreLevel} raises it.
+   */
   readonly formatVersion: number;
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
@@ -25,7 +28,8 @@ export interface DirectoryIdentity {
 export interface PeerIdentity {
   readonly incarnation: Incarnation;
   /**
-   * Only increases within an incarnation. A lower one indicates a copy or a backup (Diss. §3.8).
+   * How many times the peer has opened its directory. It only increases within an incarnation, so a
+   * lower number means that the peer started from a copy or a backup (Diss. §3.8).
    */
   readonly bootNumber: number;
   /** A random id that is new with each start of the peer's process. */
@@ -47,7 +51,10 @@ export interface StorageThreadOptions {
   readonly watchesFiles?: boolean;
 }
 
-/** A request to the storage thread. `ticket` counts 1, 2, 3, … across all kinds of writes. */
+/**
+ * A request to the storage thread. `ticket` is a sequence number (1, 2, 3, …) that all kinds of
+ * writes share.
+ */
 export type StorageRequest =
   | {
       readonly kind: "persist";
@@ -57,6 +64,7 @@ export type StorageRequest =
       readonly records: Uint8Array | null;
       /** A snapshot to switch to before `records` are stored, or null. */
       readonly snapshot: SnapshotSwitch | null;
+      /** Whether to clear the stored `voteFloor`; see {@link DirectoryContents}. */
       readonly clearsVoteFloor: boolean;
     }
   | {
@@ -86,7 +94,12 @@ export interface DirectoryContents {
   readonly peers: readonly (readonly [NodeId, PeerIdentity])[];
   readonly hardState: HardState;
   readonly snapshot: SnapshotPoint;
+  /** The index and term of the entry that precedes the first one in the log. */
   readonly beforeFirst: EntryId;
+  /**
+   * After a damaged log was truncated: a bound on the entries that may have been lost. The node
+   * votes only for candidates whose logs reach it.
+   */
   readonly voteFloor: EntryId | null;
   /** Describes the damage that was found and truncated at startup, or null if there was none. */
   readonly warning: string | null;
@@ -95,7 +108,10 @@ export interface DirectoryContents {
 /** A file was deleted, replaced or overwritten while it was open. */
 export interface FileLoss {
   readonly what: string;
-  /** False if closing the database would mix its pages with foreign ones. */
+  /**
+   * False if the file was overwritten: closing the database would then write its pages into the new
+   * contents.
+   */
   readonly mayClose: boolean;
 }
 

@@ -109,8 +109,8 @@ export class BlankDirectory implements WaitingDirectory {
   }
 
   /**
-   * Whether a mount has hidden the directory. Files that are copied into it do not count: they may
-   * be incomplete.
+   * Whether a mount has hidden the directory. Copying a member's files into the directory
+   * deliberately does not trigger this, because the copy may be incomplete.
    */
   isCovered(): boolean {
     return this.#guard.isCovered();
@@ -144,8 +144,9 @@ export class BlankDirectory implements WaitingDirectory {
     } catch (error) {
       throw fromSystemError(directory, "preparing it", error);
     }
-    const founders = restored?.addresses.map(({ id, address }) => [id, address] as const) ?? [];
-    const addresses = new Map([...founders, ...this.#options.addresses]);
+    const initialMemberAddresses =
+      restored?.addresses.map(({ id, address }) => [id, address] as const) ?? [];
+    const addresses = new Map([...initialMemberAddresses, ...this.#options.addresses]);
     bootstrapDirectory({
       ...this.#options,
       ...plan,
@@ -172,9 +173,9 @@ export class BlankDirectory implements WaitingDirectory {
 export function removeWaitingRecord(directory: string): void {
   adoptStagedRestore(directory);
   try {
-    const found = WAITING_FILES.map((name) => join(directory, name)).filter(fs.existsSync);
-    for (const path of found) fs.rmSync(path, { force: true });
-    if (found.length > 0) syncFolder(directory);
+    const existingPaths = WAITING_FILES.map((name) => join(directory, name)).filter(fs.existsSync);
+    for (const path of existingPaths) fs.rmSync(path, { force: true });
+    if (existingPaths.length > 0) syncFolder(directory);
   } catch (error) {
     throw fromSystemError(directory, `removing ${WAITING_FILE}`, error);
   }

@@ -39,7 +39,10 @@ export interface BootstrapOptions {
   readonly addresses: ReadonlyMap<NodeId, string>;
   /** The directory's unique id. Default: a new random one. */
   readonly incarnation?: string;
-  /** The end of the snapshot with which a restored log begins. The caller supplies its file. */
+  /**
+   * For a restore: the last entry that the initial snapshot covers. The caller supplies the
+   * snapshot file.
+   */
   readonly restored?: EntryId;
   /** The format of that snapshot. Default: that of a new directory. */
   readonly formatVersion?: number;
@@ -60,7 +63,7 @@ export interface BootstrapOptions {
 export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity {
   assertOptions(options);
   const directory = resolve(options.directory);
-  const unfinished = join(directory, `${UNFINISHED_PREFIX}${randomBytes(8).toString("hex")}`);
+  const temporaryPath = join(directory, `${UNFINISHED_PREFIX}${randomBytes(8).toString("hex")}`);
   const identity: DirectoryIdentity = {
     clusterId: options.clusterId,
     nodeId: options.nodeId,
@@ -88,13 +91,13 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
       beforeFirst: { index, term },
       voteFloor: null,
     };
-    writeNewDatabase(unfinished, contents, () => undefined);
-    publish(unfinished, directory);
+    writeNewDatabase(temporaryPath, contents, () => undefined);
+    publish(temporaryPath, directory);
     return identity;
   } catch (error) {
     throw fromSystemError(directory, "bootstrapping it", findSystemCause(directory, error));
   } finally {
-    removeQuietly(unfinished);
+    removeQuietly(temporaryPath);
   }
 }
 
@@ -148,18 +151,18 @@ export function requireEmpty(directory: string, allowedFiles: readonly string[] 
     name === COMPILE_CACHE ||
     (name === "quorate" && names.includes(COMPILE_CACHE)) ||
     fs.existsSync(join(directory, name, COMPILE_CACHE));
-  const foreign = names.filter(
+  const unexpectedNames = names.filter(
     (name) =>
       !name.startsWith(UNFINISHED_PREFIX) &&
       ![...IGNORED_NAMES, ...allowedFiles].includes(name) &&
       !isCache(name),
   );
-  const [first] = foreign;
+  const [first] = unexpectedNames;
   if (first === undefined) return;
   throw new StorageError({
     code: "notEmpty",
     subject: directory,
-    verb: `is not empty: it holds ${first}${foreign.length > 1 ? " and other files" : ""}`,
+    verb: `is not empty: it holds ${first}${unexpectedNames.length > 1 ? " and other files" : ""}`,
     remedy: "Choose an empty or new directory for the node's data",
   });
 }
@@ -175,10 +178,13 @@ function alreadyBootstrapped(directory: string): StorageError {
   });
 }
 
-/** Unlike a rename, a link fails if a concurrent bootstrap finished first. */
-function publish(unfinished: string, directory: string): void {
+/**
+ * Gives the finished database its real name. This uses a hard link because, unlike a rename, a link
+ * fails if a concurrent bootstrap finished first.
+ */
+function publish(temporaryPath: string, directory: string): void {
   try {
-    fs.linkSync(unfinished, join(directory, DATABASE_FILE));
+    fs.linkSync(temporaryPath, join(directory, DATABASE_FILE));
   } catch (error) {
     if (errorCode(error) === "EEXIST") throw alreadyBootstrapped(directory);
     throw error;

@@ -10,7 +10,10 @@ import { errorCode, fromSystemError, StorageError } from "../failures/storage-er
 /** Kernels truncate the path of a unix socket at 104 to 108 bytes. */
 const SOCKET_PATH_MAX_BYTES = 100;
 
-/** A running holder replies sooner than this. A paused one (SIGSTOP) never replies. */
+/**
+ * How long to wait for the lock's holder to identify itself. A running process replies sooner, and
+ * a paused one (SIGSTOP) never does.
+ */
 const REPLY_TIMEOUT_MS = 500;
 
 const REPLY_MAX_CHARACTERS = 1024;
@@ -93,13 +96,13 @@ export class DirectoryLock {
  * runtime directory, derived from a hash of the directory's path.
  */
 function lockSocketPath(directory: string): string {
-  const real = fs.realpathSync(directory);
-  const inside = join(real, "lock");
-  if (Buffer.byteLength(inside) < SOCKET_PATH_MAX_BYTES) return inside;
-  const hash = createHash("sha256").update(real).digest("hex").slice(0, 24);
+  const realDirectory = fs.realpathSync(directory);
+  const pathInDirectory = join(realDirectory, "lock");
+  if (Buffer.byteLength(pathInDirectory) < SOCKET_PATH_MAX_BYTES) return pathInDirectory;
+  const hash = createHash("sha256").update(realDirectory).digest("hex").slice(0, 24);
   const folder = process.env["XDG_RUNTIME_DIR"] ?? "";
-  const runtime = join(folder === "" ? tmpdir() : folder, `quorate-${hash}.lock`);
-  if (Buffer.byteLength(runtime) < SOCKET_PATH_MAX_BYTES) return runtime;
+  const runtimePath = join(folder === "" ? tmpdir() : folder, `quorate-${hash}.lock`);
+  if (Buffer.byteLength(runtimePath) < SOCKET_PATH_MAX_BYTES) return runtimePath;
   return `/tmp/quorate-${hash}.lock`;
 }
 

@@ -12,8 +12,8 @@ export interface SecurityFlags {
 }
 
 /**
- * The durable record that a member which survived a lost quorum has frozen its log for `quorate
- * recover`, and takes no further part in its old cluster.
+ * The durable record that `quorate recover` has stopped this member after its cluster lost quorum.
+ * The member's log is frozen, and it takes no further part in the old cluster.
  */
 export interface Seal {
   readonly clusterId: ClusterId;
@@ -35,7 +35,10 @@ export interface Seal {
 
 /** Where a member keeps its seal. */
 export interface SealStore {
-  /** Durable on return, or throws. The owner must then stop the member before it takes another step. */
+  /**
+   * Writes the seal durably, or throws. The caller must then stop the member before Raft takes
+   * another step.
+   */
   seal(seal: Seal): void;
   /** The plan of the recovery that made this node a member, or null. */
   recoveredBy(): RecoveryPlan | null;

@@ -22,7 +22,10 @@ export const RESTORE_FOLDER = "restoring";
 
 const UNFINISHED_FILE = "unfinished";
 
-/** The file name encodes all metadata of the state, so one rename publishes it. */
+/**
+ * Matches `<origin>.<stateHash>.<index>-<term>.snap`. The name holds all of the staged snapshot's
+ * metadata, so one rename publishes both atomically.
+ */
 const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
 
 /**
@@ -50,7 +53,8 @@ export class StagedRestore implements RestoreStaging {
     const { directory } = guard;
     this.#guard = guard;
     this.#state = findStaged(directory);
-    // The last process may have died between the rename and its sync.
+    // Sync again, because the previous process may have died after renaming the file but before
+    // syncing the folder.
     if (this.#state !== null) syncFolder(join(directory, RESTORE_FOLDER));
   }
 
@@ -105,8 +109,8 @@ export class StagedRestore implements RestoreStaging {
     } catch (error) {
       throw fromSystemError(path, "reading it", error);
     }
-    // Clamp the version, because the file is verified only at startup, which must not mistake
-    // damage for a later release's format.
+    // Clamp the version to the known range. The file is not verified until startup, and a damaged
+    // version field must not look like a later release's format.
     return Math.max(FORMAT_FIRST_RELEASE, Math.min(bytes.readUInt32BE(), FORMAT_NEWEST));
   }
 
@@ -170,10 +174,10 @@ function removeFolder(directory: string): void {
   const folder = join(directory, RESTORE_FOLDER);
   if (!isFolder(folder)) return;
   const names = fs.readdirSync(folder);
-  const own = names.filter((name) => name === UNFINISHED_FILE || STAGED_NAME.test(name));
-  for (const name of own) fs.rmSync(join(folder, name), { force: true });
+  const restoreFiles = names.filter((name) => name === UNFINISHED_FILE || STAGED_NAME.test(name));
+  for (const name of restoreFiles) fs.rmSync(join(folder, name), { force: true });
   syncFolder(folder);
-  if (own.length === names.length) fs.rmdirSync(folder);
+  if (restoreFiles.length === names.length) fs.rmdirSync(folder);
 }
 
 async function writeSnapshot(

@@ -16,17 +16,18 @@ export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 export interface WaitingRecord {
   /** The incarnation (unique id) that the node's data directory will have. */
   readonly incarnation: Incarnation;
-  /** Six hexadecimal digits, which it appends to its name if it joins an existing cluster. */
+  /** Six hexadecimal digits, which the node appends to its name if it joins an existing cluster. */
   readonly suffix: string;
   /**
-   * The node's reservations as an initial member of a planned cluster. Newest first, at most one
-   * per plan.
+   * Each reservation records that the node has agreed to be an initial member of a planned cluster.
+   * Newest first, at most one per plan.
    */
   readonly reservations: readonly Reservation[];
 }
 
 /** The state with which a restored cluster begins. It is a snapshot that ends at `index` and `term`. */
 export interface InitialState extends EntryId {
+  /** The unique id of the restored cluster. */
   readonly origin: OriginId;
   readonly stateHash: string;
 }

@@ -11,7 +11,7 @@ const BIGINT = { bigint: true } as const;
 /** Says why `path` no longer leads to the file that `descriptor` is open on, or returns null. */
 export function findLoss(path: string, descriptor: number): string | null {
   try {
-    return compare(path, fs.statSync(path, BIGINT), fs.fstatSync(descriptor, BIGINT));
+    return describeIfReplaced(path, fs.statSync(path, BIGINT), fs.fstatSync(descriptor, BIGINT));
   } catch (error) {
     return describeMissing(path, error);
   }
@@ -27,17 +27,21 @@ export async function findLossAsync(
   sizeBytes: number,
 ): Promise<string | null> {
   try {
-    const named = await fs.promises.stat(path, BIGINT);
-    const moved = compare(path, named, await handle.stat(BIGINT));
-    return moved ?? (named.size < sizeBytes ? `${path} was overwritten` : null);
+    const pathStats = await fs.promises.stat(path, BIGINT);
+    const replacedMessage = describeIfReplaced(path, pathStats, await handle.stat(BIGINT));
+    return replacedMessage ?? (pathStats.size < sizeBytes ? `${path} was overwritten` : null);
   } catch (error) {
     return describeMissing(path, error);
   }
 }
 
-function compare(path: string, named: fs.BigIntStats, open: fs.BigIntStats): string | null {
-  const isSame = named.dev === open.dev && named.ino === open.ino;
-  return isSame ? null : `${path} was replaced, or hidden by a mount`;
+function describeIfReplaced(
+  path: string,
+  pathStats: fs.BigIntStats,
+  openFileStats: fs.BigIntStats,
+): string | null {
+  const isSameFile = pathStats.dev === openFileStats.dev && pathStats.ino === openFileStats.ino;
+  return isSameFile ? null : `${path} was replaced, or hidden by a mount`;
 }
 
 /**

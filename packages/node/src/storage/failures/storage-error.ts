@@ -95,7 +95,7 @@ export function isOutOfSpace(error: unknown): boolean {
 
 /**
  * The error for durable data that was lost or corrupted. The node refuses to start instead of
- * truncating the data (FAST'18, PAR).
+ * truncating the data (see "Protocol-Aware Recovery for Consensus-Based Storage", FAST'18).
  */
 export function damaged(subject: string, what: string, cause?: unknown): StorageError {
   return new StorageError(
@@ -133,7 +133,7 @@ function sqliteNotLoaded(path: string, cause: unknown): StorageError {
  *
  * @throws InvariantError if `error` is one: a bug is not an operational error.
  */
-export function fromSystemError(path: string, doing: string, error: unknown): StorageError {
+export function fromSystemError(path: string, activity: string, error: unknown): StorageError {
   if (error instanceof InvariantError) throw error;
   if (error instanceof StorageError) return error;
   const code = errorCode(error) ?? "";
@@ -145,7 +145,7 @@ export function fromSystemError(path: string, doing: string, error: unknown): St
   // SQLITE_ERROR: one of our statements does not match the tables in the file.
   const isUnreadable = code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB";
   if (isUnreadable || code === "SQLITE_ERROR") {
-    return damaged(path, `SQLite reported ${code} while ${doing}`, error);
+    return damaged(path, `SQLite reported ${code} while ${activity}`, error);
   }
   if (isLocked(error)) {
     return new StorageError(
@@ -164,7 +164,7 @@ export function fromSystemError(path: string, doing: string, error: unknown): St
       {
         code: shortage.isOfRoom ? "full" : "io",
         subject: path,
-        verb: `${shortage.isOfRoom ? "ran out of space" : "failed"} while ${doing}: ${shortage.what} (${code})`,
+        verb: `${shortage.isOfRoom ? "ran out of space" : "failed"} while ${activity}: ${shortage.what} (${code})`,
         remedy: `${shortage.remedy}, then start the node again${shortage.isOfRoom ? " unless it is restarted automatically" : ""}`,
       },
       options,
@@ -174,7 +174,7 @@ export function fromSystemError(path: string, doing: string, error: unknown): St
     {
       code: "io",
       subject: path,
-      verb: `failed while ${doing} (${describeCause(error)})`,
+      verb: `failed while ${activity} (${describeCause(error)})`,
       remedy: systemRemedy(path, code),
     },
     options,

@@ -35,12 +35,12 @@ function isAccessDenied(code: string): boolean {
 
 /** The user id of the owner of `path`, or of its nearest accessible parent. */
 function ownerOf(path: string): number | null {
-  for (let at = path; ; at = dirname(at)) {
+  for (let currentPath = path; ; currentPath = dirname(currentPath)) {
     try {
-      return fs.statSync(at).uid;
+      return fs.statSync(currentPath).uid;
     } catch {
       // The owner only adds detail to a message, so it is fine not to find one.
-      if (at === dirname(at)) return null;
+      if (currentPath === dirname(currentPath)) return null;
     }
   }
 }

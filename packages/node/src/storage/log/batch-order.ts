@@ -3,7 +3,7 @@ import type { LogIndex } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import type { HardState, PersistBatch, RecoveredState } from "../../raft/index.ts";
 
-interface LogStart {
+interface LogBounds {
   readonly beforeFirstIndex: LogIndex;
   readonly lastIncludedIndex: LogIndex;
   readonly lastIndex: LogIndex;
@@ -33,7 +33,7 @@ export class BatchOrder {
   check(batch: PersistBatch): void {
     const { sequence, hardState } = batch;
     assert(Number.isSafeInteger(sequence) && sequence > this.#sequence, `sequence ${sequence}`);
-    const start = this.#checkSwitch(batch);
+    const start = this.#checkSnapshotSwitch(batch);
     const lastIndex = this.#checkEntries(batch, start);
     assert(
       lastIndex >= start.lastIncludedIndex,
@@ -53,7 +53,7 @@ export class BatchOrder {
   /**
    * Returns the log's bounds after the batch's snapshot switch, before its entries are appended.
    */
-  #checkSwitch(batch: PersistBatch): LogStart {
+  #checkSnapshotSwitch(batch: PersistBatch): LogBounds {
     const beforeFirstIndex = this.#beforeFirstIndex;
     const lastIncludedIndex = this.#lastIncludedIndex;
     const lastIndex = this.#lastIndex;
@@ -75,7 +75,7 @@ export class BatchOrder {
   }
 
   /** Returns the last index of the log after `batch`. */
-  #checkEntries(batch: PersistBatch, start: LogStart): LogIndex {
+  #checkEntries(batch: PersistBatch, start: LogBounds): LogIndex {
     const [first] = batch.entries;
     if (first === undefined) return start.lastIndex;
     const { index } = first;

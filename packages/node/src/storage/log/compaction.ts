@@ -1,7 +1,10 @@
 import type { LogIndex } from "@quorate/wire";
 import type { Database, Statement } from "better-sqlite3";
 
-/** A step deletes at most this many rows, and stops once it has deleted `STEP_BYTES`. */
+/**
+ * Compaction runs in steps of one transaction each. A step deletes at most this many rows, and
+ * stops once it has deleted `STEP_BYTES`.
+ */
 const STEP_ROWS = 500;
 const STEP_BYTES = 2 * 1024 * 1024;
 
@@ -10,13 +13,13 @@ const SHRINK_STEP_BYTES = 1024 * 1024;
 /** Free space kept in the file, because the log will grow again. */
 const SPARE_BYTES = 4 * 1024 * 1024;
 
-/** A step checks its deadline after each slice of this size. */
+/** A step works in slices of this size, and checks its deadline after each slice. */
 const SLICE_BYTES = 64 * 1024;
 
 /** However slow the disk is, old rows are deleted this many times as fast as new ones are added. */
 const DELETE_RATIO = 2;
 
-interface Rows {
+interface RowSlice {
   readonly lastIndex: LogIndex;
   readonly count: number;
   readonly bytes: number;
@@ -32,21 +35,21 @@ interface Rows {
  */
 export class Compaction {
   readonly #database: Database;
-  readonly #oldest: Statement<[LogIndex, number], [index: LogIndex, bytes: number]>;
+  readonly #selectOldestRows: Statement<[LogIndex, number], [index: LogIndex, bytes: number]>;
   readonly #remove: Statement<[LogIndex]>;
   readonly #freePages: Statement<[], number>;
   readonly #begin: Statement<[]>;
   readonly #commit: Statement<[]>;
   readonly #pageBytes: number;
   #beforeFirstIndex: LogIndex;
-  #hasRows = true;
+  #hasRowsToDelete = true;
   #addedBytes = 0;
 
   constructor(database: Database, beforeFirstIndex: LogIndex) {
     this.#database = database;
     this.#pageBytes = Number(database.pragma("page_size", { simple: true }));
     this.#beforeFirstIndex = beforeFirstIndex;
-    this.#oldest = database
+    this.#selectOldestRows = database
       .prepare<[LogIndex, number], [LogIndex, number]>(
         "SELECT idx, length(data) FROM log WHERE idx <= ? ORDER BY idx LIMIT ?",
       )
@@ -61,12 +64,12 @@ export class Compaction {
   logStartsAfter(index: LogIndex): void {
     if (index === this.#beforeFirstIndex) return;
     this.#beforeFirstIndex = index;
-    this.#hasRows = true;
+    this.#hasRowsToDelete = true;
   }
 
   /** Records that `bytes` of rows were appended to the log. */
   added(bytes: number): void {
-    if (this.#hasRows) this.#addedBytes += bytes;
+    if (this.#hasRowsToDelete) this.#addedBytes += bytes;
   }
 
   /**
@@ -74,11 +77,11 @@ export class Compaction {
    * open. Returns false if there are no rows to delete.
    */
   removeRows(isLate: () => boolean): boolean {
-    if (!this.#hasRows) return false;
+    if (!this.#hasRowsToDelete) return false;
     const minBytes = DELETE_RATIO * this.#addedBytes;
     this.#addedBytes = 0;
     let slice = this.#oldestRows(STEP_ROWS);
-    this.#hasRows = slice !== null;
+    this.#hasRowsToDelete = slice !== null;
     if (slice === null) return false;
     this.#begin.run();
     for (let count = 0, bytes = 0; slice !== null; slice = this.#oldestRows(STEP_ROWS - count)) {
@@ -108,11 +111,14 @@ export class Compaction {
   }
 
   /** The next slice, of at most `maxCount` rows. Reads no row beyond it. */
-  #oldestRows(maxCount: number): Rows | null {
+  #oldestRows(maxCount: number): RowSlice | null {
     let lastIndex = 0;
     let count = 0;
     let bytes = 0;
-    for (const [index, rowBytes] of this.#oldest.iterate(this.#beforeFirstIndex, maxCount)) {
+    for (const [index, rowBytes] of this.#selectOldestRows.iterate(
+      this.#beforeFirstIndex,
+      maxCount,
+    )) {
       lastIndex = index;
       count += 1;
       bytes += rowBytes;

@@ -43,7 +43,10 @@ export class DatabaseFiles {
     this.#lastWal = null;
   }
 
-  /** Describes a file that its path no longer leads to, or returns null. */
+  /**
+   * Describes the problem if the database or its write-ahead log is no longer at its path, or
+   * returns null.
+   */
   findMoved(): string | null {
     return findLoss(this.#path, this.#descriptor) ?? this.#wal.findLoss(`${this.#path}-wal`);
   }
@@ -57,10 +60,12 @@ export class DatabaseFiles {
     if (this.#fingerprintDatabase() !== this.#databaseFingerprint) {
       return `${this.#path} was overwritten`;
     }
-    const before = this.#lastWal;
-    const from = Math.min(before?.frames ?? 0, frames - 1);
-    this.#lastWal = frames === 0 ? null : { frames, mark: this.#wal.checksumAfter(frames, from) };
-    const isChanged = before !== null && this.#wal.checksumAfter(before.frames) !== before.mark;
+    const previousWal = this.#lastWal;
+    const firstFrameToCheck = Math.min(previousWal?.frames ?? 0, frames - 1);
+    this.#lastWal =
+      frames === 0 ? null : { frames, mark: this.#wal.checksumAfter(frames, firstFrameToCheck) };
+    const isChanged =
+      previousWal !== null && this.#wal.checksumAfter(previousWal.frames) !== previousWal.mark;
     return isChanged || this.#lastWal?.mark === null ? `${this.#path}-wal was overwritten` : null;
   }
 

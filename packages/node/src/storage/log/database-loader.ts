@@ -70,7 +70,8 @@ export class DatabaseLoader {
   }
 
   /**
-   * SQLite stores the schema like any other rows, but without a checksum.
+   * Compares the schema with the expected one. It can be corrupted like any other row, and has no
+   * checksum.
    *
    * @throws StorageError `damaged` if the schema is not that of this format.
    */
@@ -115,22 +116,25 @@ export class DatabaseLoader {
     checkPages(this.#database, this.#path);
     const addresses = this.#addresses();
     const peers = this.#peers();
-    const stored = this.#hardState();
+    const storedHardState = this.#hardState();
     const snapshot = this.#snapshot();
     listener.onSnapshot(snapshot);
     const bounds = this.#logBounds(snapshot);
-    const context = { hardState: stored, snapshot, beforeFirst: bounds.beforeFirst };
+    const context = { hardState: storedHardState, snapshot, beforeFirst: bounds.beforeFirst };
     const log = new LogReader(this.#database, this.#path, context, (records) => {
       listener.onEntries(records);
     }).read();
-    if (log.last.term > stored.currentTerm) {
+    if (log.last.term > storedHardState.currentTerm) {
       throw damaged(
         this.#path,
-        `the log ends in term ${log.last.term}, but currentTerm is ${stored.currentTerm}`,
+        `the log ends in term ${log.last.term}, but currentTerm is ${storedHardState.currentTerm}`,
       );
     }
-    const hardState = { ...stored, commitIndex: Math.min(stored.commitIndex, log.last.index) };
-    const voteFloor = higher(bounds.voteFloor, log.lostEnd);
+    const hardState = {
+      ...storedHardState,
+      commitIndex: Math.min(storedHardState.commitIndex, log.last.index),
+    };
+    const voteFloor = higherVoteFloor(bounds.voteFloor, log.lostEnd);
     const { beforeFirst, damage: warning } = log;
     const contents = {
       identity,
@@ -254,7 +258,7 @@ function schemaOf(database: Database): string {
  * The more up-to-date of two vote floors. A vote floor is where the log ended before damage
  * truncated it: the node must not vote for a candidate that is behind it.
  */
-function higher(stored: EntryId | null, found: EntryId | null): EntryId | null {
+function higherVoteFloor(stored: EntryId | null, found: EntryId | null): EntryId | null {
   if (stored === null || found === null) return stored ?? found;
   return isAsUpToDate(stored, found) ? stored : found;
 }

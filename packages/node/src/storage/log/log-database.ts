@@ -107,13 +107,16 @@ export class LogDatabase {
     this.#files = new DatabaseFiles(this.#path, this.#wal);
   }
 
-  /** Checks that the next start would find what was written. If not, nothing more may be committed. */
+  /**
+   * Returns the loss if a database file was deleted, replaced or overwritten, and otherwise null.
+   * After a loss nothing more may be committed, because the next start would not find it.
+   */
   findLoss(): FileLoss | null {
     const files = this.#files;
     if (files === null) return null;
     // A write that has failed leaves its transaction open.
-    const isBroken = this.#database.inTransaction;
-    const frames = isBroken || this.walBytes() === 0 ? 0 : countFrames(this.#walFrames);
+    const hasFailedWrite = this.#database.inTransaction;
+    const frames = hasFailedWrite || this.walBytes() === 0 ? 0 : countFrames(this.#walFrames);
     const overwritten = files.findOverwritten(frames);
     if (overwritten !== null) return { what: overwritten, mayClose: false };
     const moved = files.findMoved();
@@ -121,7 +124,7 @@ export class LogDatabase {
     // If only the write-ahead log was deleted, checkpoint it now. The database would otherwise look
     // intact, and lack the latest writes.
     const lacksWal = existsSync(this.#path) && !existsSync(`${this.#path}-wal`);
-    if (lacksWal && !isBroken) this.checkpoint();
+    if (lacksWal && !hasFailedWrite) this.checkpoint();
     return { what: moved, mayClose: true };
   }
 
@@ -145,7 +148,7 @@ export class LogDatabase {
       for (const write of writes) this.#apply(write);
       this.#statements.commit.run();
     } catch (error) {
-      this.#rollBackFull("committing a write", error);
+      this.#rollBackIfOutOfSpace("committing a write", error);
       this.#lastIndex = lastIndex;
       this.#bounds = bounds;
       return false;
@@ -171,16 +174,16 @@ export class LogDatabase {
   compact(mayShrink: boolean, isLate: () => boolean = () => false): boolean {
     if (!this.#finishRollback()) return false;
     const operation = "compacting the log";
-    let worked = false;
+    let didWork = false;
     try {
-      worked =
+      didWork =
         this.#compaction.removeRows(isLate) || (mayShrink && this.#compaction.shrink(isLate));
     } catch (error) {
-      this.#rollBackFull(operation, error);
+      this.#rollBackIfOutOfSpace(operation, error);
       return false;
     }
-    if (worked) this.#sync(operation);
-    return worked;
+    if (didWork) this.#sync(operation);
+    return didWork;
   }
 
   /** Bytes of the write-ahead log that have not been checkpointed. */
@@ -210,7 +213,7 @@ export class LogDatabase {
       checkpoint(this.#database);
       return true;
     } catch (error) {
-      this.#requireFull("checkpointing it", error, this.#databaseBytes());
+      this.#throwUnlessOutOfSpace("checkpointing it", error, this.#databaseBytes());
       return false;
     } finally {
       this.#files?.checkpointed();
@@ -249,7 +252,7 @@ export class LogDatabase {
    *
    * @throws StorageError with the system's error for any other cause.
    */
-  #requireFull(operation: string, error: unknown, sizeBytes: number): void {
+  #throwUnlessOutOfSpace(operation: string, error: unknown, sizeBytes: number): void {
     const hidesCause = AMBIGUOUS_SQLITE_ERRORS.includes(errorCode(error) ?? "");
     if (hidesCause) this.#guard.check();
     const probePath = `${this.#path}${UNFINISHED_SUFFIX}probe`;
@@ -265,8 +268,8 @@ export class LogDatabase {
    * @throws StorageError if `error`, or a failure of the rollback, has a cause other than a lack of
    * space.
    */
-  #rollBackFull(operation: string, error: unknown): void {
-    this.#requireFull(operation, error, this.#wal.sizeBytes());
+  #rollBackIfOutOfSpace(operation: string, error: unknown): void {
+    this.#throwUnlessOutOfSpace(operation, error, this.#wal.sizeBytes());
     this.#hasStaleFrames = true;
     this.#finishRollback();
   }
@@ -281,7 +284,7 @@ export class LogDatabase {
       this.#hasStaleFrames = false;
       return true;
     } catch (failure) {
-      // A failed sync is never retried.
+      // Only a write or truncation that ran out of space may be retried. A failed sync is fatal.
       const { syscall } = failure as NodeJS.ErrnoException;
       if (isOutOfSpace(failure) && (syscall === "write" || syscall === "ftruncate")) return false;
       throw fromSystemError(this.#path, "rolling back a write that ran out of space", failure);
@@ -312,7 +315,10 @@ export class LogDatabase {
     }
   }
 
-  /** Only moves the start of the log. Compaction deletes the rows before it later. */
+  /**
+   * Switches to a new snapshot, and moves the start of the log. Compaction deletes the rows before
+   * the new start later.
+   */
   #switchTo({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
     this.#statements.setSnapshot.run(...snapshotValues(point));
     if (!keepsLog) {
@@ -328,7 +334,8 @@ export class LogDatabase {
   }
 
   /**
-   * Each row reuses its record's checksum, which therefore also covers the transfer between
+   * Appends the entries in `records`, replacing any stored entries from their first index on. Each
+   * row reuses its encoded entry's checksum, which therefore also covers the transfer between
    * threads.
    */
   #replaceLog(records: Uint8Array): void {

@@ -37,8 +37,8 @@ export interface LogContext {
 /** The intact part of the log. */
 export interface LogReadResult {
   /**
-   * The entry before the log's first: as stored, or the snapshot's last entry if entries that the
-   * snapshot covers are damaged.
+   * The entry that precedes the first one in the log. Normally this is the stored value. If an
+   * entry that the snapshot covers is damaged, it is the snapshot's last entry.
    */
   readonly beforeFirst: EntryId;
   readonly last: EntryId;
@@ -85,7 +85,7 @@ export class LogReader {
     let damage = this.#scan();
     if (damage === null) {
       this.#requireIntactLastRow();
-      this.#requireNoMovedEnd();
+      this.#requireNoMisplacedLastEntry();
     }
     let lostEnd = damage === null ? null : this.#findEnd();
     if (damage !== null && this.#last.index < index) {
@@ -104,13 +104,13 @@ export class LogReader {
    * the log.
    */
   #scan(): string | null {
-    const next = this.#database.prepare<[LogIndex], LogRow>(
+    const selectNextRows = this.#database.prepare<[LogIndex], LogRow>(
       `SELECT idx, term, kind, data, checksum FROM log WHERE idx > ? ORDER BY idx LIMIT ${ROWS_PER_QUERY}`,
     );
     for (
-      let rows = next.all(this.#last.index);
+      let rows = selectNextRows.all(this.#last.index);
       rows.length > 0;
-      rows = next.all(this.#last.index)
+      rows = selectNextRows.all(this.#last.index)
     ) {
       for (const row of rows) {
         const damage = this.#addRow(row);
@@ -118,7 +118,7 @@ export class LogReader {
         this.#last = { index: row.idx, term: row.term };
       }
     }
-    this.#requireEnd(this.#last.index);
+    this.#requireAllCommittedEntries(this.#last.index);
     return null;
   }
 
@@ -128,7 +128,8 @@ export class LogReader {
     const expected = this.#last.index + 1;
     if (index !== expected) return `entry ${expected} is missing before entry ${index}`;
     if (!hasValidFields(row)) return `entry ${index} does not match its checksum`;
-    // A record has the same checksum as its row, so one pass over the bytes is enough.
+    // Adding the entry computes the same checksum that the row stores, so verifying it needs no
+    // second pass over the bytes.
     const checksum = this.#chunk.add({ index, term, kind, data });
     const matchesChecksum = checksum === row.checksum;
     if (matchesChecksum && term >= this.#last.term) {
@@ -152,15 +153,15 @@ export class LogReader {
   }
 
   /**
-   * Checks that no row that the snapshot covers is really the log's last entry with a corrupted
-   * index. This is cheap, because such rows remain only briefly.
+   * Detects a last entry whose index was corrupted to a low value, so that it looks like a
+   * compacted row. This is cheap, because compacted rows are soon deleted.
    */
-  #requireNoMovedEnd(): void {
+  #requireNoMisplacedLastEntry(): void {
     const index = this.#last.index + 1;
-    const replaced = this.#database.prepare<[LogIndex, number], LogRow>(
+    const compactedRows = this.#database.prepare<[LogIndex, number], LogRow>(
       "SELECT idx, term, kind, data, checksum FROM log WHERE idx <= ? AND term >= ?",
     );
-    for (const row of replaced.iterate(this.#beforeFirst.index, this.#last.term)) {
+    for (const row of compactedRows.iterate(this.#beforeFirst.index, this.#last.term)) {
       if (!isIntact({ ...row, idx: index })) continue;
       throw damaged(this.#path, `entry ${index} is stored under index ${row.idx}`);
     }
@@ -180,7 +181,7 @@ export class LogReader {
     if (row === undefined || row.idx - lastIntact !== count) {
       throw damaged(this.#path, `entries are missing after entry ${lastIntact}`);
     }
-    this.#requireEnd(row.idx);
+    this.#requireAllCommittedEntries(row.idx);
     const { currentTerm } = this.#context.hardState;
     const isTrusted = isIntact(row) && row.term >= this.#last.term && row.term <= currentTerm;
     return { index: row.idx, term: isTrusted ? row.term : currentTerm };
@@ -194,7 +195,7 @@ export class LogReader {
       .get();
   }
 
-  #requireEnd(index: LogIndex): void {
+  #requireAllCommittedEntries(index: LogIndex): void {
     const { hardState, snapshot } = this.#context;
     const needed = Math.max(hardState.commitIndex, snapshot.lastIncludedIndex);
     if (index >= needed) return;

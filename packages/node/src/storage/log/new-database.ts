@@ -28,7 +28,8 @@ export function writeNewDatabase(
   contents: NewContents,
   writeLog: (onEntries: (records: Uint8Array) => void) => void,
 ): void {
-  // SQLite would make it readable by everyone. The WAL file takes the mode of the database.
+  // Create the file first with mode 0600, because SQLite would make it readable by everyone. The
+  // WAL file takes the mode of the database.
   fs.closeSync(fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o600));
   const database = new SqliteDatabase(path);
   try {

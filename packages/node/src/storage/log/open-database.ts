@@ -25,8 +25,8 @@ import { findSystemCause } from "./write-probe.ts";
 const DAMAGED_SUFFIX = ".damaged";
 
 /**
- * SQLite's cache can be small, because it only buffers reads and spills: the log is appended to,
- * and read once.
+ * SQLite's page cache can be small, because the log is only appended to, and is read just once, at
+ * startup.
  */
 const CACHE_KIBIBYTES = 4096;
 
@@ -200,7 +200,8 @@ function resetWal(connection: Database, wal: WalFile): void {
   wal.sync();
   connection.pragma("wal_checkpoint(TRUNCATE)");
   assert(wal.sizeBytes() === 0, "the write-ahead log was not truncated");
-  // Otherwise a crash could leave the zeros mixed with old frames.
+  // Sync the truncation before writing zeros. Otherwise a crash could leave the zeros mixed with
+  // old frames.
   wal.sync();
   wal.prefill();
 }
@@ -211,20 +212,20 @@ function resetWal(connection: Database, wal: WalFile): void {
  * The old connection stays open, and keeps its lock on the old file.
  */
 function replaceDamaged({ connection, contents, lastIndex }: LoadedDatabase, path: string): void {
-  const unfinished = `${path}${UNFINISHED_SUFFIX}repair`;
-  fs.rmSync(unfinished, { force: true });
-  writeNewDatabase(unfinished, contents, (onEntries) => {
+  const temporaryPath = `${path}${UNFINISHED_SUFFIX}repair`;
+  fs.rmSync(temporaryPath, { force: true });
+  writeNewDatabase(temporaryPath, contents, (onEntries) => {
     if (lastIndex === contents.beforeFirst.index) return;
-    const again = new LogReader(connection, path, contents, onEntries).read();
-    assert(again.last.index === lastIndex, `the log ends at ${again.last.index} now`);
+    const rereadLog = new LogReader(connection, path, contents, onEntries).read();
+    assert(rereadLog.last.index === lastIndex, `the log ends at ${rereadLog.last.index} now`);
   });
   // The new database must not inherit the write-ahead log, so checkpoint and delete it.
   const journalMode = connection.pragma("journal_mode = DELETE", { simple: true });
   assert(journalMode === "delete", `journal_mode is ${String(journalMode)} in SQLite`);
-  const kept = `${path}${DAMAGED_SUFFIX}`;
-  fs.rmSync(kept, { force: true });
-  fs.linkSync(path, kept);
-  fs.renameSync(unfinished, path);
+  const keptPath = `${path}${DAMAGED_SUFFIX}`;
+  fs.rmSync(keptPath, { force: true });
+  fs.linkSync(path, keptPath);
+  fs.renameSync(temporaryPath, path);
   syncFolder(dirname(path));
 }
 
@@ -242,9 +243,9 @@ function keptWalPath(path: string): string {
  */
 function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): WalFile {
   const walPath = `${path}-wal`;
-  const kept = keptWalPath(path);
-  if (fs.existsSync(kept)) {
-    throw damaged(path, `its write-ahead log lost durable entries, and was moved to ${kept}`);
+  const keptPath = keptWalPath(path);
+  if (fs.existsSync(keptPath)) {
+    throw damaged(path, `its write-ahead log lost durable entries, and was moved to ${keptPath}`);
   }
   let wal: WalFile | null = null;
   let damage: string | null;
@@ -259,7 +260,7 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
     wal?.close();
     throw error;
   }
-  fs.renameSync(walPath, kept);
+  fs.renameSync(walPath, keptPath);
   syncFolder(dirname(path));
   wal.close();
   throw damaged(path, damage);
@@ -267,18 +268,18 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
 
 /**
  * Closes a connection after `error`, and preserves the unverified write-ahead log for the next
- * start. Another process's log is left alone. If this process dies meanwhile, or another start has
- * already created a log, the directory stays unusable. That is safer than losing the log's
- * contents.
+ * start. Closing deletes that log, so it is renamed first and put back afterwards, unless another
+ * process holds the lock. If this process dies in between, or another start has created a new log
+ * by then, the directory stays unusable. That is safer than losing the log's contents.
  */
 function closeUnverified(connection: Database, path: string, error: unknown): void {
   const walPath = `${path}-wal`;
-  const kept = keptWalPath(path);
-  const isKept = !isLocked(error) && fs.existsSync(walPath) && !fs.existsSync(kept);
-  if (isKept) fs.renameSync(walPath, kept);
+  const keptPath = keptWalPath(path);
+  const mustPreserveWal = !isLocked(error) && fs.existsSync(walPath) && !fs.existsSync(keptPath);
+  if (mustPreserveWal) fs.renameSync(walPath, keptPath);
   connection.close();
-  if (!isKept) return;
+  if (!mustPreserveWal) return;
   // Unlike a rename, a link never overwrites a file.
-  fs.linkSync(kept, walPath);
-  fs.unlinkSync(kept);
+  fs.linkSync(keptPath, walPath);
+  fs.unlinkSync(keptPath);
 }

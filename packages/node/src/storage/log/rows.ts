@@ -5,8 +5,8 @@ import { rowChecksum } from "./checksum.ts";
 import type { DirectoryIdentity, PeerIdentity } from "../contracts/thread-messages.ts";
 
 /*
- * The stored columns of each small row, in table order and without `id`. The last column is the
- * checksum of the others.
+ * These functions return the column values of a row, for every table except the log. The values are
+ * in column order and omit `id`. The last one is the checksum of the others.
  */
 
 export type Values = (string | number | null)[];

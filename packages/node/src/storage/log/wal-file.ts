@@ -106,8 +106,9 @@ export class WalFile {
    * Returns evidence that the log was once longer than what SQLite recovered, or null if there is
    * none. SQLite silently stops at the first frame with a bad checksum. A crash can tear one
    * transaction, but only one, because the next does not begin until the previous one is synced. So
-   * frames of this log that follow a lost commit prove that durable data is gone. If both
-   * explanations fit, we assume a crash, because a node that refuses to start has to be replaced.
+   * frames of this log that follow a lost commit prove that durable data is gone. If either a crash
+   * or corruption could explain the frames, we assume a crash, because a node that refuses to start
+   * has to be replaced.
    *
    * @param validFrames The number of frames that SQLite found valid.
    */
@@ -115,7 +116,8 @@ export class WalFile {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null) return null;
     if (isZero(header)) {
-      // The header reaches the disk before any frame, and only after the old contents are gone.
+      // A crash cannot leave data behind a zero header, so that is damage: the header reaches the
+      // disk before any frame, and only after the old contents are gone.
       return this.#isEmpty() ? null : "the header of the write-ahead log is missing";
     }
     if (!isValidHeader(header)) return "the header of the write-ahead log has a wrong checksum";
@@ -149,8 +151,8 @@ export class WalFile {
     const expected = checksumsAt(third, CHECKSUMS_OFFSET);
     return [
       checksumsAt(second, CHECKSUMS_OFFSET),
-      withFrame(checksumsAt(first, CHECKSUMS_OFFSET), second, isLittleEndian),
-    ].some((before) => areEqual(withFrame(before, third, isLittleEndian), expected));
+      checksumFrame(checksumsAt(first, CHECKSUMS_OFFSET), second, isLittleEndian),
+    ].some((before) => areEqual(checksumFrame(before, third, isLittleEndian), expected));
   }
 
   /**
@@ -163,8 +165,9 @@ export class WalFile {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || isZero(header)) return;
     if (frames === 0) {
-      // The header may belong to the previous log, all of whose frames have been checkpointed.
-      this.#empty();
+      // With no frame to keep, clear the whole file. Its header may still belong to the previous
+      // log, all of whose frames have been checkpointed.
+      this.#clear();
       return;
     }
     let end = frames;
@@ -188,7 +191,7 @@ export class WalFile {
     fs.closeSync(this.#descriptor);
   }
 
-  #empty(): void {
+  #clear(): void {
     fs.ftruncateSync(this.#descriptor, 0);
     fs.fsyncSync(this.#descriptor);
     this.prefill(false);
@@ -251,7 +254,7 @@ function isValidHeader(header: DataView): boolean {
   if (magic !== MAGIC_LITTLE_ENDIAN && magic !== MAGIC_BIG_ENDIAN) return false;
   const isLittleEndian = magic === MAGIC_LITTLE_ENDIAN;
   const words = { view: header, start: 0, end: HEADER_CHECKSUMS_OFFSET, isLittleEndian };
-  return areEqual(withWords([0, 0], words), checksumsAt(header, HEADER_CHECKSUMS_OFFSET));
+  return areEqual(checksumWords([0, 0], words), checksumsAt(header, HEADER_CHECKSUMS_OFFSET));
 }
 
 /** The cumulative checksums of a log up to some offset (sqlite.org/fileformat2.html §4.2). */
@@ -269,7 +272,10 @@ interface Words {
 }
 
 /** Extends `checksums` over `words`. */
-function withWords(checksums: Checksums, { view, start, end, isLittleEndian }: Words): Checksums {
+function checksumWords(
+  checksums: Checksums,
+  { view, start, end, isLittleEndian }: Words,
+): Checksums {
   let [first, second] = checksums;
   for (let offset = start; offset < end; offset += 8) {
     first = (first + view.getUint32(offset, isLittleEndian) + second) >>> 0;
@@ -279,10 +285,10 @@ function withWords(checksums: Checksums, { view, start, end, isLittleEndian }: W
 }
 
 /** Extends the checksums over a frame: its page number and commit marker, then the page. */
-function withFrame(before: Checksums, view: DataView, isLittleEndian: boolean): Checksums {
-  const first = withWords(before, { view, start: 0, end: SALTS_OFFSET, isLittleEndian });
+function checksumFrame(before: Checksums, view: DataView, isLittleEndian: boolean): Checksums {
+  const first = checksumWords(before, { view, start: 0, end: SALTS_OFFSET, isLittleEndian });
   const page = { view, start: FRAME_HEADER_BYTES, end: view.byteLength, isLittleEndian };
-  return withWords(first, page);
+  return checksumWords(first, page);
 }
 
 function areEqual(one: Checksums, other: Checksums): boolean {

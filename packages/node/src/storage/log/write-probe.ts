@@ -4,10 +4,16 @@ import { join } from "node:path";
 import { errorCode } from "../failures/storage-error.ts";
 import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 
-/** Larger than any single SQLite write, so the probe runs out of space if a page did. */
+/**
+ * The size of the test write that diagnoses a SQLite write error. It is larger than any single
+ * SQLite write, so it runs out of space if SQLite's write did.
+ */
 const PROBE_BYTES: number = 64 * 1024;
 
-/** SQLite's errors that may stand for a lack of space. With copy-on-write, even truncation needs some. */
+/**
+ * SQLite errors that may be caused by a lack of disk space. On a copy-on-write file system, even
+ * truncation needs free space.
+ */
 export const AMBIGUOUS_SQLITE_ERRORS: readonly string[] = [
   "SQLITE_IOERR_WRITE",
   "SQLITE_IOERR_TRUNCATE",

@@ -14,8 +14,9 @@ interface Libc {
 let libc: Libc | null | undefined;
 
 /**
- * Whether `descriptor` is the only open one of its file, among all processes, users and containers.
- * Linux grants a write lease only then (fcntl(2)). Returns false where that cannot be found out.
+ * Whether no descriptor other than `descriptor` is open on its file, in any process or container.
+ * Tests this by requesting a write lease, which Linux grants only in that case (fcntl(2)). Returns
+ * false where the test is unavailable.
  */
 export function isOnlyDescriptor(descriptor: number): boolean {
   if (libc === undefined) libc = loadLibc();
@@ -33,7 +34,8 @@ export function isOnlyDescriptor(descriptor: number): boolean {
 /** Null on a Node.js without `node:ffi`, or one that forbids it. */
 function loadLibc(): Libc | null {
   if (process.platform !== "linux" || !["x64", "arm64"].includes(process.arch)) return null;
-  // The module warns that it is experimental, which would put a line of text into the JSON log.
+  // Suppress the module's warning that it is experimental, which would put a line of plain text
+  // into the JSON log.
   const emitWarning: unknown = Reflect.get(process, "emitWarning");
   try {
     process.emitWarning = () => undefined;

@@ -47,15 +47,15 @@ export async function findSnapshots(
   try {
     const names = await namesIn(folder);
     const fileName = snapshotFileName(point.lastIncludedIndex, point.lastIncludedTerm);
-    let part: PartFile | null = null;
+    let partialFile: PartFile | null = null;
     for (const name of names) {
       const isCurrent = current !== null && name === fileName;
       if (isCurrent || !/\.(?:snap|part)$/u.test(name)) continue;
       const path = join(folder, name);
-      part ??= name.endsWith(".part") ? await openPart(path, point) : null;
-      if (part?.path !== path) await fs.rm(path, { force: true });
+      partialFile ??= name.endsWith(".part") ? await openPart(path, point) : null;
+      if (partialFile?.path !== path) await fs.rm(path, { force: true });
     }
-    return { current, part };
+    return { current, part: partialFile };
   } catch (error) {
     throw fromSystemError(folder, "reading its snapshots", error);
   }

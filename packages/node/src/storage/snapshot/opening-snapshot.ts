@@ -39,10 +39,10 @@ export class OpeningSnapshot {
    */
   open(position: SnapshotPosition): Promise<StoredSnapshot | null> {
     const opening = this.#opening;
-    const isSame =
+    const isSamePosition =
       opening?.position.lastIncludedIndex === position.lastIncludedIndex &&
       opening.position.lastIncludedTerm === position.lastIncludedTerm;
-    if (opening !== null && isSame) return opening.stored;
+    if (opening !== null && isSamePosition) return opening.stored;
     if (opening !== null) {
       void this.close();
       this.#listener.onSnapshotAgain();
@@ -69,7 +69,8 @@ export class OpeningSnapshot {
         return opening.isWanted;
       }),
     };
-    // The caller of `open` gets this error, unless the database fails first and reports its own.
+    // Avoid an unhandled rejection. The caller of `open` still gets this error, unless opening the
+    // database fails first.
     opening.stored.catch(() => undefined);
     return opening;
   }

@@ -6,7 +6,10 @@ import { isOnlyDescriptor } from "./exclusive-file.ts";
 /** Freeing more than this at once can delay the log's syncs. */
 const STEP_BYTES = 4 * 1024 * 1024;
 const STEP_PAUSE_MS = 50;
-/** Finishing a snapshot also triggers garbage collection. This delay keeps the two pauses apart. */
+/**
+ * The delay before the first truncation. Finishing a snapshot also triggers garbage collection, and
+ * the two stalls should not coincide.
+ */
 const FIRST_PAUSE_MS = 500;
 
 /**
@@ -42,7 +45,8 @@ export async function* shrinkDeletedFile(
   const firstCut = Math.floor((size - 1) / STEP_BYTES) * STEP_BYTES;
   for (let bytes = firstCut; bytes > 0; bytes -= STEP_BYTES) {
     await handle.truncate(bytes);
-    // A journaling file system would otherwise free many steps together, at its next commit.
+    // Sync after each step. A journaling file system would otherwise free the blocks of many steps
+    // at once, at its next commit.
     await handle.datasync();
     yield bytes;
     await delay(STEP_PAUSE_MS, undefined, { signal });

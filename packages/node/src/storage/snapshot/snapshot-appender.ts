@@ -4,7 +4,10 @@ import type { SnapshotDisk } from "./snapshot-disk.ts";
 import { HEADER_BYTES } from "./snapshot-file.ts";
 import { errorCode } from "../failures/storage-error.ts";
 
-/** The first bytes of a file go through the page cache, where a small snapshot does no harm. */
+/**
+ * This many bytes at the start of a file are written through the page cache, and the rest with
+ * `O_DIRECT`. A small snapshot does no harm in the cache.
+ */
 export const CACHED_BYTES: number = 8 * 1024 * 1024;
 
 /** Size of one direct write. The log's syncs queue behind it. */
@@ -26,7 +29,8 @@ const allocateAligned: (bytes: number, alignment: number) => Uint8Array =
  *
  * A large snapshot bypasses the page cache where the system supports that. It is rarely read and
  * would evict the log, and allocating and freeing that much memory for each snapshot delays the
- * log's syncs. No page is written both ways, and a block is not modified while it is being written.
+ * log's syncs. No page is written both directly and through the cache, and a block is not modified
+ * while it is being written.
  */
 export class SnapshotAppender {
   readonly #disk: SnapshotDisk;
@@ -37,7 +41,7 @@ export class SnapshotAppender {
   #block: Uint8Array | null = null;
   #filledBytes = 0;
   /** The same file opened for direct writes, or null if writes go through the page cache. */
-  #direct: FileHandle | null = null;
+  #directHandle: FileHandle | null = null;
 
   /** `handle` is open on `path`. The appender never closes it. */
   constructor(disk: SnapshotDisk, path: string, handle: FileHandle) {
@@ -50,11 +54,11 @@ export class SnapshotAppender {
   async append(bytes: Uint8Array): Promise<void> {
     const head = bytes.subarray(0, Math.max(0, CACHED_BYTES - this.#position));
     if (head.length > 0) await this.#writeCached(head);
-    for (let done = head.length; done < bytes.length;) {
+    for (let copiedBytes = head.length; copiedBytes < bytes.length;) {
       const block = this.#block ?? (await this.#beginBlocks());
-      const part = bytes.subarray(done, done + BLOCK_BYTES - this.#filledBytes);
+      const part = bytes.subarray(copiedBytes, copiedBytes + BLOCK_BYTES - this.#filledBytes);
       block.set(part, this.#filledBytes);
-      done += part.length;
+      copiedBytes += part.length;
       this.#filledBytes = (this.#filledBytes + part.length) % BLOCK_BYTES;
       if (this.#filledBytes === 0) await this.#writeBlock(block);
     }
@@ -68,25 +72,25 @@ export class SnapshotAppender {
 
   /** Closes the handle for direct writes. */
   async close(): Promise<void> {
-    const direct = this.#direct;
-    this.#direct = null;
+    const direct = this.#directHandle;
+    this.#directHandle = null;
     if (direct !== null) await this.#disk.release(direct);
   }
 
   async #beginBlocks(): Promise<Uint8Array> {
     this.#block = allocateAligned(BLOCK_BYTES, ALIGNMENT_BYTES);
-    this.#direct = await this.#disk.openDirect(this.#path);
+    this.#directHandle = await this.#disk.openDirect(this.#path);
     return this.#block;
   }
 
   async #writeBlock(block: Uint8Array): Promise<void> {
-    if (this.#direct === null) return this.#writeCached(block);
+    if (this.#directHandle === null) return this.#writeCached(block);
     try {
-      await this.#disk.write(this.#direct, block, this.#position);
+      await this.#disk.write(this.#directHandle, block, this.#position);
       this.#position += block.length;
     } catch (error) {
-      // The file system needs a different alignment, or a full disk caused an unaligned partial
-      // write.
+      // On EINVAL, fall back to the page cache. Either the file system needs a different alignment,
+      // or a full disk caused an unaligned partial write.
       if (errorCode(error) !== "EINVAL") throw error;
       await this.close();
       await this.#writeCached(block);

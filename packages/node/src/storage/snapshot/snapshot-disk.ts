@@ -112,8 +112,9 @@ export class SnapshotDisk {
   }
 
   /**
-   * Runs `work`, then calls `onDone`. If `work` fails, the storage fails. With `onDiscarded`, the work is
-   * on an unfinished file that nothing relies on, so it may run out of space or be missing.
+   * Runs `work`, then calls `onDone`. If `work` fails, the storage fails. Pass `onDiscarded` for
+   * work on an unfinished file that nothing relies on: if that file is missing or runs out of
+   * space, `onDiscarded` is called instead.
    */
   run<Result>(
     operation: string,
@@ -148,7 +149,8 @@ export class SnapshotDisk {
       try {
         return await this.#createOnce(path);
       } catch (error) {
-        // The folder may also have been deleted just after it was made or found.
+        // Retry at least once if the folder is missing: it may have been deleted between `mkdir`
+        // and `open`.
         const isMissing = errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR";
         if (!isMissing || (isRetry && !waitsForFolder)) throw error;
       }
@@ -157,12 +159,14 @@ export class SnapshotDisk {
   }
 
   async #createOnce(path: string): Promise<FileHandle> {
-    const made = await this.#byPath(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
-    if (!this.#hasFolder || made !== undefined) {
+    const createdFolder = await this.#runPathOperation(() =>
+      fs.mkdir(this.folder, { recursive: true, mode: 0o700 }),
+    );
+    if (!this.#hasFolder || createdFolder !== undefined) {
       await this.#syncFolder(dirname(this.folder));
       this.#hasFolder = true;
     }
-    const handle = await this.#byPath(() => fs.open(path, "wx+", 0o600));
+    const handle = await this.#runPathOperation(() => fs.open(path, "wx+", 0o600));
     this.adopt(handle);
     return handle;
   }
@@ -192,13 +196,13 @@ export class SnapshotDisk {
 
   /** Durably renames a file to its final name. */
   async publish(from: string, to: string): Promise<void> {
-    await this.#byPath(() => fs.rename(from, to));
+    await this.#runPathOperation(() => fs.rename(from, to));
     await this.#syncFolder(this.folder);
   }
 
   /** On a copy-on-write file system, even a deletion may have to wait for space. */
   async remove(path: string): Promise<void> {
-    await this.#byPath(() => fs.rm(path, { force: true }));
+    await this.#runPathOperation(() => fs.rm(path, { force: true }));
   }
 
   async #settle<Result>(
@@ -218,11 +222,11 @@ export class SnapshotDisk {
 
   /** Only the open is retried: a failed sync may have lost data. */
   async #syncFolder(folder: string): Promise<void> {
-    await syncFolderAsync(await this.#byPath(() => fs.open(folder, "r")));
+    await syncFolderAsync(await this.#runPathOperation(() => fs.open(folder, "r")));
   }
 
   /** Runs an operation that names a path, which must still lead into the directory that was opened. */
-  #byPath<Result>(work: () => Promise<Result>): Promise<Result> {
+  #runPathOperation<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.#retryOnShortage(() => this.#guard.checkAsync().then(work));
   }
 

@@ -13,17 +13,17 @@ export const HEADER_BYTES = 128;
 const MAGIC = "QrteSnap";
 const VERSION = 1;
 /** The header's checksum covers the bytes from this offset on. */
-const CHECKED_FROM = 16;
-const ID_FROM = 41;
+const CHECKSUMMED_OFFSET = 16;
+const ID_OFFSET = 41;
 const ID_HEX_DIGITS = 32;
 
-const CHECK_STEP_BYTES = 1024 * 1024;
+const VERIFY_CHUNK_BYTES = 1024 * 1024;
 /**
- * Smaller chunks for a serving node, because all chunks that were read ahead may be processed in
- * one event loop iteration.
+ * The chunk size for verifying a file while the node serves requests. It is small, because all
+ * chunks that were read ahead may be processed in one event loop iteration.
  */
-export const SERVING_STEP_BYTES: number = 128 * 1024;
-const STEPS_AHEAD = 4;
+export const SERVING_CHUNK_BYTES: number = 128 * 1024;
+const READ_AHEAD_CHUNKS = 4;
 
 export interface SnapshotHeader {
   readonly name: SnapshotName;
@@ -65,9 +65,9 @@ export function encodeHeader(header: SnapshotHeader): Uint8Array {
   bytes.writeBigUInt64BE(BigInt(lastIncludedIndex), 16);
   bytes.writeBigUInt64BE(BigInt(lastIncludedTerm), 24);
   bytes.writeBigUInt64BE(BigInt(header.totalBytes), 32);
-  bytes.writeUInt8(snapshotId.length, ID_FROM - 1);
-  bytes.write(snapshotId, ID_FROM, "latin1");
-  bytes.writeUInt32BE(crc32(bytes.subarray(CHECKED_FROM)), 12);
+  bytes.writeUInt8(snapshotId.length, ID_OFFSET - 1);
+  bytes.write(snapshotId, ID_OFFSET, "latin1");
+  bytes.writeUInt32BE(crc32(bytes.subarray(CHECKSUMMED_OFFSET)), 12);
   return bytes;
 }
 
@@ -77,9 +77,9 @@ export async function readHeader(handle: FileHandle): Promise<SnapshotHeader | n
   const { bytesRead } = await handle.read(bytes, 0, HEADER_BYTES, 0);
   if (bytesRead < HEADER_BYTES || bytes.toString("latin1", 0, 8) !== MAGIC) return null;
   if (bytes.readUInt32BE(8) !== VERSION) return null;
-  if (bytes.readUInt32BE(12) !== crc32(bytes.subarray(CHECKED_FROM))) return null;
-  const idEnd = ID_FROM + bytes.readUInt8(ID_FROM - 1);
-  const snapshotId = bytes.toString("latin1", ID_FROM, idEnd);
+  if (bytes.readUInt32BE(12) !== crc32(bytes.subarray(CHECKSUMMED_OFFSET))) return null;
+  const idEnd = ID_OFFSET + bytes.readUInt8(ID_OFFSET - 1);
+  const snapshotId = bytes.toString("latin1", ID_OFFSET, idEnd);
   const lastIncludedIndex = Number(bytes.readBigUInt64BE(16));
   const lastIncludedTerm = Number(bytes.readBigUInt64BE(24));
   const totalBytes = Number(bytes.readBigUInt64BE(32));
@@ -97,31 +97,37 @@ export async function verifyContent(
   handle: FileHandle,
   { name, totalBytes }: SnapshotHeader,
   onContent: (chunk: Uint8Array) => boolean = () => true,
-  stepBytes: number = CHECK_STEP_BYTES,
+  chunkBytes: number = VERIFY_CHUNK_BYTES,
 ): Promise<boolean> {
   const { size } = await handle.stat();
   if (size !== HEADER_BYTES + totalBytes) return false;
   const hash = new ContentHash();
-  const stepCount = Math.ceil(totalBytes / stepBytes);
-  const readStep = (step: number, into: Uint8Array): Promise<Uint8Array | null> => {
-    const from = step * stepBytes;
+  const chunkCount = Math.ceil(totalBytes / chunkBytes);
+  const readChunk = (chunkIndex: number, into: Uint8Array): Promise<Uint8Array | null> => {
+    const from = chunkIndex * chunkBytes;
     const reading = readWhole(handle, HEADER_BYTES + from, into.subarray(0, totalBytes - from));
-    // The loop below gets this error, unless it has already returned.
+    // Avoid an unhandled rejection. The loop below still gets this error, unless it has already
+    // returned.
     reading.catch(() => undefined);
     return reading;
   };
   // Read ahead while the previous chunk is processed: a large snapshot is read at every start.
-  const steps = Array.from({ length: Math.min(STEPS_AHEAD, stepCount) }, (_, step) => {
-    const into = new Uint8Array(Math.min(stepBytes, totalBytes));
-    return { into, reading: readStep(step, into) };
-  });
-  for (let next = 0; next < stepCount; next++) {
-    const step = steps[next % STEPS_AHEAD];
-    const chunk = (await step?.reading) ?? null;
-    if (step === undefined || chunk === null) return false;
+  const readAheadSlots = Array.from(
+    { length: Math.min(READ_AHEAD_CHUNKS, chunkCount) },
+    (_, chunkIndex) => {
+      const into = new Uint8Array(Math.min(chunkBytes, totalBytes));
+      return { into, reading: readChunk(chunkIndex, into) };
+    },
+  );
+  for (let next = 0; next < chunkCount; next++) {
+    const slot = readAheadSlots[next % READ_AHEAD_CHUNKS];
+    const chunk = (await slot?.reading) ?? null;
+    if (slot === undefined || chunk === null) return false;
     hash.add(chunk);
     if (!onContent(chunk)) return false;
-    if (next + STEPS_AHEAD < stepCount) step.reading = readStep(next + STEPS_AHEAD, step.into);
+    if (next + READ_AHEAD_CHUNKS < chunkCount) {
+      slot.reading = readChunk(next + READ_AHEAD_CHUNKS, slot.into);
+    }
   }
   return hash.snapshotId() === name.snapshotId;
 }

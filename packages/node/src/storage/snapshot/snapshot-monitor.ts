@@ -21,7 +21,10 @@ interface MonitorCallbacks {
   readonly onUnrepairable: (loss: string) => void;
 }
 
-/** Checks that the next start would find the snapshot. The storage thread checks the database's files. */
+/**
+ * Periodically checks that the snapshot file is still in place and intact, as a restart needs it.
+ * The storage thread does the same for the database's files.
+ */
 export class SnapshotMonitor {
   readonly #store: FileSnapshotStore;
   readonly #guard: DirectoryGuard;
@@ -65,11 +68,12 @@ export class SnapshotMonitor {
   }
 
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {
-    // A different device means a mount or an unmount. A new snapshot would vanish when that is
-    // undone.
+    // Do not repair if the device has changed. That means a mount or an unmount, and a new snapshot
+    // would vanish when it is undone.
     const device = await this.#findDevice(SNAPSHOTS_FOLDER);
     if (device !== null && deviceBefore !== null && device !== deviceBefore) return false;
-    // A directory that was wiped must stay empty.
+    // Do not repair if the database or the whole directory is gone too: a wiped directory must stay
+    // empty.
     return (await this.#findDevice(DATABASE_FILE)) !== null && this.#guard.findLoss() === null;
   }
 

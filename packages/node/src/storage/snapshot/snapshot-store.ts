@@ -18,7 +18,7 @@ import type { SnapshotDisk } from "./snapshot-disk.ts";
 import {
   HEADER_BYTES,
   readHeader,
-  SERVING_STEP_BYTES,
+  SERVING_CHUNK_BYTES,
   snapshotFileName,
   verifyContent,
   type SnapshotHeader,
@@ -60,14 +60,14 @@ export class FileSnapshotStore implements SnapshotStore {
   /** Complete files that the database has not switched to yet, by file name. */
   readonly #finished: Map<string, StoredSnapshot> = new Map();
   #current: StoredSnapshot | null;
-  #part: PartFile | null;
+  #partialFile: PartFile | null;
   #receiver: FileSnapshotReceiver | null = null;
 
   /** Use `openStorage` instead. */
   constructor(disk: SnapshotDisk, found: FoundSnapshots) {
     this.#disk = disk;
     this.#current = found.current;
-    this.#part = found.part;
+    this.#partialFile = found.part;
     if (found.current !== null) disk.adopt(found.current.handle, found.current.totalBytes);
     if (found.part !== null && found.part.handle !== null) {
       disk.adopt(found.part.handle, found.part.storedBytes);
@@ -95,14 +95,14 @@ export class FileSnapshotStore implements SnapshotStore {
     totalBytes: number,
     onDiscarded: OnDiscarded = noop,
   ): SnapshotReceiver {
-    let part = this.#part;
-    if (part === null || !isSame(part, { name, totalBytes })) {
+    let part = this.#partialFile;
+    if (part === null || !isSameSnapshot(part, { name, totalBytes })) {
       if (part !== null) this.#drop(part);
       part = this.#newPart(name, totalBytes);
-      this.#part = part;
+      this.#partialFile = part;
     }
     const onEnd = async (received: PartFile, isValid: boolean): Promise<void> => {
-      if (this.#part === received) this.#part = null;
+      if (this.#partialFile === received) this.#partialFile = null;
       const { handle, path } = received;
       if (isValid && handle !== null) {
         await this.#publish(received, handle, path);
@@ -112,7 +112,7 @@ export class FileSnapshotStore implements SnapshotStore {
       await this.#disk.remove(path);
     };
     this.#receiver = new FileSnapshotReceiver(this.#disk, part, onEnd, (isOutOfSpace) => {
-      if (this.#part === part) this.#part = null;
+      if (this.#partialFile === part) this.#partialFile = null;
       this.#drop(part);
       onDiscarded(isOutOfSpace);
     });
@@ -121,9 +121,9 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /** Deletes a partly received file, unless it is still being received. */
   dropIdlePart(): void {
-    if (this.#part === null || this.#receiver?.isAborted === false) return;
-    this.#drop(this.#part);
-    this.#part = null;
+    if (this.#partialFile === null || this.#receiver?.isAborted === false) return;
+    this.#drop(this.#partialFile);
+    this.#partialFile = null;
   }
 
   /** Closes the current file if it is lost. Its replacement may need the disk space that this frees. */
@@ -178,10 +178,10 @@ export class FileSnapshotStore implements SnapshotStore {
     );
     if (this.#current !== null) older.push(this.#current);
     this.#current = next;
-    for (const stored of older) this.#replace(stored);
-    const part = this.#part;
+    for (const stored of older) this.#removeReplaced(stored);
+    const part = this.#partialFile;
     if (part === null || part.name.lastIncludedIndex > lastIncludedIndex) return;
-    this.#part = null;
+    this.#partialFile = null;
     this.#drop(part);
   }
 
@@ -197,8 +197,8 @@ export class FileSnapshotStore implements SnapshotStore {
       const { mtimeMs } = await handle.stat();
       if (mtimeMs === stored.mtimeMs) return false;
       const header = await readHeader(handle);
-      if (header === null || !isSame(header, stored)) return true;
-      if (!(await verifyContent(handle, stored, () => true, SERVING_STEP_BYTES))) return true;
+      if (header === null || !isSameSnapshot(header, stored)) return true;
+      if (!(await verifyContent(handle, stored, () => true, SERVING_CHUNK_BYTES))) return true;
       stored.mtimeMs = mtimeMs;
     } catch {
       // The file may have been closed meanwhile. If not, the next check tries again.
@@ -242,22 +242,22 @@ export class FileSnapshotStore implements SnapshotStore {
       this.#closeUnused(current);
       return;
     }
-    const before = this.#finished.get(fileName);
+    const previousFile = this.#finished.get(fileName);
     this.#finished.set(fileName, stored);
-    if (before !== undefined) await this.#disk.release(before.handle);
+    if (previousFile !== undefined) await this.#disk.release(previousFile.handle);
   }
 
   /** Unlinks a file immediately, and closes it once it has no readers. */
-  #replace(stored: StoredSnapshot): void {
+  #removeReplaced(stored: StoredSnapshot): void {
     const { lastIncludedIndex, lastIncludedTerm } = stored.name;
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     this.#finished.delete(fileName);
     const path = this.#disk.path(fileName);
-    const removed = (): void => {
+    const onRemoved = (): void => {
       stored.isReplaced = true;
       this.#closeUnused(stored);
     };
-    this.#disk.run("removing a snapshot", () => this.#disk.remove(path), removed);
+    this.#disk.run("removing a snapshot", () => this.#disk.remove(path), onRemoved);
   }
 
   #closeUnused(stored: StoredSnapshot): void {
@@ -328,11 +328,11 @@ class FileSnapshotReader implements SnapshotReader {
   }
 }
 
-function isSame(part: SnapshotHeader, { name, totalBytes }: SnapshotHeader): boolean {
+function isSameSnapshot(header: SnapshotHeader, { name, totalBytes }: SnapshotHeader): boolean {
   return (
-    part.totalBytes === totalBytes &&
-    part.name.snapshotId === name.snapshotId &&
-    part.name.lastIncludedIndex === name.lastIncludedIndex &&
-    part.name.lastIncludedTerm === name.lastIncludedTerm
+    header.totalBytes === totalBytes &&
+    header.name.snapshotId === name.snapshotId &&
+    header.name.lastIncludedIndex === name.lastIncludedIndex &&
+    header.name.lastIncludedTerm === name.lastIncludedTerm
   );
 }

@@ -13,7 +13,7 @@ import {
   ContentHash,
   encodeHeader,
   HEADER_BYTES,
-  SERVING_STEP_BYTES,
+  SERVING_CHUNK_BYTES,
   verifyContent,
   type SnapshotHeader,
 } from "./snapshot-file.ts";
@@ -54,7 +54,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   #unsyncedBytes = 0;
   #isAborted = false;
   #isFinished = false;
-  #tail: Promise<void> = Promise.resolve();
+  #lastOperation: Promise<void> = Promise.resolve();
   readonly #isWanted = (): boolean => !this.#isAborted && !this.#disk.isStopped;
 
   constructor(
@@ -111,7 +111,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     if (this.#isAborted) return;
     this.#isAborted = true;
     const remove = async (): Promise<void> => {
-      await this.#tail;
+      await this.#lastOperation;
       if (this.#isFinished) return;
       await this.#appender?.close();
       await this.#disk.release(await this.#handle);
@@ -122,7 +122,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
 
   #run(operation: string, work: () => Promise<void>, done: () => void): void {
     const promise = work();
-    this.#tail = promise.then(noop, noop);
+    this.#lastOperation = promise.then(noop, noop);
     const whenDone = (): void => {
       if (!this.#isAborted) done();
     };
@@ -228,8 +228,8 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
     work: () => Promise<Result>,
     done: (result: Result) => void,
   ): void {
-    const before = this.#part.tail;
-    const promise = before.then(work);
+    const previousOperation = this.#part.tail;
+    const promise = previousOperation.then(work);
     this.#part.tail = promise.then(noop, noop);
     this.#disk.run(
       operation,
@@ -255,7 +255,7 @@ function readBack(
     check?.write(chunk);
     return isWanted();
   };
-  return verifyContent(handle, header, onContent, SERVING_STEP_BYTES);
+  return verifyContent(handle, header, onContent, SERVING_CHUNK_BYTES);
 }
 
 export function noop(): void {

@@ -26,7 +26,10 @@ const CHECKPOINT_MIN_BYTES = 3 * 1024 * 1024;
 const CHECKPOINT_MAX_BYTES = 5 * 1024 * 1024;
 /** Measuring the files costs as much as a small write, so it is done only after this many bytes. */
 const UNMEASURED_MAX_BYTES = 256 * 1024;
-/** A write's share of the write-ahead log in addition to its entries: up to four pages. */
+/**
+ * The estimated bytes that a write adds to the write-ahead log besides its entries: up to four
+ * pages.
+ */
 const WRITE_OVERHEAD_BYTES = 32 * 1024;
 /**
  * The thread counts as idle after this long without a write. A shorter gap may just be a pause on
@@ -82,7 +85,7 @@ export class StorageLoop {
     this.#host = host;
     this.#options = options;
     this.#openWal = openWal;
-    this.#checkpointBytes = drawCheckpointBytes(host.random);
+    this.#checkpointBytes = randomCheckpointBytes(host.random);
   }
 
   /**
@@ -204,7 +207,7 @@ export class StorageLoop {
       this.#waitForSpace(database);
       return;
     }
-    if (isDue) this.#checkpointBytes = drawCheckpointBytes(this.#host.random);
+    if (isDue) this.#checkpointBytes = randomCheckpointBytes(this.#host.random);
     this.#clearFull();
     if (compacted || isIdle) this.#reportSize(database);
     if (!isIdle || compacted) this.#awaitIdle(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
@@ -212,16 +215,17 @@ export class StorageLoop {
 
   #isCheckpointDue(database: LogDatabase, isIdle: boolean, compacted: boolean): boolean {
     // Only a checkpoint truncates the file.
-    const isShrunk = this.#isShrinking && !compacted && database.isFileOversized();
+    const needsTruncation = this.#isShrinking && !compacted && database.isFileOversized();
     if (!compacted) this.#isShrinking = false;
-    const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
-    if (isMeasured) this.#unmeasuredBytes = 0;
-    const walBytes = isMeasured ? database.walBytes() : 0;
-    return isShrunk || walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
+    const shouldMeasure = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
+    if (shouldMeasure) this.#unmeasuredBytes = 0;
+    const walBytes = shouldMeasure ? database.walBytes() : 0;
+    return needsTruncation || walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
   }
 
   /**
-   * One timer serves many requests: when it fires, it restarts if any request arrived meanwhile.
+   * Schedules maintenance for when the thread is idle. The timer is not reset for each request:
+   * when it fires, it restarts if any request arrived meanwhile.
    */
   #awaitIdle(delayMs: number): void {
     if (this.#idleTimer !== null) return;
@@ -297,7 +301,7 @@ export class StorageLoop {
   }
 }
 
-function drawCheckpointBytes(random: Random): number {
+function randomCheckpointBytes(random: Random): number {
   return CHECKPOINT_MIN_BYTES + random.below(CHECKPOINT_MAX_BYTES - CHECKPOINT_MIN_BYTES);
 }
 

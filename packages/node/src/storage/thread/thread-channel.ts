@@ -18,20 +18,24 @@ import type { StorageRequest } from "../contracts/thread-messages.ts";
  */
 const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
 
-/** Indexes of the shared words. Requests are numbered from 1, modulo 2^32. */
-const SENT = 0;
+/**
+ * This and the next three constants are indexes of 32-bit words in the shared memory. This word
+ * counts the requests sent, which are numbered from 1, modulo 2^32.
+ */
+const SENT_COUNT = 0;
 /** The number of the request in shared memory, and the size of its records. */
 const SHARED_NUMBER = 1;
 const SHARED_BYTES = 2;
 /** 1 while the thread will check for requests before it yields, and so needs no wake-up message. */
 const IS_RECEIVING = 3;
 const WORDS = 4;
-const TICKET_AT = 4 * WORDS;
-const RECORDS_AT = TICKET_AT + 8;
+/** Where the shared batch's ticket is stored: the sequence number by which it is reported durable. */
+const TICKET_OFFSET = 4 * WORDS;
+const RECORDS_OFFSET = TICKET_OFFSET + 8;
 
 /** Allocates the memory that both ends of a channel share. */
 export function channelMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(RECORDS_AT + RECORDS_MAX_BYTES);
+  return new SharedArrayBuffer(RECORDS_OFFSET + RECORDS_MAX_BYTES);
 }
 
 /** The main thread's end. */
@@ -41,27 +45,27 @@ export class RequestSender {
   readonly #ticket: Float64Array;
   readonly #records: Uint8Array;
   readonly #view: DataView;
-  #sent = 0;
+  #sentCount = 0;
 
   constructor(port: Pick<Worker, "postMessage">, memory: SharedArrayBuffer) {
     this.#port = port;
     this.#words = new Int32Array(memory, 0, WORDS);
-    this.#ticket = new Float64Array(memory, TICKET_AT, 1);
-    this.#records = new Uint8Array(memory, RECORDS_AT);
-    this.#view = new DataView(memory, RECORDS_AT);
+    this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
+    this.#records = new Uint8Array(memory, RECORDS_OFFSET);
+    this.#view = new DataView(memory, RECORDS_OFFSET);
   }
 
   send(request: StorageRequest, transfer: readonly ArrayBuffer[] = []): void {
     this.#port.postMessage(request, transfer);
-    this.#count();
+    this.#incrementSentCount();
   }
 
   /** `isIdle` means that all earlier batches are durable, so the shared memory is free. */
   sendBatch(batch: PersistBatch, ticket: number, isIdle: boolean): void {
     const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
-    const isPlain = hardState === null && snapshot === null && !clearsVoteFloor;
+    const hasOnlyEntries = hardState === null && snapshot === null && !clearsVoteFloor;
     const sizeBytes = isIdle ? encodeEntriesInto(entries, this.#records, this.#view) : null;
-    if (sizeBytes === null || !isPlain) {
+    if (sizeBytes === null || !hasOnlyEntries) {
       // Posting a view of shared memory does not copy it.
       const bytes =
         sizeBytes === null ? encodeEntries(entries) : this.#records.subarray(0, sizeBytes);
@@ -74,15 +78,15 @@ export class RequestSender {
     }
     this.#ticket[0] = ticket;
     Atomics.store(this.#words, SHARED_BYTES, sizeBytes);
-    Atomics.store(this.#words, SHARED_NUMBER, this.#sent + 1);
-    this.#count();
+    Atomics.store(this.#words, SHARED_NUMBER, this.#sentCount + 1);
+    this.#incrementSentCount();
     if (Atomics.load(this.#words, IS_RECEIVING) === 0) this.#port.postMessage(null);
   }
 
-  #count(): void {
-    this.#sent = (this.#sent + 1) | 0;
-    Atomics.store(this.#words, SENT, this.#sent);
-    Atomics.notify(this.#words, SENT);
+  #incrementSentCount(): void {
+    this.#sentCount = (this.#sentCount + 1) | 0;
+    Atomics.store(this.#words, SENT_COUNT, this.#sentCount);
+    Atomics.notify(this.#words, SENT_COUNT);
   }
 }
 
@@ -102,16 +106,19 @@ export class RequestReceiver {
   readonly #words: Int32Array;
   readonly #ticket: Float64Array;
   /** A message that the port has delivered, but that has not been taken yet. */
-  #held: StorageRequest | null = null;
-  #taken = 0;
-  /** Ticket of the last request in shared memory. Its number alone repeats after 2^32 requests. */
+  #deliveredMessage: StorageRequest | null = null;
+  #takenCount = 0;
+  /**
+   * Ticket of the last request taken from shared memory. It prevents taking that request again when
+   * the request numbers wrap around at 2^32.
+   */
   #sharedTicket = 0;
 
   constructor(port: MessagePort, memory: SharedArrayBuffer) {
     this.#port = port;
     this.#memory = memory;
     this.#words = new Int32Array(memory, 0, WORDS);
-    this.#ticket = new Float64Array(memory, TICKET_AT, 1);
+    this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
   }
 
   /** Calls `onRequest` for each request that is not taken by {@link take}. */
@@ -119,18 +126,23 @@ export class RequestReceiver {
     const serve = (): void => {
       Atomics.store(this.#words, IS_RECEIVING, 1);
       for (let left = REQUESTS_PER_TURN; left > 0; left -= 1) {
-        Atomics.wait(this.#words, SENT, this.#taken, this.#held === null ? LINGER_MS : Infinity);
+        Atomics.wait(
+          this.#words,
+          SENT_COUNT,
+          this.#takenCount,
+          this.#deliveredMessage === null ? LINGER_MS : Infinity,
+        );
         const request = this.take();
         if (request !== null) onRequest(request);
-        else if (this.#held === null) break;
+        else if (this.#deliveredMessage === null) break;
       }
       // Clear the flag before checking the counter again. A sender that still saw the flag set sent
       // no wake-up message, but has already counted its request.
       Atomics.store(this.#words, IS_RECEIVING, 0);
-      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);
+      if (Atomics.load(this.#words, SENT_COUNT) !== this.#takenCount) setImmediate(serve);
     };
     this.#port.on("message", (message: StorageRequest | null) => {
-      this.#held = message;
+      this.#deliveredMessage = message;
       serve();
     });
   }
@@ -140,15 +152,15 @@ export class RequestReceiver {
    * they are reported durable.
    */
   take(): StorageRequest | null {
-    if (Atomics.load(this.#words, SENT) === this.#taken) return null;
-    this.#taken = (this.#taken + 1) | 0;
-    const isShared = Atomics.load(this.#words, SHARED_NUMBER) === this.#taken;
+    if (Atomics.load(this.#words, SENT_COUNT) === this.#takenCount) return null;
+    this.#takenCount = (this.#takenCount + 1) | 0;
+    const isShared = Atomics.load(this.#words, SHARED_NUMBER) === this.#takenCount;
     const ticket = this.#ticket[0] ?? 0;
     if (!isShared || ticket === this.#sharedTicket) return this.#takeMessage();
     this.#sharedTicket = ticket;
     const records = new Uint8Array(
       this.#memory,
-      RECORDS_AT,
+      RECORDS_OFFSET,
       Atomics.load(this.#words, SHARED_BYTES),
     );
     return {
@@ -166,8 +178,8 @@ export class RequestReceiver {
    * before counting it. Null messages only wake the thread.
    */
   #takeMessage(): StorageRequest {
-    let request = this.#held;
-    this.#held = null;
+    let request = this.#deliveredMessage;
+    this.#deliveredMessage = null;
     while (request === null) {
       const next = receiveMessageOnPort(this.#port);
       assert(next !== undefined, "a request was counted but not sent");

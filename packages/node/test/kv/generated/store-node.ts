@@ -25,7 +25,7 @@ import { WatchRequests } from "../../../src/service/watch/watch-requests.ts";
 import { SimClock } from "../../server/sim-clock.ts";
 import { testNode } from "../../server/test-node.ts";
 import { contextOf } from "../../service/context-of.ts";
-import { viewOf } from "../../sim/checkers/view-of.ts";
+import { viewOf } from "../../model/checkers/view-of.ts";
 
 /** A request with its sender. */
 export interface Call {

@@ -83,7 +83,10 @@ export const Compare = messageOf(
 );
 export type Compare = Decoded<typeof Compare>;
 
-/* Transactions nest, and the compiler cannot infer a recursive type, so these two are spelled out. */
+/*
+ * Transactions nest, and the compiler cannot infer a recursive type, so `RequestOp` and
+ * `ResponseOp` have explicit interfaces.
+ */
 export interface RequestOp {
   readonly requestRange: RangeRequest | null;
   readonly requestPut: PutRequest | null;

@@ -49,7 +49,7 @@ export class AdmittedFrames {
   readonly #fragments: AdmittedFrames | null;
   #chunks: Uint8Array[] = [];
   /** Position in the first chunk. */
-  #at = 0;
+  #chunkOffset = 0;
   #state: "prefix" | "head" | "admitting" | "body" | "skipping" | "fragment" = "prefix";
   #prefixBytes = 0;
   #bodyBytes = 0;
@@ -57,7 +57,7 @@ export class AdmittedFrames {
   #consumedBytes = 0;
   #buffer: Uint8Array = NO_BYTES;
   /** A complete body that was not delivered yet. */
-  #ready: Uint8Array | null = null;
+  #completeBody: Uint8Array | null = null;
   /**
    * The number of Pings that may bypass admission, because stopping in the middle of an upload
    * would buffer more of it.
@@ -79,7 +79,7 @@ export class AdmittedFrames {
   /** Bytes buffered for incomplete bodies and unprocessed input. */
   get heldBytes(): number {
     let bytes =
-      this.#buffer.length + (this.#ready?.length ?? 0) + (this.#fragments?.heldBytes ?? 0);
+      this.#buffer.length + (this.#completeBody?.length ?? 0) + (this.#fragments?.heldBytes ?? 0);
     for (const chunk of this.#chunks) bytes += chunk.length;
     return bytes;
   }
@@ -108,7 +108,7 @@ export class AdmittedFrames {
   #read(): void {
     while (!this.isWaiting && this.#sink.isOpen()) {
       const [chunk] = this.#chunks;
-      if (this.#ready !== null) this.#deliver(this.#ready);
+      if (this.#completeBody !== null) this.#deliver(this.#completeBody);
       else if (this.#state === "admitting") this.#admit();
       else if (chunk === undefined) return;
       else if (this.#state === "prefix") this.#readPrefix(chunk);
@@ -125,13 +125,13 @@ export class AdmittedFrames {
       this.#isStopped = true;
       return;
     }
-    this.#ready = null;
+    this.#completeBody = null;
     if (dataAt === null) this.#sink.onBody(body);
     else this.pushFragment(body[2] === TRUE, body.subarray(dataAt));
   }
 
   #readPrefix(chunk: Uint8Array): void {
-    const from = this.#at;
+    const from = this.#chunkOffset;
     const count = Math.min(FRAME_PREFIX_BYTES - this.#prefixBytes, chunk.length - from);
     for (let at = from; at < from + count; at++) {
       this.#bodyBytes = this.#bodyBytes * 256 + (chunk[at] ?? 0);
@@ -150,12 +150,12 @@ export class AdmittedFrames {
   #readBody(chunk: Uint8Array): void {
     const state = this.#state;
     const wantedBytes = state === "head" ? HEAD_BYTES : this.#bodyBytes;
-    const count = Math.min(wantedBytes - this.#consumedBytes, chunk.length - this.#at);
-    const part = new Uint8Array(chunk.buffer, chunk.byteOffset + this.#at, count);
+    const count = Math.min(wantedBytes - this.#consumedBytes, chunk.length - this.#chunkOffset);
+    const part = new Uint8Array(chunk.buffer, chunk.byteOffset + this.#chunkOffset, count);
     this.#advance(chunk, count);
     if (count === this.#bodyBytes) {
       this.#reset();
-      this.#ready = part;
+      this.#completeBody = part;
       return;
     }
     if (state === "head" || state === "body") this.#append(part, wantedBytes);
@@ -164,7 +164,7 @@ export class AdmittedFrames {
     if (this.#consumedBytes === wantedBytes) {
       if (state === "head") this.#state = "admitting";
       else this.#reset();
-      if (state === "body") this.#ready = markLasting(body);
+      if (state === "body") this.#completeBody = markLasting(body);
     }
     if (state === "fragment") this.pushFragment(false, part);
   }
@@ -197,10 +197,10 @@ export class AdmittedFrames {
   }
 
   #advance(chunk: Uint8Array, count: number): void {
-    this.#at += count;
-    if (this.#at < chunk.length) return;
+    this.#chunkOffset += count;
+    if (this.#chunkOffset < chunk.length) return;
     this.#chunks.shift();
-    this.#at = 0;
+    this.#chunkOffset = 0;
   }
 
   #reset(): void {
@@ -224,8 +224,9 @@ const UINT_BYTES: Readonly<Record<number, number>> = { 0xcc: 1, 0xcd: 2, 0xce: 4
 const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
 
 /**
- * Where the data starts, if the body is a Fragment as our encoder writes it. Any other form of it is
- * admitted and decoded like a request.
+ * The offset of a Fragment's data within the body. Null unless the body is a Fragment in exactly
+ * the encoding that we write; a Fragment encoded differently is admitted and decoded like a
+ * request.
  */
 function fragmentDataAt(head: Uint8Array, bodyBytes: number): number | null {
   const [array, code, isFirst, format = 0] = head;

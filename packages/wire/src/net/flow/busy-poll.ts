@@ -4,9 +4,15 @@ export interface PolledLoop {
   soon(fn: () => void): unknown;
 }
 
-/** Roughly what sleeping and waking up costs both sides on a virtual machine. */
+/**
+ * How long to poll for a reply. It is roughly the time that both sides lose by sleeping and waking
+ * up on a virtual machine.
+ */
 const POLL_MS = 0.1;
-/** Ends a poll if the clock does not advance, as with a test's fake timers. */
+/**
+ * A poll ends after this many event loop turns, even if the clock does not advance, as with a
+ * test's fake timers.
+ */
 const TURNS_MAX = 1000;
 /**
  * Misses (polls that end without a reply) tolerated before backoff, since the other side pauses for

@@ -75,7 +75,10 @@ export class KeepAlive {
     this.dataReceived();
   }
 
-  /** Pongs come in order, so the reply to a later Ping of the connection stands in for a lost one. */
+  /**
+   * Completes the round-trip measurement. Pongs arrive in order, so a Pong with a higher nonce also
+   * counts: it means that the awaited Pong was lost.
+   */
   pongReceived(nonce: number): void {
     if (this.#pingSentAt === null || nonce < this.#nonce) return;
     const sampleMs = this.#stack.nowMs() - this.#pingSentAt;

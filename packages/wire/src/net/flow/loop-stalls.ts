@@ -1,6 +1,9 @@
 import type { NetworkStack } from "../network-stack.ts";
 
-/** Shorter busy periods are ordinary turns of the event loop. */
+/**
+ * The shortest busy period that counts as a stall. Shorter ones are ordinary turns of the event
+ * loop.
+ */
 const STALL_MIN_MS = 10;
 
 /** Measures how long a message may have waited in its socket because the event loop was busy. */

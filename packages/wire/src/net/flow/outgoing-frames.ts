@@ -24,13 +24,14 @@ export class OutgoingFrames {
   #first = 0;
   #sizeBytes = 0;
   /**
-   * The tail of the queue. Frames that are adjacent in one buffer form a single run
+   * The tail of the queue is bytes [#runStart, #runEnd) of this buffer. A frame that directly
+   * follows in the same buffer just extends that range
    * (docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md).
    */
   #run: Uint8Array = NO_BYTES;
   #runStart = 0;
   #runEnd = 0;
-  #block: Uint8Array = NO_BYTES;
+  #copyBlock: Uint8Array = NO_BYTES;
   #blockUsedBytes = 0;
 
   get sizeBytes(): number {
@@ -55,14 +56,20 @@ export class OutgoingFrames {
   addWaiting(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (end - start >= VIEW_BELOW_BYTES) return this.add(bytes, start, end);
     for (let at = start; at < end;) {
-      if (this.#blockUsedBytes === this.#block.length) {
-        this.#block = unclearedBytes(BLOCK_BYTES);
+      if (this.#blockUsedBytes === this.#copyBlock.length) {
+        this.#copyBlock = unclearedBytes(BLOCK_BYTES);
         this.#blockUsedBytes = 0;
       }
       const from = this.#blockUsedBytes;
-      const copiedBytes = (Buffer.prototype as Buffer).copy.call(bytes, this.#block, from, at, end);
+      const copiedBytes = (Buffer.prototype as Buffer).copy.call(
+        bytes,
+        this.#copyBlock,
+        from,
+        at,
+        end,
+      );
       this.#blockUsedBytes += copiedBytes;
-      this.add(this.#block, from, this.#blockUsedBytes);
+      this.add(this.#copyBlock, from, this.#blockUsedBytes);
       at += copiedBytes;
     }
   }
@@ -74,7 +81,7 @@ export class OutgoingFrames {
   take(maxBytes: number = Infinity): Uint8Array[] {
     this.#endRun();
     const frames = this.#sizeBytes <= maxBytes ? this.#takeAll() : this.#takeSome(maxBytes);
-    return frames.length <= 1 ? frames : join(frames);
+    return frames.length <= 1 ? frames : concatSmallFrames(frames);
   }
 
   clear(): void {
@@ -82,7 +89,7 @@ export class OutgoingFrames {
     this.#frames = [];
     this.#first = 0;
     this.#sizeBytes = 0;
-    this.#block = NO_BYTES;
+    this.#copyBlock = NO_BYTES;
     this.#blockUsedBytes = 0;
   }
 
@@ -136,24 +143,24 @@ export function ownedFrame(frame: Uint8Array): Uint8Array {
   return copy;
 }
 
-function join(frames: readonly Uint8Array[]): Uint8Array[] {
+function concatSmallFrames(frames: readonly Uint8Array[]): Uint8Array[] {
   const joined: Uint8Array[] = [];
-  let run: Uint8Array[] = [];
+  let smallFrames: Uint8Array[] = [];
   for (const frame of frames) {
     if (frame.byteLength < COPY_BELOW_BYTES) {
-      run.push(frame);
+      smallFrames.push(frame);
     } else {
-      joinRun(run, joined);
-      run = [];
+      pushConcatenated(smallFrames, joined);
+      smallFrames = [];
       joined.push(frame);
     }
   }
-  joinRun(run, joined);
+  pushConcatenated(smallFrames, joined);
   return joined;
 }
 
-function joinRun(run: readonly Uint8Array[], into: Uint8Array[]): void {
-  const [first] = run;
+function pushConcatenated(smallFrames: readonly Uint8Array[], into: Uint8Array[]): void {
+  const [first] = smallFrames;
   if (first === undefined) return;
-  into.push(run.length === 1 ? first : Buffer.concat(run));
+  into.push(smallFrames.length === 1 ? first : Buffer.concat(smallFrames));
 }

@@ -49,7 +49,7 @@ export class Pacer {
     return this.#backlog.sizeBytes;
   }
 
-  /** The part of the backlog that is behind the frame in progress. */
+  /** Bytes in the backlog, excluding the frame that is being sent. */
   get waitingBytes(): number {
     return this.backlogBytes - ((this.#frameSizes[0] ?? 0) - this.#fragmentedBytes);
   }
@@ -76,9 +76,10 @@ export class Pacer {
   /** Sends a small frame at once, ahead of the backlog. */
   writeUrgent(frame: Uint8Array): void {
     this.#transmit(frame, 0, frame.length);
-    this.#markIfDue();
+    this.#pingIfDue();
   }
 
+  /** Call when a Ping is sent. Its Pong will acknowledge all bytes sent before it. */
   pinged(nonce: number): void {
     this.#window.marked(nonce);
   }
@@ -123,7 +124,7 @@ export class Pacer {
   }
 
   #pump(): void {
-    do this.#markIfDue();
+    do this.#pingIfDue();
     while (this.#sendNext());
   }
 
@@ -158,7 +159,7 @@ export class Pacer {
     this.#connection.write(bytes, start, end);
   };
 
-  #markIfDue(): void {
+  #pingIfDue(): void {
     if (this.#window.isMarkDue) this.#connection.ping();
   }
 }

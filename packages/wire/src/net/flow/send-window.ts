@@ -17,7 +17,10 @@ const TARGET_DELAY_MS = 40;
  */
 const FAIR_SHARE_BYTES: number = 4 * 1024;
 
-/** The count of recently acknowledged bytes decays with a time constant of one round trip plus this. */
+/**
+ * The count of recently acknowledged bytes decays exponentially. Its time constant is the
+ * round-trip time plus this value.
+ */
 const RECENT_MS = 100;
 
 /** After this long, a network queue that this process caused is assumed to have drained. */
@@ -32,7 +35,10 @@ const IDLE_CHECK_BYTES: number = 4 * 1024;
  */
 const LONG_STALL_MS = 250;
 
-/** A Ping in the stream: its Pong acknowledges everything that was sent before it. */
+/**
+ * A position in the sent stream, marked by a Ping. The Pong acknowledges everything that was sent
+ * before it.
+ */
 interface Mark {
   readonly nonce: number;
   readonly offset: number;
@@ -43,8 +49,8 @@ interface Mark {
 }
 
 /**
- * For each process, when one of its connections last saw queueing delay that the process itself
- * caused. Shared, because its connections usually use one uplink.
+ * When each process (identified by its network stack) last caused queueing delay on any connection.
+ * Its connections share this value, because they usually use one uplink.
  */
 const queuedAtMs = new WeakMap<NetworkStack, number>();
 
@@ -86,7 +92,7 @@ export class SendWindow {
     return this.#roundTripMs - this.#stallMs;
   }
 
-  /** Distance between two marks: several in each window keep the stream flowing evenly. */
+  /** Bytes to send between two Pings. Several Pings per window keep the stream flowing evenly. */
   get stepBytes(): number {
     return Math.floor(this.#sizeBytes / 4);
   }
@@ -128,8 +134,8 @@ export class SendWindow {
   }
 
   /**
-   * One of the two event loops was busy for this long. Mistaking that for queueing would throttle a
-   * fast link.
+   * Records that the local or remote event loop was busy for this long. That time is subtracted
+   * from the round trip, because mistaking it for queueing would throttle a fast link.
    */
   stalled(durationMs: number): void {
     if (durationMs === 0) return;
@@ -158,20 +164,23 @@ export class SendWindow {
    */
   #measure({ sentAtMs, inFlightBytes, stallMs }: Mark, nowMs: number): void {
     const roundTripMs = nowMs - sentAtMs;
-    const isLight = inFlightBytes <= 1.5 * MIN_BYTES;
+    const isLightLoad = inFlightBytes <= 1.5 * MIN_BYTES;
     const isDrained = sentAtMs - (queuedAtMs.get(this.#stack) ?? -Infinity) > DRAINED_MS;
     this.#roundTripMs = roundTripMs;
     this.#stallMs = Math.min(stallMs, roundTripMs);
     this.#growthFactor = this.#stallMs >= LONG_STALL_MS && isDrained ? 4 : 2;
-    this.#baseMs = isLight && isDrained ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
-    if (!isLight && !this.#isPathClear()) queuedAtMs.set(this.#stack, nowMs);
+    this.#baseMs = isLightLoad && isDrained ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
+    if (!isLightLoad && !this.#isPathClear()) queuedAtMs.set(this.#stack, nowMs);
   }
 
   #isPathClear(): boolean {
     return this.roundTripMs - this.#baseMs < TARGET_DELAY_MS / 4;
   }
 
-  /** Growth per acknowledged byte: in one round trip the window at most halves. */
+  /**
+   * The change of the window size per acknowledged byte. The lower bound of -0.5 lets the window
+   * shrink by at most half in one round trip.
+   */
   #gain(): number {
     if (this.#isPathClear()) return this.#growthFactor - 1;
     const targetRatio = (this.#baseMs + TARGET_DELAY_MS) / this.roundTripMs;
@@ -185,9 +194,12 @@ export class SendWindow {
     this.#recentAtMs = nowMs;
   }
 
-  /** An unused window shrinks, because the path may change before it is used again. */
+  /**
+   * Sets the window size, capped by recent throughput. An unused window therefore shrinks, which is
+   * intended: the path may change before it is used again.
+   */
   #resize(wantedBytes: number): void {
-    const provenBytes = Math.max(INITIAL_BYTES, this.#growthFactor * this.#recentBytes);
-    this.#sizeBytes = Math.max(MIN_BYTES, Math.min(wantedBytes, provenBytes, MAX_BYTES));
+    const throughputCapBytes = Math.max(INITIAL_BYTES, this.#growthFactor * this.#recentBytes);
+    this.#sizeBytes = Math.max(MIN_BYTES, Math.min(wantedBytes, throughputCapBytes, MAX_BYTES));
   }
 }

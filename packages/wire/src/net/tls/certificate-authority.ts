@@ -3,6 +3,7 @@ import { elementsOf } from "./der.ts";
 
 const VERSION_TAG = 0xa0;
 const EXTENSIONS_TAG = 0xa3;
+/** Object identifiers of X.509 extensions, DER-encoded in hexadecimal. */
 const BASIC_CONSTRAINTS = "551d13";
 const KEY_USAGE = "551d0f";
 const NETSCAPE_TYPE = "6086480186f8420101";
@@ -16,20 +17,20 @@ const NETSCAPE_SSL_CA = 0x04;
  */
 export function isAuthority(certificate: X509Certificate): boolean {
   if (certificate.ca) return true;
-  // This also fails if a key usage lacks keyCertSign.
+  // Require a self-issued certificate. `checkIssued` also fails if the key usage lacks keyCertSign.
   if (!certificate.checkIssued(certificate)) return false;
-  const [signed] = elementsOf(elementsOf(certificate.raw)[0]?.content);
-  const fields = elementsOf(signed?.content);
-  const [list] = elementsOf(fields.find(({ tag }) => tag === EXTENSIONS_TAG)?.content);
+  const [tbsCertificate] = elementsOf(elementsOf(certificate.raw)[0]?.content);
+  const fields = elementsOf(tbsCertificate?.content);
+  const [extensionList] = elementsOf(fields.find(({ tag }) => tag === EXTENSIONS_TAG)?.content);
   const extensions = new Map(
-    elementsOf(list?.content).map(({ content }) => {
+    elementsOf(extensionList?.content).map(({ content }) => {
       const parts = elementsOf(content);
       return [parts[0]?.content.toString("hex"), parts.at(-1)?.content];
     }),
   );
   if (extensions.has(BASIC_CONSTRAINTS)) return false;
   if (fields[0]?.tag !== VERSION_TAG || extensions.has(KEY_USAGE)) return true;
-  // A bit string begins with the number of its unused bits.
+  // Skip byte 0: a DER bit string begins with the number of its unused bits.
   const types = elementsOf(extensions.get(NETSCAPE_TYPE))[0]?.content[1] ?? 0;
   return (types & NETSCAPE_SSL_CA) !== 0;
 }

@@ -56,7 +56,8 @@ function crypto(): typeof import("node:crypto") {
  */
 export function pemBlocks(text: string, label: string): string[] | null {
   const blocks: string[] = [];
-  // One regular expression for a whole block would take quadratic time on some texts.
+  // Split the text first, because one regular expression for a whole block would take quadratic
+  // time on some texts.
   for (const part of text.split(/-----BEGIN/u).slice(1)) {
     const blockLabel = /^ ([A-Z\d ]+)-----/u.exec(part)?.[1] ?? null;
     const ending = `-----END ${blockLabel ?? ""}-----`;
@@ -83,10 +84,10 @@ export function authorityId(publicKey: Uint8Array): string {
 export function parseClusterKey(text: string): ClusterKey {
   const { certificates, privateKey } = readBlocks(text);
   const publicKey = toDer(crypto().createPublicKey(privateKey));
-  const isOwn = (certificate: X509Certificate): boolean =>
+  const matchesPrivateKey = (certificate: X509Certificate): boolean =>
     toDer(certificate.publicKey).equals(publicKey);
   const roots = certificates.filter((each) => each.ca && each.subject === each.issuer);
-  const signer = roots.find(isOwn);
+  const signer = roots.find(matchesPrivateKey);
   if (signer === undefined) {
     throw new ClusterKeyError("is not a cluster key: its private key belongs to none of its CAs");
   }
@@ -94,9 +95,11 @@ export function parseClusterKey(text: string): ClusterKey {
   if (clusterId === null) {
     throw new ClusterKeyError("is not a cluster key: its CA has no name quorate://CLUSTER/admin");
   }
-  const previous = roots.find((each) => !isOwn(each));
-  const cross = certificates.find((each) => each.ca && isOwn(each) && !roots.includes(each));
-  const admin = certificates.find((each) => !each.ca && isOwn(each));
+  const previous = roots.find((each) => !matchesPrivateKey(each));
+  const cross = certificates.find(
+    (each) => each.ca && matchesPrivateKey(each) && !roots.includes(each),
+  );
+  const admin = certificates.find((each) => !each.ca && matchesPrivateKey(each));
   const isConsistent =
     isSignedBy(signer, signer) &&
     (previous === undefined
@@ -152,7 +155,7 @@ function isSignedBy(certificate: X509Certificate | undefined, issuer: X509Certif
   return certificate?.issuer === issuer.subject && certificate.verify(issuer.publicKey);
 }
 
-/** The cluster whose admin the certificate names. */
+/** The cluster id in an admin certificate. Null if the certificate is not an admin's. */
 function parseAdminClusterId({ subjectAltName = "" }: X509Certificate): string | null {
   const clusterId = parseIdentityUri(subjectAltName.replace(/^URI:/u, ""))?.clusterId;
   if (clusterId === undefined) return null;

@@ -3,7 +3,7 @@
 export interface DerElement {
   readonly tag: number;
   readonly content: Buffer;
-  /** With its tag and length. */
+  /** The whole element, including its tag and length. */
   readonly encoded: Buffer;
 }
 

@@ -2,8 +2,8 @@ import { FairQueue } from "../fair-queue.ts";
 import type { NetworkStack } from "../network-stack.ts";
 
 /**
- * A TLS handshake costs the server about 3 ms, so a hundred in one event loop turn would outlast an
- * election timeout.
+ * The most TLS handshakes to start in one event loop turn. Each costs the server about 3 ms, so a
+ * hundred in one turn would outlast an election timeout.
  */
 const STARTS_PER_TURN = 2;
 
@@ -27,26 +27,26 @@ interface Host {
   readonly running: Set<QueuedHandshake>;
 }
 
-/** Starts a few TLS handshakes in each turn of the event loop. Addresses take turns. */
+/** Starts a few TLS handshakes in each turn of the event loop, serving remote addresses round-robin. */
 export class HandshakeQueue {
   readonly #hosts = new Map<string, Host>();
   /**
    * The round-robin order of addresses. An address stays in it while it has a waiting or running
    * handshake.
    */
-  readonly #turns: FairQueue<Host>;
+  readonly #roundRobin: FairQueue<Host>;
   #nonMembersRunning = 0;
 
   constructor(stack: NetworkStack) {
-    this.#turns = new FairQueue(stack, () => this.#startSome());
+    this.#roundRobin = new FairQueue(stack, () => this.#startSome());
   }
 
   add(handshake: QueuedHandshake): void {
     const host = this.#hosts.get(handshake.host) ?? { waiting: new Set(), running: new Set() };
     this.#hosts.set(handshake.host, host);
     host.waiting.add(handshake);
-    this.#turns.add(host);
-    this.#turns.schedule();
+    this.#roundRobin.add(host);
+    this.#roundRobin.schedule();
   }
 
   /** The handshake has ended, or its socket has closed. Idempotent. */
@@ -57,21 +57,21 @@ export class HandshakeQueue {
     if (host.running.delete(handshake) && !handshake.isMember) this.#nonMembersRunning -= 1;
     if (host.waiting.size + host.running.size === 0) {
       this.#hosts.delete(handshake.host);
-      this.#turns.remove(host);
+      this.#roundRobin.remove(host);
     }
-    if (this.#turns.size > 0) this.#turns.schedule();
+    if (this.#roundRobin.size > 0) this.#roundRobin.schedule();
   }
 
   #startSome(): void {
     for (let count = 0; count < STARTS_PER_TURN; count += 1) {
       if (!this.#startNext(true) && !this.#startNext(false)) return;
     }
-    if (this.#turns.size > 0) this.#turns.schedule();
+    if (this.#roundRobin.size > 0) this.#roundRobin.schedule();
   }
 
   #startNext(isMember: boolean): boolean {
     if (!isMember && this.#nonMembersRunning >= RUNNING_MAX) return false;
-    const [host] = this.#turns.take(
+    const [host] = this.#roundRobin.take(
       ({ waiting: [first], running }) =>
         first?.isMember === isMember && running.size < RUNNING_PER_HOST_MAX,
     );
@@ -80,7 +80,7 @@ export class HandshakeQueue {
     host.waiting.delete(next);
     host.running.add(next);
     if (!isMember) this.#nonMembersRunning += 1;
-    this.#turns.add(host);
+    this.#roundRobin.add(host);
     next.start();
     return true;
   }

@@ -14,8 +14,8 @@ interface Attempt {
 type StartAttempt = (isSecure: boolean) => Attempt;
 
 /**
- * Dials with TLS, and again in plaintext if the server has none and `setup` allows that. A rejected
- * certificate is never a reason to fall back.
+ * Dials with TLS. If the server does not speak TLS and `setup` allows plaintext, dials again in
+ * plaintext. A rejected certificate is never a reason to fall back.
  */
 export function dialWithFallback(address: string, setup: TlsSetup, start: StartAttempt): Attempt {
   let attempt = start(true);

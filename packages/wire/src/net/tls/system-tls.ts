@@ -40,15 +40,21 @@ const TLS_12: SecureContextOptions = {
   secureOptions: NO_TICKET | NO_RENEGOTIATION,
 };
 
-/** What OpenSSL reports if the first bytes of a reply are a frame, and not a TLS record. */
+/** Matches the errors that the TLS library reports when the server replies in plaintext. */
 const NOT_TLS = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/iu;
 
-/** The codes of a chain that cannot be verified. Deno reports them only in the error. */
+/**
+ * Error codes for a certificate chain that cannot be verified. Deno reports them only in
+ * `error.code`, not in `authorizationError`.
+ */
 const UNVERIFIED = /^(?:CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|INVALID_PURPOSE$)/u;
 
 const CHAIN_MAX = 10;
 
-/** Creating a context parses every certificate, which costs as much as a handshake. */
+/**
+ * TLS contexts are cached, because creating one parses every certificate, which costs as much as a
+ * handshake.
+ */
 const contexts = new WeakMap<TlsMaterial, SecureContext>();
 
 function toContextOptions({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
@@ -148,14 +154,19 @@ export class TlsAcceptor {
   }
 }
 
-/** `userClusterId` is the cluster in which a CN names a user, or null if CNs do not name users. */
+/**
+ * Reads the other side's identity from its certificate. If the certificate has no `quorate://` URI,
+ * its common name is taken as a user of the cluster `userClusterId`. Pass null to disable that
+ * fallback.
+ */
 function readPeerCertificate(
   socket: TLSSocket,
   userClusterId: string | null,
 ): RemoteCertificate | undefined {
   const certificate = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null;
   if (certificate?.raw === undefined) return undefined;
-  // Node.js also returns the names of a certificate that it could not verify.
+  // Check `authorized` first, because Node.js also returns the names in a certificate that it could
+  // not verify.
   if (!socket.authorized) {
     return { identity: null, ...rejectionFrom(String(socket.authorizationError)) };
   }

@@ -4,7 +4,10 @@ import { type Identity, identityUri, nameOfMember } from "../../protocol/identit
 import { ConnectionError } from "../connection-error.ts";
 import type { CertificateFailure, RemoteCertificate, TlsFailure } from "./tls-setup.ts";
 
-/** The reply to a plaintext hello. Released clients know its code, and match its message. */
+/**
+ * The reply to a plaintext hello. Do not change its code or message: released clients depend on
+ * both.
+ */
 export const TLS_REQUIRED: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
@@ -24,16 +27,16 @@ const PROBLEMS: Readonly<Record<CertificateFailure, string>> = {
   wrongIdentity: "has the wrong identity",
 };
 
-const CLOCKS = "check the clocks of both machines";
-const SAME_CLUSTER =
+const CLOCK_REMEDY = "check the clocks of both machines";
+const CLUSTER_REMEDY =
   "check the address, and that both sides have credentials or a key of the same cluster";
 
 const REMEDIES: Readonly<Record<CertificateFailure, string>> = {
-  untrusted: `${SAME_CLUSTER}; after a key rotation, use the new key or new credentials`,
-  expired: `replace the certificate, or ${CLOCKS}`,
-  notYetValid: CLOCKS,
+  untrusted: `${CLUSTER_REMEDY}; after a key rotation, use the new key or new credentials`,
+  expired: `replace the certificate, or ${CLOCK_REMEDY}`,
+  notYetValid: CLOCK_REMEDY,
   revoked: "replace the certificate",
-  otherCluster: SAME_CLUSTER,
+  otherCluster: CLUSTER_REMEDY,
   wrongIdentity:
     "a node needs a certificate with the URI name quorate://CLUSTER/node/NAME, and a user one with " +
     "quorate://CLUSTER/user/NAME",
@@ -56,7 +59,10 @@ export function checkCallerCertificate(
   return rejection === null ? null : createRefusal(`the certificate of ${hello.from}`, rejection);
 }
 
-/** Checks the certificate of a client, which needs none. */
+/**
+ * Checks a client's certificate, if it presented one. Returns the refusal to send, or null to
+ * accept the client.
+ */
 export function refuseClient(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,

@@ -65,6 +65,9 @@ export type RemoteCertificate =
   | {
       readonly identity: null;
       readonly failure: CertificateFailure;
-      /** For the message: the TLS library's code, or what is wrong with the names. */
+      /**
+       * Detail for the error message: the TLS library's code, or what is wrong with the names in
+       * the certificate.
+       */
       readonly detail: string;
     };

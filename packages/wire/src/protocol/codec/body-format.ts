@@ -7,11 +7,12 @@ const LONG_ARRAY_HEADER_BYTES: ReadonlyMap<number, number> = new Map([
 ]);
 
 /**
- * Validates a body before msgpackr decodes it: one MessagePack value that ends where the body ends, within
- * the limits on depth and number of values, with text as map keys, and without extension types. msgpackr
- * reads extension 0x72 as a record definition, even with `useRecords: false`.
- *
- * @throws DecodeError saying what is wrong. Reads nothing outside `body`, and allocates nothing for it.
+ * Validates a body before msgpackr decodes it: one MessagePack value that ends where the body ends,
+ * within the limits on depth and number of values, with text as map keys, and without extension
+ * types. Extensions must be rejected here, because msgpackr reads extension 0x72 as a record
+ * definition, even with `useRecords: false`.
+ * @throws DecodeError saying what is wrong. Reads nothing outside `body`, and allocates nothing for
+ * it.
  */
 export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUES_MAX): void {
   const end = new FormatScanner(body, valuesMax).skipValue(0, 0);
@@ -21,8 +22,8 @@ export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUE
 }
 
 /**
- * The offsets of an array's first two elements, and of the second one's end; null if they are
- * invalid.
+ * Locates the first two elements of a MessagePack array. Returns [start of the first, start of the
+ * second, end of the second], or null if they are invalid.
  */
 export function findHead(body: Uint8Array): readonly [number, number, number] | null {
   const [format = 0] = body;

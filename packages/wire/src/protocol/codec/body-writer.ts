@@ -16,7 +16,10 @@ const ALIGNMENT_BYTES = 8;
 const BIN_16 = 0xc5;
 const BIN_32 = 0xc6;
 
-/** msgpackr appends to its arena and never overwrites it, so a frame needs no copy. */
+/**
+ * msgpackr's output buffer. msgpackr only appends to it and never overwrites it, so a packed frame
+ * need not be copied out.
+ */
 interface Arena extends Buffer {
   /** Bounds of the value that was packed last. */
   start: number;
@@ -115,14 +118,14 @@ function packWithSharedBytes(
   const { start, end } = arena;
   const frameBytes = end - start + byteLength;
   arena.writeUInt32BE(checkedBodyBytes(fields, frameBytes, bodyMaxBytes), start);
-  const gap = headBytes === null ? end : start + headBytes;
-  if (byteLength > 0xffff) arena[gap - 5] = BIN_32;
-  else arena[gap - 3] = BIN_16;
-  take(arena, start, gap);
+  const insertOffset = headBytes === null ? end : start + headBytes;
+  if (byteLength > 0xffff) arena[insertOffset - 5] = BIN_32;
+  else arena[insertOffset - 3] = BIN_16;
+  take(arena, start, insertOffset);
   for (const part of shared instanceof ByteParts ? shared.parts : [shared]) {
     take(part, 0, part.length);
   }
-  if (gap < end) take(arena, gap, end);
+  if (insertOffset < end) take(arena, insertOffset, end);
   return frameBytes;
 }
 
@@ -147,7 +150,10 @@ function packWithPackedField(
   return frameBytes;
 }
 
-/** The size of the frame of `fields`, up to the end of the first `count` of them. */
+/**
+ * The size in bytes of the frame's head: its length prefix, its array header and the first `count`
+ * fields.
+ */
 function measureHead(fields: readonly unknown[], count: number): number {
   const { start, end } = pack(fields.map((field, at) => (at < count ? field : null)));
   // Each nil takes one byte.
@@ -163,7 +169,10 @@ function measureFields(fields: readonly unknown[]): number {
   return bytes;
 }
 
-/** Leaves space for a length prefix. Read the bounds before anything else is packed. */
+/**
+ * Packs `value` into the arena, after space for a length prefix. Read the result's `start` and
+ * `end` at once, because the next call overwrites them.
+ */
 function pack(value: unknown): Arena {
   // msgpackr aligns each value to 8 bytes, which would leave gaps between frames. Rewind to the
   // last boundary and reserve the bytes already used after it. Frames then stay adjacent, so a

@@ -32,10 +32,10 @@ const KINDS: readonly EntryKind[] = ["noop", "command", "configuration"];
  */
 let zlib: typeof import("node:zlib") | null = null;
 
-function checksumOf(bytes: Uint8Array, before = 0): number {
+function checksumOf(bytes: Uint8Array, previousCrc = 0): number {
   zlib ??= process.getBuiltinModule("node:zlib");
   // An empty array may have a null pointer, for which zlib resets the CRC (zlib.h).
-  return bytes.length === 0 ? before : zlib.crc32(bytes, before);
+  return bytes.length === 0 ? previousCrc : zlib.crc32(bytes, previousCrc);
 }
 
 /**
@@ -53,7 +53,10 @@ function cacheChecksum(entry: LogEntry, checksum: number): number {
   return checksum;
 }
 
-/** The CRC-32 of `end`; never null. Exported only for compatibility with 0.1: use `crc32` from `node:zlib`. */
+/**
+ * The CRC-32 of the bytes `end`. The entry is ignored, and the result is never null. Exported only
+ * for compatibility with 0.1: use `crc32` from `node:zlib`.
+ */
 export function checksumOfEnd(_entry: LogEntry, end: Uint8Array): number | null {
   return checksumOf(end);
 }
@@ -96,8 +99,8 @@ export function encodeEntriesInto(
 }
 
 /**
- * The bytes of {@link encodeEntries} without copying the data; null if the entries are too small to
- * benefit.
+ * Encodes like {@link encodeEntries}, but as a list of buffers that refer to the entries' data
+ * instead of copying it. Returns null if the entries are too small to benefit.
  */
 export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
   let dataBytes = 0;
@@ -139,7 +142,7 @@ export class EntryWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #view: DataView;
   #end = 0;
-  #lastAt = 0;
+  #lastRecordStart = 0;
 
   /** `sizeBytes` is the initial capacity; the buffer grows as needed. */
   constructor(sizeBytes: number) {
@@ -159,21 +162,21 @@ export class EntryWriter {
   add(entry: LogEntry): number {
     const end = this.#end + entryRecordBytes(entry);
     if (end > this.#bytes.length) this.#grow(Math.max(end, 2 * this.#bytes.length));
-    this.#lastAt = this.#end;
+    this.#lastRecordStart = this.#end;
     this.#end = writeRecord(this.#bytes, this.#view, this.#end, entry);
-    return this.#view.getUint32(this.#lastAt + CHECKSUM_AT);
+    return this.#view.getUint32(this.#lastRecordStart + CHECKSUM_AT);
   }
 
   /** Undoes the last `add`. Only one can be undone. */
   removeLast(): void {
-    this.#end = this.#lastAt;
+    this.#end = this.#lastRecordStart;
   }
 
   /** Returns the records added since the last call, in a new ArrayBuffer that the caller owns. */
   take(): Uint8Array {
     const records = this.#bytes.slice(0, this.#end);
     this.#end = 0;
-    this.#lastAt = 0;
+    this.#lastRecordStart = 0;
     return records;
   }
 

@@ -47,7 +47,7 @@ export function visitPackedRecords(
   { bytes, columns }: PackedRecords,
   visit: (record: KeyRecord) => void,
 ): void {
-  // A constructor call takes half the time of `subarray`.
+  // Views are created with the Uint8Array constructor, which takes half the time of `subarray`.
   const { buffer } = bytes;
   let end = bytes.byteOffset;
   for (let at = 0; at < columns.length; at += COLUMNS) {

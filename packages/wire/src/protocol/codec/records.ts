@@ -70,8 +70,8 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
 }
 
 /**
- * Hand-written for speed, like the codecs of the other parts of a transaction or an event, because
- * one message may have thousands of records.
+ * The codec of a key-value record. It is hand-written for speed, because one message may have
+ * thousands of records. So are the other codecs for transactions and watch events.
  */
 export const RECORD = t.custom("record", asRecord, recordFields);
 
@@ -118,8 +118,9 @@ export function asKeyRange(key: unknown, rangeEnd: unknown, field: string): KeyR
 }
 
 /**
- * Twelve fields in a row: key, rangeEnd, revision, limit, sortOrder, sortTarget, keysOnly, countOnly,
- * and the smallest and largest modRevision and createRevision.
+ * Encodes the parameters of a range read as twelve fields: key, rangeEnd, revision, limit,
+ * sortOrder, sortTarget, keysOnly, countOnly, and the minimum and maximum modRevision and
+ * createRevision.
  */
 export function selectionFields(selection: RangeSelection): unknown[] {
   return [
@@ -138,7 +139,7 @@ export function selectionFields(selection: RangeSelection): unknown[] {
   ];
 }
 
-/** The selection whose fields begin at `at`. */
+/** Decodes the parameters of a range read, starting at `fields[at]`. */
 export function selectionAt(fields: t.Fields, at: number, field: string): RangeSelection {
   return {
     key: asBytes(fields[at], `${field}.key`),

@@ -136,15 +136,18 @@ export function list<T>(field: Field<T>): Field<readonly T[]> {
   };
 }
 
-/** Also refuses a value for which `holds` is false, because it is not `expected`. */
+/**
+ * Adds a constraint to `field`: decoding fails unless `isValid` returns true. `expected` describes
+ * a valid value in the error message.
+ */
 export function where<T>(
   field: Field<T>,
   expected: string,
-  holds: (value: T) => boolean,
+  isValid: (value: T) => boolean,
 ): Field<T> {
   return decodedBy(field, (value, name) => {
     const decoded = field.decode(value, name);
-    if (!holds(decoded)) throw badField(name, expected);
+    if (!isValid(decoded)) throw badField(name, expected);
     return decoded;
   });
 }
@@ -171,7 +174,10 @@ export function defaulted<T>(field: Field<T>, absent: T): Optional<T> {
   return { ...later(field, absent), isOptional: true };
 }
 
-/** A property that the decoded value lacks if the field is missing, or has the value `absent`. */
+/**
+ * An optional field. If it is missing on the wire, or equals `absent`, the decoded object has no
+ * such property.
+ */
 export function optional<T>(field: Field<T>, absent?: null | false | 0): Optional<T> {
   return {
     ...field,

@@ -42,7 +42,10 @@ const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
 const asCompareTarget = asEnumIndex(COMPARE_TARGETS);
 const asCompareResult = asEnumIndex(COMPARE_RESULTS);
-/** A transaction that is nested deeper would exceed the limit on operations anyway. */
+/**
+ * The deepest nesting that the decoder accepts. A deeper transaction would exceed the limit on
+ * operations anyway.
+ */
 export const NESTED_MAX: number = transactionDepth.value + 2;
 
 /** The steps of `transaction`, the outermost `txn` first. */
@@ -104,7 +107,10 @@ class StepReader {
     return step;
   }
 
-  /** Allocation is bounded by the number of steps, however large `count` is. */
+  /**
+   * Calls `read` `count` times. A huge `count` is harmless, because `read` throws once the steps
+   * run out.
+   */
   repeat<T>(count: unknown, read: () => T): T[] {
     const results: T[] = [];
     for (let left = asInteger(count, this.field); left > 0; left--) results.push(read());

@@ -4,7 +4,8 @@ import { BACKUP_CAPABILITY, LARGE_REVISIONS_CAPABILITY } from "../hello.ts";
 import { STAMP_RANGE, type StampRange } from "../log-entry.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-// These are safe to retry: a retry arrives on a new connection, which rejects the old handle.
+// These requests count as reads, which are safe to retry: a retry arrives on a new connection,
+// where the old backup handle is rejected.
 const RULES = {
   answeredBy: "anyMember",
   permission: "backup",
@@ -78,13 +79,13 @@ const POSITION = t.map("position", {
 export interface EntrySummary extends t.Of<typeof SUMMARY> {}
 const SUMMARY = t.map("summary", {
   /**
-   * Whether the node is the leader, so that the reply's `timeMs` is from the clock that timestamps
-   * commands.
+   * Whether the node is the leader. If so, the reply's `timeMs` comes from the same clock as the
+   * commands' timestamps.
    */
   isLeader: t.boolean,
   /**
-   * The revision is still that of the request, and the entries are only lease and session renewals
-   * or housekeeping.
+   * True if the store's revision has not changed since the requested position, and the entries are
+   * only lease renewals, session renewals or housekeeping.
    */
   isRoutine: t.boolean,
   /** The range of the commands' timestamps. Null if there are no commands. */

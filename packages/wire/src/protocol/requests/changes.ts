@@ -1,10 +1,10 @@
-/* The requests that read changes: past ones, and as they happen. */
+/* The requests that read the history of keys, and that watch for new changes. */
 import { BOUNDS, EVENTS, RECORD } from "../codec/records.ts";
 import * as t from "../codec/schema.ts";
 import { LARGE_REVISIONS_CAPABILITY, STORE_CAPABILITY } from "../hello.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const PAST = {
+const HISTORY_RULES = {
   answeredBy: "anyMember",
   effect: "read",
   capability: LARGE_REVISIONS_CAPABILITY,
@@ -13,7 +13,7 @@ const PAST = {
 /** The pagination cursor of a History request. It is opaque to clients. */
 export interface HistoryCursor extends t.Of<typeof CURSOR> {}
 const CURSOR = t.tuple("cursor", {
-  /** The list has reached the point after the first `sub` changes of `revision`. */
+  /** The cursor's position: just after the first `sub` changes within `revision`. */
   revision: t.integer,
   sub: t.integer,
   /** The next key, while listing values that were written before the compaction revision. */
@@ -29,9 +29,9 @@ const CHANGE = t.tuple("change", {
   user: t.nullable(t.shortName),
 });
 
-/** Reads part of the changes of a range of keys, linearizably. */
+/** Reads one page of the change history for a key range. The read is linearizable. */
 export const History = define(
-  { ...PAST, permission: "keys" },
+  { ...HISTORY_RULES, permission: "keys" },
   message("History", 0x74, {
     ...BOUNDS,
     /** Inclusive bounds; 0 means none. */
@@ -40,14 +40,14 @@ export const History = define(
     /** Maximum number of changes; 0 means as many as fit. */
     limit: t.integer,
     isOldestFirst: t.boolean,
-    /** The previous reply's `rest`, or null for the first part. */
+    /** The previous reply's `rest`, or null for the first page. */
     cursor: t.nullable<HistoryCursor>(CURSOR),
   }),
   message("HistoryReply", 0x7b, {
     revision: t.integer,
     /**
-     * Changes before this revision are listed only if their value was still current at it. 0:
-     * nothing is compacted.
+     * The compaction revision, or 0 if nothing is compacted. An older change is listed only if it
+     * wrote the value that its key still had at this revision.
      */
     compactRevision: t.integer,
     /** May be empty even if `rest` shows that more pages follow. */
@@ -61,7 +61,7 @@ export type HistoryReply = ReplyOf<typeof History>;
 
 /** Finds the revision that the store had at a wall-clock time. */
 export const RevisionAt = define(
-  { ...PAST, permission: "user" },
+  { ...HISTORY_RULES, permission: "user" },
   message("RevisionAt", 0x75, {
     /** In ms since 1970. */
     timeMs: t.integer,

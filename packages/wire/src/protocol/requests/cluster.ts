@@ -78,7 +78,7 @@ export type MembersChange =
     }
   | { readonly kind: "updateAddress"; readonly id: NodeId; readonly address: string };
 
-/** A field that these kinds of change require, and that must be nil in the others. */
+/** A field that is required for the given `kinds` of change, and must be nil for all other kinds. */
 function onlyFor(field: t.Field<string>, ...kinds: MembersChange["kind"][]) {
   return t.decodedBy(t.nullable(field), (value, name, { kind }) => {
     if (kinds.some((one) => one === kind)) return field.decode(value, name);
@@ -146,7 +146,10 @@ export const Subscribe = define(
     message("Subscribe", 0x25, {
       /** Maximum state updates per second, an integer from 1 to 50. Events are not rate-limited. */
       stateRateMaxHz: t.where(t.integer, "an integer from 1 to 50", (hz) => hz >= 1 && hz <= 50),
-      /** Resume after an event of this process. Null starts from now. */
+      /**
+       * To resume a stream: the boot id of the node process that sent the last event, whose number
+       * is `resumeSequence`. Null starts from now.
+       */
       resumeBootId: t.nullable(t.identifier),
       resumeSequence: t.integer,
       /**

@@ -47,8 +47,8 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
    */
   readonly effect: "read" | "write";
   /**
-   * `stream`: replies keep coming. `large`: the one reply can delay others. A client that abandons
-   * either kind cancels it at the node.
+   * `stream`: the request has many replies. `large`: it has one reply, which may be large enough to
+   * delay other replies. A client that abandons either kind of request cancels it at the node.
    */
   readonly reply?: "stream" | "large";
   /** For a request of 0.3.0 or earlier: the capability that the node's hello must list. */

@@ -2,7 +2,7 @@
 import * as t from "../codec/schema.ts";
 import { FOUNDING_CAPABILITY, RESERVATION, RESTORE_CAPABILITY } from "../founding.ts";
 import { FOUNDERS } from "../log-entry.ts";
-import { needsOperatorBeside } from "../older-texts.ts";
+import { needsOperatorField } from "../older-texts.ts";
 import {
   RECOVERY_CAPABILITY,
   RECOVERY_PLAN,
@@ -15,8 +15,8 @@ import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 const STEP = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
 
 /**
- * A step of `quorate init` at one blank node (a node without data). Both steps are durable before
- * the reply.
+ * One of the two steps of `quorate init`, `reserve` or `create`, at a blank node (a node without
+ * data). The node makes the step durable before it replies.
  */
 export const Found = define(
   { ...STEP, capability: FOUNDING_CAPABILITY },
@@ -27,8 +27,8 @@ export const Found = define(
      */
     step: t.word(["reserve", "create"]),
     ...RESERVATION,
-    // Overrides the field of `RESERVATION` in place: a request encodes founders as pairs, and only
-    // a status as maps.
+    // Overrides the `founders` field of `RESERVATION`, keeping its position. This request encodes
+    // each founder as a pair, whereas a status encodes it as a map.
     founders: FOUNDERS,
   }),
   message("FoundReply", 0x88, {}),
@@ -50,11 +50,14 @@ export const Upload = define(
     bytes: t.bytes,
   }),
   message("UploadReply", 0x8a, {
-    /** The offset that the node expects next. A restart sets it back to 0, until the state is durable. */
+    /**
+     * The offset that the node expects next. It returns to 0 if the node restarts before the
+     * restored state is durable.
+     */
     receivedBytes: t.integer,
-    /** How much of its first state the node has written. */
+    /** How many bytes of the restored state the node has written. */
     writtenBytes: t.integer,
-    /** The hash of its first state. Null until that is durable. */
+    /** The hash of the restored state. Null until that state is durable. */
     stateHash: t.nullable(t.identifier),
   }),
 );
@@ -63,7 +66,8 @@ export type UploadReply = ReplyOf<typeof Upload>;
 
 /** A node asks the leader for the next step towards membership. It repeats this until it is done. */
 export const Join = define(
-  // Only the leader serves it, but it is never forwarded: the leader must see the certificate.
+  // Only the leader serves Join. It is declared `anyMember` so that it is never forwarded, because
+  // the leader must see the joining node's certificate.
   { answeredBy: "anyMember", permission: "node", effect: "write", capability: FOUNDING_CAPABILITY },
   message("Join", 0x81, {
     /** The member id: the node's configured name plus a unique suffix. */
@@ -81,15 +85,15 @@ export const Join = define(
     /** What blocks the join, for the operator. Empty if nothing does. */
     obstacle: t.text,
     /** The obstacle stays until an operator acts. Absent means false. */
-    needsOperator: needsOperatorBeside("obstacle"),
+    needsOperator: needsOperatorField("obstacle"),
   }),
 );
 export type JoinRequest = RequestOf<typeof Join>;
 export type JoinReply = ReplyOf<typeof Join>;
 
 /**
- * `waiting`: it is not a member. `admitted`: it is a learner, and steps remain. `done`: none remain.
- * `retired`: its id was removed.
+ * The joining node's progress. `waiting`: it is not a member. `admitted`: it is a learner, and
+ * further steps remain. `done`: the join is complete. `retired`: its id was removed.
  */
 export type JoinState = JoinReply["state"];
 

@@ -93,7 +93,10 @@ export type ReadLogReply = ReplyOf<typeof ReadLog>;
 export const ReadTrace = define(
   { ...LAB, permission: "root" },
   message("ReadTrace", 0x5c, {
-    /** Both are copied from the previous page. Null and 0 start at the oldest retained record. */
+    /**
+     * Copy `bootId` and `position` from the previous reply. Pass null and 0 to start at the oldest
+     * retained record.
+     */
     bootId: t.nullable(t.identifier),
     position: t.integer,
   }),

@@ -81,7 +81,7 @@ export const LeaseTimeToLive = define(
 export type LeaseTimeToLiveRequest = RequestOf<typeof LeaseTimeToLive>;
 export type LeaseTimeToLiveReply = ReplyOf<typeof LeaseTimeToLive>;
 
-const JOINED = t.custom<readonly LeaseId[]>(
+const SPACE_SEPARATED_IDS = t.custom<readonly LeaseId[]>(
   "str",
   (value, name) => (value === "" ? [] : asArray(asString(value, name).split(" "), name, asLeaseId)),
   (ids) => ids.join(" "),
@@ -91,7 +91,7 @@ const LIST = message("LeasesReply", 0x68, {
   revision: t.integer,
   /** Sorted by expiry, soonest first. */
   leases: t.list(LEASE),
-  joined: t.optional(JOINED, null),
+  joined: t.optional(SPACE_SEPARATED_IDS, null),
 });
 export interface LeasesReply extends Omit<t.Of<typeof LIST>, "joined"> {
   /**

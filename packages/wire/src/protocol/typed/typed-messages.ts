@@ -9,7 +9,10 @@ import { packFrame } from "../codec/body-writer.ts";
 import { FRAME_PREFIX_BYTES } from "../limits.ts";
 import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
 
-/** Neither UTF-8 nor MessagePack uses 0xc1, so other applications' bytes are not mistaken for these. */
+/**
+ * The prefix that marks packed data. It begins with 0xc1, which neither UTF-8 nor MessagePack uses,
+ * so other applications' bytes are not mistaken for it.
+ */
 const MAGIC = Buffer.from("\u00C1QTA1", "latin1");
 const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
 const NAME = /^[\w.:/-]{1,64}/u;
@@ -17,8 +20,8 @@ const FRAME_CELLS = 1024;
 const DESCRIBED_MAX_BYTES = 4096;
 
 /**
- * The key of the method by which a typed application validates a command and returns the bytes to
- * log. No other application has it.
+ * Symbol of a method that only typed applications have. The method validates a command, and returns
+ * the bytes to append to the log.
  */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 

@@ -1,11 +1,12 @@
 /**
- * Converts a value to a flat list of cells that MessagePack carries exactly, and back.
- *
- * msgpackr alone turns -0 into 0, a class instance into a plain object and `__proto__` into `__proto_`,
- * and it damages some strings. It also recurses, so a long linked list would overflow the stack.
- *
- * The first cell is the value. An object's cell holds its kind and size, and its contents follow in
- * breadth-first order. Logs and snapshots contain these cells, so their meaning must never change.
+ * Converts a value to a flat list of cells, and back. A cell is a primitive or a [tag, content]
+ * pair, which MessagePack encodes without loss.
+ * msgpackr alone turns -0 into 0, a class instance into a plain object and `__proto__` into
+ * `__proto_`, and it damages some strings. It also recurses, so a long linked list would overflow
+ * the stack.
+ * The first cell is the root value. An object's cell holds its kind and size, and its contents
+ * follow in breadth-first order. Logs and snapshots contain these cells, so their meaning must
+ * never change.
  */
 import { types } from "node:util";
 
@@ -131,7 +132,8 @@ function tagged(tag: Tag, content: unknown): unknown {
 function scalarCell(value: unknown): unknown {
   if (typeof value === "bigint") return tagged("bigint", value.toString(16));
   if (typeof value === "string") {
-    // UTF-8 has no lone surrogates, and its decoder drops a leading byte order mark.
+    // Fall back to UTF-16 for strings that UTF-8 would change: it cannot encode lone surrogates,
+    // and its decoder drops a leading byte order mark.
     const isSafe = value.isWellFormed() && !value.startsWith("\uFEFF");
     return isSafe ? value : tagged("utf16", Buffer.from(value, "utf16le"));
   }

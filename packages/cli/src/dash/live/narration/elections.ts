@@ -70,10 +70,10 @@ function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration
   const { nodeId, term, atMs, configuration } = win;
   // Use only events up to the win, and only from current voters: after a quorum recovery, former
   // voters may have used the same term number.
-  const known = events.filter(
+  const relevantEvents = events.filter(
     (one) => one.atMs <= atMs && (one.nodeId === nodeId || isVoter(configuration, one.nodeId)),
   );
-  const votes = voteClauses(voteRepliesIn(term, known));
+  const votes = voteClauses(voteRepliesIn(term, relevantEvents));
   const majority =
     configuration.votersOutgoing.length > 0 ? "majorities of both C_old and C_new" : "a majority";
   const result = `${nodeId} has ${majority} and is the leader`;
@@ -82,15 +82,15 @@ function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration
     const text = `${result} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
     return { text, atMs, weight: 0.5 };
   }
-  const old = leaders.find(({ after }) => after.term < term);
-  if (old !== undefined) {
-    const text = `${result} of term ${term}. ${old.nodeId} has not heard of that term and still leads term ${old.after.term}, but can commit no new write.`;
+  const staleLeader = leaders.find(({ after }) => after.term < term);
+  if (staleLeader !== undefined) {
+    const text = `${result} of term ${term}. ${staleLeader.nodeId} has not heard of that term and still leads term ${staleLeader.after.term}, but can commit no new write.`;
     return { text, atMs, weight: 0.5 };
   }
-  const whole = [...openingClause(term, known), ...votes, result].join("; ");
-  const short = `${result} of term ${term}.`;
+  const fullText = [...openingClause(term, relevantEvents), ...votes, result].join("; ");
+  const shortText = `${result} of term ${term}.`;
   return {
-    text: firstThatFits(`${whole}.`, [...votes, short].join("; "), short),
+    text: firstThatFits(`${fullText}.`, [...votes, shortText].join("; "), shortText),
     atMs,
     weight: 0.5,
   };
@@ -105,16 +105,20 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
     const text = lateCampaignText(campaign, winner, events);
     return { text, atMs: campaign.atMs, weight: context.leaders.length > 0 ? -12 : 0 };
   }
-  const answers = isPreVote ? preVotesFor(campaign, events) : voteRepliesIn(term, events);
+  const replies = isPreVote ? preVotesFor(campaign, events) : voteRepliesIn(term, events);
   const text = isPreVote
-    ? preVoteText(campaign, answers)
-    : campaignText(campaign, answers, context);
-  const atMs = Math.max(campaign.atMs, answers.at(-1)?.atMs ?? -Infinity);
+    ? preVoteText(campaign, replies)
+    : campaignText(campaign, replies, context);
+  const atMs = Math.max(campaign.atMs, replies.at(-1)?.atMs ?? -Infinity);
   if (hasQuorum(configuration, (id) => reaches(nodeId, id, context))) return { text, atMs };
   // Nodes in a minority campaign again and again. Give that a low priority, so that it does not
   // displace the narration of the majority.
-  const why = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;
-  return { text: firstThatFits(why, text), atMs, weight: context.leaders.length > 0 ? -12 : 0 };
+  const textWithReason = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;
+  return {
+    text: firstThatFits(textWithReason, text),
+    atMs,
+    weight: context.leaders.length > 0 ? -12 : 0,
+  };
 }
 
 /** A campaign for a term that another node has won. */
@@ -123,30 +127,30 @@ function lateCampaignText(
   winner: string,
   events: readonly LiveEvent[],
 ): string {
-  const asks = `asks for votes in term ${term}`;
+  const requestClause = `asks for votes in term ${term}`;
   const replies = events
     .filter(isMessageEvent)
     .filter(
       ({ fact: { message } }) => message.type === "RequestVoteReply" && message.term === term,
     );
   if (replies.some((one) => one.fact.kind === "receive" && one.nodeId === nodeId)) {
-    return `${nodeId} ${asks} in vain, as ${winner} has won it. At its next timeout, it can try term ${term + 1}.`;
+    return `${nodeId} ${requestClause} in vain, as ${winner} has won it. At its next timeout, it can try term ${term + 1}.`;
   }
   return replies.some(({ fact }) => fact.kind === "send" && fact.peer === nodeId)
-    ? `${nodeId} ${asks}, but each node has one vote per term, and a majority has given it to ${winner}.`
-    : `${nodeId} times out and ${asks}, unaware that ${winner} has won that term…`;
+    ? `${nodeId} ${requestClause}, but each node has one vote per term, and a majority has given it to ${winner}.`
+    : `${nodeId} times out and ${requestClause}, unaware that ${winner} has won that term…`;
 }
 
 function campaignText(
   { term, configuration }: LiveEvent,
-  answers: readonly VoteReply[],
+  replies: readonly VoteReply[],
   { events, running }: LiveContext,
 ): string {
   const candidates = candidatesIn(term, events);
-  const granted = answers.filter(isGranted);
+  const granted = replies.filter(isGranted);
   // Omit refusals by nodes that have already voted in this term, since those are expected.
   const voters = new Set([...candidates, ...idsOf(granted)]);
-  const refusals = refusalClauses(answers.filter(({ nodeId }) => !voters.has(nodeId)));
+  const refusals = refusalClauses(replies.filter(({ nodeId }) => !voters.has(nodeId)));
   const mayWin = candidates.some((candidate) =>
     hasQuorum(
       configuration,
@@ -156,32 +160,33 @@ function campaignText(
     ),
   );
   const hasAnswered = ({ nodeId }: LiveEvent): boolean =>
-    answers.some((one) => one.nodeId === nodeId);
-  const others = running.filter(({ nodeId }) => !candidates.includes(nodeId));
-  const awaitsReplies = others.length === 0 ? answers.length === 0 : !others.some(hasAnswered);
-  let end = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
-  if (awaitsReplies || mayWin) end = "…";
-  else if (refusals.length > 0) end = ".";
-  const asks = `${subjectAndVerb(candidates, "asks", "ask")} for votes in term ${term}`;
+    replies.some((one) => one.nodeId === nodeId);
+  const nonCandidates = running.filter(({ nodeId }) => !candidates.includes(nodeId));
+  const awaitsReplies =
+    nonCandidates.length === 0 ? replies.length === 0 : !nonCandidates.some(hasAnswered);
+  let sentenceEnd = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
+  if (awaitsReplies || mayWin) sentenceEnd = "…";
+  else if (refusals.length > 0) sentenceEnd = ".";
+  const requestClause = `${subjectAndVerb(candidates, "asks", "ask")} for votes in term ${term}`;
   const wordings = [
-    [...openingClause(term, events), ...voteClauses(answers), ...refusals],
-    [asks, ...voteClauses(answers), ...refusals],
-    [asks, ...refusals.slice(0, 1)],
+    [...openingClause(term, events), ...voteClauses(replies), ...refusals],
+    [requestClause, ...voteClauses(replies), ...refusals],
+    [requestClause, ...refusals.slice(0, 1)],
   ];
-  return firstThatFits(...wordings.map((clauses) => clauses.join("; ") + end));
+  return firstThatFits(...wordings.map((clauses) => clauses.join("; ") + sentenceEnd));
 }
 
-function preVoteText({ nodeId, term }: LiveEvent, answers: readonly VoteReply[]): string {
-  const asks = `${nodeId} asks for pre-votes for term ${term}`;
-  if (answers.length === 0) {
-    return `${asks}: it raises its term only if a majority would vote for it…`;
+function preVoteText({ nodeId, term }: LiveEvent, replies: readonly VoteReply[]): string {
+  const requestClause = `${nodeId} asks for pre-votes for term ${term}`;
+  if (replies.length === 0) {
+    return `${requestClause}: it raises its term only if a majority would vote for it…`;
   }
-  const granted = idsOf(answers.filter(isGranted));
+  const granted = idsOf(replies.filter(isGranted));
   const grants = granted.length === 0 ? [] : [subjectAndVerb(granted, "agrees", "agree")];
-  const refusals = refusalClauses(answers.filter((one) => !isGranted(one)));
+  const refusals = refusalClauses(replies.filter((one) => !isGranted(one)));
   const wordings = [
-    [asks, ...grants, ...refusals],
-    [asks, ...refusals.toSorted((a, b) => b.length - a.length).slice(0, 1)],
+    [requestClause, ...grants, ...refusals],
+    [requestClause, ...refusals.toSorted((a, b) => b.length - a.length).slice(0, 1)],
   ];
   return firstThatFits(...wordings.map((clauses) => `${clauses.join("; ")}.`));
 }
@@ -240,8 +245,8 @@ function isGranted({ fact: { message } }: VoteReply): boolean {
   return "voteGranted" in message && message.voteGranted;
 }
 
-function voteClauses(answers: readonly VoteReply[]): string[] {
-  const byCandidate = Map.groupBy(answers.filter(isGranted), ({ fact }) => fact.peer);
+function voteClauses(replies: readonly VoteReply[]): string[] {
+  const byCandidate = Map.groupBy(replies.filter(isGranted), ({ fact }) => fact.peer);
   return Array.from(
     byCandidate,
     ([id, group]) => `${subjectAndVerb(idsOf(group), "votes", "vote")} for ${id}`,

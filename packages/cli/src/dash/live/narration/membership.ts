@@ -7,18 +7,21 @@ import { describeQuorumCount, firstThatFits, type Narration } from "./narration.
 export function narrateMembership(context: LiveContext): Narration[] {
   return context.recent.flatMap((event) => {
     const { nodeId, atMs, configuration, detail } = event;
-    const isCurrent = ({ index }: { readonly index: number }): boolean =>
+    const isCurrentConfiguration = ({ index }: { readonly index: number }): boolean =>
       index === detail?.configurationIndex;
     const isRunning = context.running.some((one) => one.nodeId === nodeId);
-    if (isRunning && committedBy(event).some((entry) => entry.kind === "new" && isCurrent(entry))) {
-      const leaves = configuration.voters.includes(nodeId)
+    if (
+      isRunning &&
+      committedBy(event).some((entry) => entry.kind === "new" && isCurrentConfiguration(entry))
+    ) {
+      const retirementText = configuration.voters.includes(nodeId)
         ? ""
         : ` ${nodeId} is not among them, so it retires.`;
-      const text = `${nodeId} commits C_new, which ends the joint phase: from now on only the votes of ${formatList(configuration.voters)} count.${leaves}`;
+      const text = `${nodeId} commits C_new, which ends the joint phase: from now on only the votes of ${formatList(configuration.voters)} count.${retirementText}`;
       return [{ text, atMs, weight: 0.9 }];
     }
     const leader = stillLeading(event, context);
-    const entry = appendedBy(event).find(isCurrent);
+    const entry = appendedBy(event).find(isCurrentConfiguration);
     if (
       leader === undefined ||
       entry === undefined ||
@@ -49,15 +52,15 @@ export function changeText(leader: LiveEvent): string | null {
     ({ index }) => index === detail?.configurationIndex,
   );
   if (entry?.term !== after.term || entry.kind === "members") return null;
-  const copies = `${nodeId} knows of ${describeQuorumCount(configuration, knownCopies(leader, entry.index), "copies")}`;
+  const copiesClause = `${nodeId} knows of ${describeQuorumCount(configuration, knownCopies(leader, entry.index), "copies")}`;
   if (entry.kind === "joint") {
-    return `${nodeId} appends C_old,new: in this joint phase, every decision needs both majorities. ${copies}…`;
+    return `${nodeId} appends C_old,new: in this joint phase, every decision needs both majorities. ${copiesClause}…`;
   }
-  const appends = `Both majorities have C_old,new, so it is committed, and ${nodeId} appends C_new`;
+  const appendClause = `Both majorities have C_old,new, so it is committed, and ${nodeId} appends C_new`;
   return configuration.voters.includes(nodeId)
     ? firstThatFits(
-        `${appends}, where only the new voters count. ${copies}…`,
-        `${appends}. ${copies}…`,
+        `${appendClause}, where only the new voters count. ${copiesClause}…`,
+        `${appendClause}. ${copiesClause}…`,
       )
-    : `${appends}. It is not in C_new, so it leads without counting itself…`;
+    : `${appendClause}. It is not in C_new, so it leads without counting itself…`;
 }

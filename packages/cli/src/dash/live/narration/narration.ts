@@ -15,8 +15,8 @@ export interface Narration {
   readonly text: string;
   readonly atMs: number;
   /**
-   * A priority, in units of the one-way message delay, that is added to `atMs` when the most recent
-   * sentence is chosen. Default: 0.
+   * Makes the sentence count as more recent, or as older if negative: sentences are ranked by `atMs
+   * + weight * messageDelayMs`. Default: 0.
    */
   readonly weight?: number;
 }
@@ -45,8 +45,8 @@ export function describeQuorumCount(
 }
 
 /**
- * The last of `events` and those just before it in the same term, which are described in one
- * sentence.
+ * The last of `events`, plus those in the same term that happened less than one message delay
+ * before it. They are described together in one sentence.
  */
 export function lastBatch<Event extends LiveEvent>(
   events: readonly Event[],

@@ -46,13 +46,13 @@ export function confirmationText(leader: LiveEvent, context: LiveContext): strin
   const { nodeId, detail, configuration } = leader;
   const confirmedBy = confirmers(detail, context);
   if (confirmedBy === null) return null;
-  const holds = `${nodeId} holds a read until a majority confirms that it still leads`;
+  const waitClause = `${nodeId} holds a read until a majority confirms that it still leads`;
   if (!hasQuorum(configuration, (id) => confirmedBy.includes(id) || reaches(nodeId, id, context))) {
-    return `${holds}. ${nodeId} cannot reach a majority, so it gives no answer rather than a stale one.`;
+    return `${waitClause}. ${nodeId} cannot reach a majority, so it gives no answer rather than a stale one.`;
   }
-  const count = `${nodeId} has ${describeQuorumCount(configuration, [nodeId, ...confirmedBy], "confirmations")}…`;
+  const countClause = `${nodeId} has ${describeQuorumCount(configuration, [nodeId, ...confirmedBy], "confirmations")}…`;
   return firstThatFits(
-    `${holds}, as a newer leader could have newer data. ${count}`,
-    `${holds}. ${count}`,
+    `${waitClause}, as a newer leader could have newer data. ${countClause}`,
+    `${waitClause}. ${countClause}`,
   );
 }

@@ -12,37 +12,37 @@ import { entriesBetween, namedEntries } from "../entries.ts";
 import { hasEntry, idsOf, type LiveContext } from "../live-context.ts";
 import { firstThatFits, lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
-type Exchange = TraceEvent<MessageFact>;
+type MessageTraceEvent = TraceEvent<MessageFact>;
 type Rejection = TraceEvent<MessageFact & { readonly message: AppendEntriesReply }>;
 
 export function narrateRepairs(context: LiveContext): Narration[] {
   // A leader's actions are no longer narrated once it has died or has been deposed.
-  const exchanges = context.recent
+  const messageEvents = context.recent
     .filter(isMessageEvent)
     .filter(({ fact }) => context.leaders.some(({ after }) => after.term === fact.message.term));
-  const rejections = exchanges.filter(isMismatch);
-  const appends = exchanges.filter(
+  const rejections = messageEvents.filter(isMismatch);
+  const appends = messageEvents.filter(
     ({ fact }) => fact.kind === "receive" && fact.message.type === "AppendEntries",
   );
-  const sent = rejections.filter(({ fact }) => fact.kind === "send");
+  const sentRejections = rejections.filter(({ fact }) => fact.kind === "send");
   const overwrites = appends.filter((one) => droppedBy(one).length > 0);
   const lastOverwrites = lastBatch(overwrites, context);
   return [
-    ...narrateRejections(lastBatch(sent, context), lastOverwrites, context),
+    ...narrateRejections(lastBatch(sentRejections, context), lastOverwrites, context),
     ...narrateStepBack(lastBatch(rejections.filter(stepsBack), context)),
     ...narrateCatchUp(lastBatch(appends.filter(catchesUp), context), context),
     ...narrateOverwrites(lastOverwrites, context),
   ];
 }
 
-function isMismatch(event: Exchange): event is Rejection {
+function isMismatch(event: MessageTraceEvent): event is Rejection {
   const { message } = event.fact;
   return message.type === "AppendEntriesReply" && !message.success && message.conflictIndex > 0;
 }
 
 function narrateRejections(
   batch: readonly Rejection[],
-  overwrites: readonly Exchange[],
+  overwrites: readonly MessageTraceEvent[],
   { messageDelayMs }: LiveContext,
 ): Narration[] {
   const last = batch.at(-1);
@@ -50,31 +50,33 @@ function narrateRejections(
   const ids = idsOf(batch);
   const { peer, message } = last.fact;
   const { prevLogIndex, conflictIndex, conflictTerm } = message;
-  const rejects = `${subjectAndVerb(ids, "rejects", "reject")} ${peer}'s AppendEntries`;
+  const rejectClause = `${subjectAndVerb(ids, "rejects", "reject")} ${peer}'s AppendEntries`;
   const mismatch =
     conflictTerm === null
       ? `its log ends at ${conflictIndex - 1}`
       : `its own entry ${prevLogIndex} is of another term, ${conflictTerm}`;
   const text =
     ids.length === 1
-      ? `${rejects}, which continues from ${peer}'s entry ${prevLogIndex}: ${mismatch}. A log grows only from an entry that matches.`
+      ? `${rejectClause}, which continues from ${peer}'s entry ${prevLogIndex}: ${mismatch}. A log grows only from an entry that matches.`
       : firstThatFits(
-          `${rejects}, as the entry before the new ones must match: ${mismatches(batch, (index) => `entry ${index}`)}.`,
-          `${rejects}, as the preceding entry must match: ${mismatches(batch, () => "it")}.`,
-          `${rejects}, as the preceding entry does not match.`,
+          `${rejectClause}, as the entry before the new ones must match: ${mismatches(batch, (index) => `entry ${index}`)}.`,
+          `${rejectClause}, as the preceding entry must match: ${mismatches(batch, () => "it")}.`,
+          `${rejectClause}, as the preceding entry does not match.`,
         );
-  const others = overwrites.filter(({ atMs }) => Math.abs(atMs - last.atMs) < messageDelayMs / 2);
-  const isSame = batch.every(({ fact }) => fact.message.prevLogIndex === prevLogIndex);
-  const both = [
-    describeDrops(others),
-    `${subjectAndVerb(idsOf(others), "drops", "drop")} entries`,
+  const simultaneousOverwrites = overwrites.filter(
+    ({ atMs }) => Math.abs(atMs - last.atMs) < messageDelayMs / 2,
+  );
+  const haveSamePrevIndex = batch.every(({ fact }) => fact.message.prevLogIndex === prevLogIndex);
+  const combinedWordings = [
+    describeDrops(simultaneousOverwrites),
+    `${subjectAndVerb(idsOf(simultaneousOverwrites), "drops", "drop")} entries`,
   ].map(
     (drops) =>
-      `${rejects}, lacking ${isSame ? `${peer}'s entry ${prevLogIndex}` : "the preceding entry"}. ${drops}, in conflict with ${peer}'s log.`,
+      `${rejectClause}, lacking ${haveSamePrevIndex ? `${peer}'s entry ${prevLogIndex}` : "the preceding entry"}. ${drops}, in conflict with ${peer}'s log.`,
   );
   return [
     {
-      text: others.length === 0 ? text : firstThatFits(...both, text),
+      text: simultaneousOverwrites.length === 0 ? text : firstThatFits(...combinedWordings, text),
       atMs: last.atMs,
       weight: 0.2,
     },
@@ -86,9 +88,11 @@ function mismatches(batch: readonly Rejection[], nameOf: (index: number) => stri
     message.conflictTerm === null
       ? `${subjectAndVerb(ids, "lacks", "lack")} ${nameOf(message.prevLogIndex)}`
       : `${subjectAndVerb(ids, "has", "have")} ${nameOf(message.prevLogIndex)} from another term`;
-  const alike = (one: Rejection): Rejection[] =>
+  const withSameMismatch = (one: Rejection): Rejection[] =>
     batch.filter((other) => clauseOf(other, []) === clauseOf(one, []));
-  return [...new Set(batch.map((one) => clauseOf(one, idsOf(alike(one)))))].toSorted().join("; ");
+  return [...new Set(batch.map((one) => clauseOf(one, idsOf(withSameMismatch(one)))))]
+    .toSorted()
+    .join("; ");
 }
 
 function nextIndexIn(detail: NodeDetail | undefined, peer: string): number {
@@ -103,31 +107,36 @@ function stepsBack({ fact: { kind, peer }, detail, detailBefore }: Rejection): b
 function narrateStepBack(batch: readonly Rejection[]): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
-  const steps = new Map(
+  const nextIndexByPeer = new Map(
     batch.map(({ fact: { peer }, detail }) => [peer, nextIndexIn(detail, peer)]),
   );
-  const peers = [...steps.keys()].toSorted();
-  const byIndex = Map.groupBy(peers, (peer) => steps.get(peer));
-  const moves = Array.from(byIndex, ([index, ids]) => `to ${index} for ${formatList(ids)}`).join(
-    ", ",
-  );
+  const peers = [...nextIndexByPeer.keys()].toSorted();
+  const byIndex = Map.groupBy(peers, (peer) => nextIndexByPeer.get(peer));
+  const newIndexesText = Array.from(
+    byIndex,
+    ([index, ids]) => `to ${index} for ${formatList(ids)}`,
+  ).join(", ");
   const start = `After the rejection${peers.length > 1 ? "s" : ""}, ${last.nodeId} steps nextIndex back`;
   const why = "to find the last entry on which the logs agree";
   const text = firstThatFits(
-    `${start} ${moves} and tries again from there, ${why}.`,
-    `${start} ${moves}, ${why}.`,
+    `${start} ${newIndexesText} and tries again from there, ${why}.`,
+    `${start} ${newIndexesText}, ${why}.`,
     `${start} for ${formatList(peers)}, ${why}.`,
   );
   return [{ text, atMs: last.atMs, weight: 0.2 }];
 }
 
-function droppedBy(event: Exchange): LoggedEntry[] {
+function droppedBy(event: MessageTraceEvent): LoggedEntry[] {
   const { detail, detailBefore } = event;
-  const first = detail?.log[0]?.index ?? Infinity;
-  return detailBefore?.log.filter((entry) => entry.index >= first && !hasEntry(event, entry)) ?? [];
+  const firstKnownIndex = detail?.log[0]?.index ?? Infinity;
+  return (
+    detailBefore?.log.filter(
+      (entry) => entry.index >= firstKnownIndex && !hasEntry(event, entry),
+    ) ?? []
+  );
 }
 
-function describeDrops(batch: readonly Exchange[]): string {
+function describeDrops(batch: readonly MessageTraceEvent[]): string {
   const byRange = Map.groupBy(batch, (event) =>
     entriesText(droppedBy(event)[0]?.index ?? 0, event.before.lastIndex),
   );
@@ -139,7 +148,7 @@ function describeDrops(batch: readonly Exchange[]): string {
     .join(", ");
 }
 
-function narrateOverwrites(batch: readonly Exchange[], context: LiveContext): Narration[] {
+function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveContext): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
   const names = namesIn(batch.flatMap(droppedBy), context);
@@ -151,13 +160,13 @@ function narrateOverwrites(batch: readonly Exchange[], context: LiveContext): Na
       context.events.some((one) => one.after.commitIndex >= entry.index && hasEntry(one, entry)),
     );
   const commitState = wasCommitted ? "already COMMITTED, but" : "never committed, and";
-  const all = `${subjectAndVerb(idsOf(batch), "drops", "drop")} entries`;
-  const why = `: ${commitState} in conflict with the log of the leader ${last.fact.peer}`;
-  const whole = `${why}, whose entries always win.`;
+  const dropSummary = `${subjectAndVerb(idsOf(batch), "drops", "drop")} entries`;
+  const shortReason = `: ${commitState} in conflict with the log of the leader ${last.fact.peer}`;
+  const fullReason = `${shortReason}, whose entries always win.`;
   const text = firstThatFits(
-    describeDrops(batch) + names + whole,
-    all + names + whole,
-    `${all}${why}.`,
+    describeDrops(batch) + names + fullReason,
+    dropSummary + names + fullReason,
+    `${dropSummary}${shortReason}.`,
   );
   return [{ text, atMs: last.atMs, weight: names === "" ? 0.1 : 0.9 }];
 }
@@ -174,7 +183,7 @@ function namesIn(entries: readonly LoggedEntry[], context: LiveContext): string 
  * Whether the follower receives entries that were committed without it, or that are from before the
  * leader's term.
  */
-function catchesUp(event: Exchange): boolean {
+function catchesUp(event: MessageTraceEvent): boolean {
   const {
     before,
     fact: { message },
@@ -184,7 +193,7 @@ function catchesUp(event: Exchange): boolean {
   return first.index <= message.leaderCommit || first.term < message.term;
 }
 
-function narrateCatchUp(batch: readonly Exchange[], context: LiveContext): Narration[] {
+function narrateCatchUp(batch: readonly MessageTraceEvent[], context: LiveContext): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
   const names = namesIn(

@@ -1,7 +1,7 @@
 /*
- * Chooses the dashboard's narration. The steps of an election or a write are half a second apart,
- * too quick for a sentence each. So one sentence gains a clause for each step, and then stays long
- * enough to be read.
+ * Chooses the sentence in which the dashboard explains what is happening. The steps of an election
+ * or a write are half a second apart, too quick to read a new sentence for each. Instead, each step
+ * adds a clause to the same sentence, which then stays long enough to be read.
  */
 import type { Scene } from "../../diagram/scene.ts";
 import type { LiveContext } from "../live-context.ts";

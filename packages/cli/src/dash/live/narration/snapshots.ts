@@ -4,9 +4,11 @@ import { lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
 export function narrateSnapshots(context: LiveContext): Narration[] {
   const { recent } = context;
-  const taken = recent.filter(({ fact }) => fact.kind === "snapshot" && fact.from === null);
+  const localSnapshots = recent.filter(
+    ({ fact }) => fact.kind === "snapshot" && fact.from === null,
+  );
   return [
-    ...narrateSnapshotTaken(lastBatch(taken, context)),
+    ...narrateSnapshotTaken(lastBatch(localSnapshots, context)),
     ...recent.flatMap((event) => narrateTransfer(event, context)),
   ];
 }
@@ -27,10 +29,12 @@ function narrateTransfer(event: LiveEvent, context: LiveContext): Narration[] {
     return [{ text, atMs, weight: 2.2 }];
   }
   if (fact.kind !== "send" || fact.message.type !== "InstallSnapshot") return [];
-  const isAway = context.nodes.some(({ id, absence }) => id === fact.peer && absence !== null);
-  if (isAway || stillLeading(event, context) === undefined) return [];
+  const isPeerUnavailable = context.nodes.some(
+    ({ id, absence }) => id === fact.peer && absence !== null,
+  );
+  if (isPeerUnavailable || stillLeading(event, context) === undefined) return [];
   const { lastIncludedIndex, offset, done } = fact.message;
-  const how = offset === 0 && done ? "" : ", chunk by chunk";
-  const text = `${nodeId} has discarded the entries that ${fact.peer} needs next, so it sends InstallSnapshot${how}: its saved state up to entry ${lastIncludedIndex}.`;
+  const chunkSuffix = offset === 0 && done ? "" : ", chunk by chunk";
+  const text = `${nodeId} has discarded the entries that ${fact.peer} needs next, so it sends InstallSnapshot${chunkSuffix}: its saved state up to entry ${lastIncludedIndex}.`;
   return [{ text, atMs, weight: 0.9 }];
 }

@@ -11,25 +11,27 @@ import { orphanedWriteText, pendingText } from "./writes.ts";
 /** Describes the cluster's state, for when there is no recent event to narrate. */
 export function describeSteadyState(context: LiveContext, scene: Scene): string {
   const { nodes, configuration, leaders } = context;
-  const up = nodes.filter(({ absence }) => absence === null).map(({ id }) => id);
-  if (up.length === 0) return "No node replies.";
-  const [latest, ...older] = scene.nodes
+  const runningIds = nodes.filter(({ absence }) => absence === null).map(({ id }) => id);
+  if (runningIds.length === 0) return "No node replies.";
+  const [latestLeader, ...olderLeaders] = scene.nodes
     .filter(({ role }) => role === "leader" || role === "deposedLeader")
     .toSorted((one, other) => (other.term ?? 0) - (one.term ?? 0));
-  if (latest !== undefined && older.length > 0) {
-    if (older[0]?.term === latest.term) {
-      return `${latest.id} and ${older[0].id} both lead term ${latest.term}. Raft forbids this.`;
+  if (latestLeader !== undefined && olderLeaders.length > 0) {
+    if (olderLeaders[0]?.term === latestLeader.term) {
+      return `${latestLeader.id} and ${olderLeaders[0].id} both lead term ${latestLeader.term}. Raft forbids this.`;
     }
-    const others = formatList(older.map(({ id, term }) => `${id} still leads term ${term}`));
-    return `${latest.id} leads term ${latest.term}, and ${others}. A majority has moved on to the later term, so no older leader can commit a new write.`;
+    const olderLeadersText = formatList(
+      olderLeaders.map(({ id, term }) => `${id} still leads term ${term}`),
+    );
+    return `${latestLeader.id} leads term ${latestLeader.term}, and ${olderLeadersText}. A majority has moved on to the later term, so no older leader can commit a new write.`;
   }
   if (leaders[0] !== undefined) return leaderText(leaders[0], context);
-  if (latest !== undefined) return `${latest.id} is the leader.`;
+  if (latestLeader !== undefined) return `${latestLeader.id} is the leader.`;
   if (nodes.some(({ absence }) => absence === "unknown")) {
     return "None of the nodes that reply is the leader.";
   }
-  if (configuration !== null && !hasQuorum(configuration, (id) => up.includes(id))) {
-    return minorityText(configuration, up);
+  if (configuration !== null && !hasQuorum(configuration, (id) => runningIds.includes(id))) {
+    return minorityText(configuration, runningIds);
   }
   return (
     orphanedWriteText(context) ??
@@ -48,15 +50,17 @@ function minorityText(configuration: Configuration, up: readonly string[]): stri
 
 function leaderText(leader: LiveEvent, context: LiveContext): string {
   const { nodeId, configuration, after } = leader;
-  const waiting =
+  const waitingText =
     confirmationText(leader, context) ?? pendingText(leader, context) ?? changeText(leader);
-  if (waiting !== null) return waiting;
+  if (waitingText !== null) return waitingText;
   if (!hasQuorum(configuration, (id) => reaches(nodeId, id, context))) {
     return `${nodeId} still leads term ${after.term}, as it has heard of no later one. But ${nodeId} cannot reach a majority, so it can commit no new write.`;
   }
-  const others = allVoters(configuration).filter((id) => id !== nodeId);
-  if (others.length === 0) return `${nodeId} is the only voter, so it is a majority by itself.`;
-  const cutOff = others.filter((id) =>
+  const otherVoters = allVoters(configuration).filter((id) => id !== nodeId);
+  if (otherVoters.length === 0) {
+    return `${nodeId} is the only voter, so it is a majority by itself.`;
+  }
+  const cutOff = otherVoters.filter((id) =>
     context.links.some(({ from, to, state }) => from === nodeId && to === id && state === "cut"),
   );
   return cutOff.length === 0

@@ -22,15 +22,15 @@ import { describeQuorumCount, firstThatFits, type Narration, subjectAndVerb } fr
 
 export function narrateWrites(context: LiveContext): Narration[] {
   return context.leaders.flatMap((leader) => {
-    const own = context.recent.filter((event) => stillLeading(event, context) === leader);
-    const commits = own.filter((event) => committedBy(event).length > 0);
-    const last = commits.findLast(
+    const leaderEvents = context.recent.filter((event) => stillLeading(event, context) === leader);
+    const commits = leaderEvents.filter((event) => committedBy(event).length > 0);
+    const lastCommit = commits.findLast(
       (event) => entryToNarrate(namedEntries(committedBy(event), context), event) !== undefined,
     );
     return [
       ...commits.flatMap((commit) => narrateLostWrite(commit, context)),
-      ...(last === undefined ? [] : narrateCommit(last, context)),
-      ...narratePending(leader, own, context),
+      ...(lastCommit === undefined ? [] : narrateCommit(lastCommit, context)),
+      ...narratePending(leader, leaderEvents, context),
     ];
   });
 }
@@ -68,7 +68,7 @@ function holdersOf(entry: NamedEntry, { states, entryAt }: LiveContext): string[
 
 function narratePending(
   leader: LiveEvent,
-  own: readonly LiveEvent[],
+  leaderEvents: readonly LiveEvent[],
   context: LiveContext,
 ): Narration[] {
   const [entry, text] = [pendingEntry(leader, context), pendingText(leader, context)];
@@ -76,11 +76,11 @@ function narratePending(
   const { index } = entry;
   const { recent, messageDelayMs, nowMs } = context;
   const steps = [
-    ...own.filter((event) => appendedBy(event).some((one) => one.index === index)),
+    ...leaderEvents.filter((event) => appendedBy(event).some((one) => one.index === index)),
     ...recent.filter((event) => event.term === leader.after.term && acknowledges(event, index)),
   ];
   // Wait one message delay after a win, so that the election's result is narrated first.
-  const wins = own
+  const wins = leaderEvents
     .filter((event) => isTransition(event, "won"))
     .map(({ atMs }) => atMs + messageDelayMs);
   const times = [...steps.map(({ atMs }) => atMs), ...wins].filter((atMs) => atMs <= nowMs);
@@ -110,18 +110,21 @@ export function pendingText(leader: LiveEvent, context: LiveContext): string | n
       : `${nodeId} has inherited ${name} from term ${term} and passes it on. Before it commits that, ${rule}.`;
   }
   const followers = holders.filter((id) => id !== nodeId);
-  const appends = `${nodeId} appends ${name} to its log`;
-  const stores =
+  const appendClause = `${nodeId} appends ${name} to its log`;
+  const storeClause =
     followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
-  const known = knownCopies(leader, index);
-  const count =
-    known.length === 0
+  const knownHolders = knownCopies(leader, index);
+  const countClause =
+    knownHolders.length === 0
       ? "waits until it knows that a majority has it on disk"
-      : `knows of ${describeQuorumCount(configuration, known, "copies", " to commit it")}`;
-  const waits = hasQuorum(configuration, (id) => known.includes(id) || reaches(nodeId, id, context))
-    ? `; ${nodeId} ${count}…`
+      : `knows of ${describeQuorumCount(configuration, knownHolders, "copies", " to commit it")}`;
+  const waitClause = hasQuorum(
+    configuration,
+    (id) => knownHolders.includes(id) || reaches(nodeId, id, context),
+  )
+    ? `; ${nodeId} ${countClause}…`
     : `; but ${nodeId} cannot reach a majority, so it does not commit it, and the client is not told "done".`;
-  return firstThatFits(appends + stores + waits, appends + waits);
+  return firstThatFits(appendClause + storeClause + waitClause, appendClause + waitClause);
 }
 
 function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
@@ -148,12 +151,12 @@ function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
 }
 
 function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: NamedEntry): string {
-  const first = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
+  const firstIndexOfTerm = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
   // A lab scenario may disable the rule against committing older terms' entries by counting
   // replicas (Raft §5.4.2), to show why it is needed.
-  return first > (detail?.commitIndex ?? 0)
+  return firstIndexOfTerm > (detail?.commitIndex ?? 0)
     ? `${nodeId} commits ${name} of term ${term} by counting its copies, with no entry of its own term on a majority. Raft forbids this.`
-    : `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
+    : `A majority has entry ${firstIndexOfTerm} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
 }
 
 function committedText(
@@ -167,15 +170,15 @@ function committedText(
   const appliers = followers.filter(
     (id) => (context.states.get(id)?.detail?.lastApplied ?? 0) >= index,
   );
-  const stores =
+  const storeClause =
     followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
-  const commits = `so ${leader} commits it${isApplied ? ", applies it" : ""} and can answer the client`;
+  const commitClause = `so ${leader} commits it${isApplied ? ", applies it" : ""} and can answer the client`;
   if (isApplied && appliers.length > 0) {
-    return `A majority has ${name}, ${commits}; ${subjectAndVerb(appliers, "hears of the commit and applies", "hear of the commit and apply")} it.`;
+    return `A majority has ${name}, ${commitClause}; ${subjectAndVerb(appliers, "hears of the commit and applies", "hear of the commit and apply")} it.`;
   }
   return firstThatFits(
-    `${leader} appends ${name} to its log${stores}; a majority has it, ${commits}.`,
-    `A majority has ${name}, ${commits}.`,
+    `${leader} appends ${name} to its log${storeClause}; a majority has it, ${commitClause}.`,
+    `A majority has ${name}, ${commitClause}.`,
   );
 }
 
@@ -185,22 +188,25 @@ function committedText(
  */
 function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] {
   const { nodeId, after, atMs } = commit;
-  const first = committedBy(commit).find(
+  const noopEntry = committedBy(commit).find(
     ({ kind, term }) => kind === "noop" && term === after.term,
   );
-  if (first === undefined) return [];
-  const firstKnown = commit.detail?.log[0]?.index ?? Infinity;
+  if (noopEntry === undefined) return [];
+  const firstKnownIndex = commit.detail?.log[0]?.index ?? Infinity;
   return [...context.states.values()].flatMap((state) => {
-    const lost = namedEntries(entriesBetween(state, state.after.commitIndex), context).findLast(
+    const lostEntry = namedEntries(
+      entriesBetween(state, state.after.commitIndex),
+      context,
+    ).findLast(
       (entry) =>
         entry.term < after.term &&
-        entry.index >= firstKnown &&
+        entry.index >= firstKnownIndex &&
         !hasEntry(commit, entry) &&
         (entry.isWrite || entry.kind !== "command"),
     );
-    if (lost === undefined) return [];
-    const holders = idsOf([...context.states.values()].filter((one) => hasEntry(one, lost)));
-    const text = `${nodeId} commits entry ${first.index} of term ${after.term}, and its log lacks ${lost.name} of term ${lost.term}. That entry can never be committed now, so ${formatList(holders)} will drop it.`;
+    if (lostEntry === undefined) return [];
+    const holders = idsOf([...context.states.values()].filter((one) => hasEntry(one, lostEntry)));
+    const text = `${nodeId} commits entry ${noopEntry.index} of term ${after.term}, and its log lacks ${lostEntry.name} of term ${lostEntry.term}. That entry can never be committed now, so ${formatList(holders)} will drop it.`;
     return [{ text, atMs }];
   });
 }
@@ -215,8 +221,8 @@ export function orphanedWriteText(context: LiveContext): string | null {
     .filter(({ after }) => after.role === "leader")
     .toSorted((one, other) => other.after.term - one.after.term);
   if (oldLeader === undefined || running.length === 0) return null;
-  const known = Math.max(...running.map(({ after }) => after.commitIndex));
-  const entry = namedEntries(entriesBetween(oldLeader, known), context).at(-1);
+  const highestCommitIndex = Math.max(...running.map(({ after }) => after.commitIndex));
+  const entry = namedEntries(entriesBetween(oldLeader, highestCommitIndex), context).at(-1);
   if (entry === undefined) return null;
   const holders = idsOf(running.filter((one) => hasEntry(one, entry)));
   const { nodeId, after } = oldLeader;

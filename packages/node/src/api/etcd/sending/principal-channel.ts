@@ -26,17 +26,20 @@ export function contextFor(caller: Caller): CallerContext {
 export class PrincipalChannel {
   readonly sessions: SessionPool;
   readonly #parts: NodeParts;
-  readonly #requests: CallerContext;
-  /** Forwarded separately, so that they do not wait behind other clients' large writes. */
-  readonly #keepAlives: CallerContext;
+  readonly #requestContext: CallerContext;
+  /**
+   * Lease keep-alives are forwarded separately, so that they do not wait behind other clients'
+   * large writes.
+   */
+  readonly #keepAliveContext: CallerContext;
   #refCount = 0;
 
   constructor(parts: NodeParts, caller: Caller) {
     this.#parts = parts;
-    this.#requests = contextFor(caller);
-    this.#keepAlives = contextFor(caller);
+    this.#requestContext = contextFor(caller);
+    this.#keepAliveContext = contextFor(caller);
     this.sessions = new SessionPool(parts.clock, (reply) =>
-      this.handle({ type: "OpenSession", requestId: 1 }, this.#requests.caller, reply),
+      this.handle({ type: "OpenSession", requestId: 1 }, this.#requestContext.caller, reply),
     );
   }
 
@@ -46,7 +49,8 @@ export class PrincipalChannel {
 
   /** `caller` must have the channel's principal. */
   handle(request: UnaryRequest, caller: Caller, reply: (reply: ClientReply) => void): void {
-    const context = request.type === "LeaseKeepAlive" ? this.#keepAlives : this.#requests;
+    const context =
+      request.type === "LeaseKeepAlive" ? this.#keepAliveContext : this.#requestContext;
     context.caller = caller;
     this.#parts.service.handle(request, context, reply);
   }
@@ -59,8 +63,8 @@ export class PrincipalChannel {
   release(): void {
     this.#refCount -= 1;
     if (this.#refCount > 0) return;
-    this.#parts.service.release(this.#requests);
-    this.#parts.service.release(this.#keepAlives);
+    this.#parts.service.release(this.#requestContext);
+    this.#parts.service.release(this.#keepAliveContext);
   }
 }
 

@@ -49,12 +49,15 @@ export class Retries {
     this.#giveUpMs = call.deadlineMs ?? parts.clock.nowMs() + pacedMs(RETRY_MAX_MS, parts.slow);
   }
 
-  /** Resolves when the request is to be sent again. @throws EtcdError if it is not. */
+  /**
+   * Resolves when it is time to send the request again.
+   * @throws EtcdError if the request must not be retried.
+   */
   async awaitRetry(reply: ErrorReply): Promise<void> {
     const { clock } = this.#parts;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
-    // `unauthenticated` has the outcome `unknown` only because of possible earlier attempts, which
-    // are tracked here.
+    // `unauthenticated` does not put a write in doubt: its outcome is `unknown` only because an
+    // earlier attempt may have been applied, and `#isInDoubt` already covers earlier attempts.
     if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
       this.#isInDoubt = true;
     }
@@ -63,7 +66,8 @@ export class Retries {
     await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
     const { isEnded, halfClosedAfterMs, needsOutcome = false } = this.#call;
-    // A client that has given up may have made newer writes elsewhere, which this one would overwrite.
+    // Do not retry if the client may have given up: it may have made newer writes elsewhere, which
+    // this write would overwrite.
     const mayBeGone = isEnded || (isWrite && halfClosedAfterMs !== null);
     if (mayBeGone && !(needsOutcome && this.#isInDoubt)) throw this.#toEtcdError(reply);
   }
@@ -71,8 +75,8 @@ export class Retries {
   #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
     if (request.type === "Status" || this.#parts.service.isStopping) return false;
-    // A member that has stopped applying entries can still forward to the leader, but a request for
-    // its own store will not succeed soon.
+    // Do not retry a request for the local store if this member has stopped applying entries: it
+    // will not succeed soon. Requests that are forwarded to the leader still can.
     const isLocal = !traitsOf(request.type).usesLeadersStore;
     if (isLocal && this.#parts.service.progress.isStuck) return false;
     // Only the expired session knew whether an in-doubt write was applied. A retry in a new session

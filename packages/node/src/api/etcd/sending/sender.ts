@@ -22,7 +22,7 @@ const HALF_CLOSED_WAIT_MS = 500;
 interface PendingRequest {
   readonly request: UnaryRequest;
   readonly call: CallDeadline;
-  /** Every attempt at a write has the same session and serial. */
+  /** The session and serial number of a write, reused by all of its attempts. */
   slot: Slot | null;
 }
 

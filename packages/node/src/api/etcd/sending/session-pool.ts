@@ -6,7 +6,10 @@ import type { Call } from "../rpc.ts";
 /** Allows 1,024 writes in flight. Further writes wait for a slot, in order. */
 const SESSIONS_MAX = 16;
 
-/** A write's session and serial, by which the store applies it once (Diss. §6.3). */
+/**
+ * A write's session and serial number. The store uses them to apply the write only once (Raft
+ * dissertation §6.3).
+ */
 export interface Slot {
   readonly session: Session;
   readonly serial: number;
@@ -93,7 +96,8 @@ export class SessionPool {
       this.#sessions.push(new Session(reply.sessionId, reply.ttlMs, this.#clock.nowMs()));
       this.#serveWaiters();
     } else if (reply.type === "ErrorReply") {
-      // None of these writes was sent, whatever became of the request for a session.
+      // Report `notApplied` even if the outcome of OpenSession is unknown: none of the waiting
+      // writes was sent.
       for (const waiter of this.#waiters) waiter({ ...reply, outcome: "notApplied" });
       this.#waiters.clear();
     }

@@ -5,8 +5,8 @@ const SERVING = 1;
 const SERVICE_UNKNOWN = 3;
 
 /**
- * gRPC's health service. As in etcd, it knows only the server as a whole, whose name is empty, and that is
- * `SERVING` whenever it accepts calls, with or without a leader.
+ * gRPC's health service. As in etcd, the only known service name is the empty string, which means
+ * the whole server. The server is `SERVING` whenever it accepts calls, with or without a leader.
  */
 export const HEALTH_HANDLERS: Handlers<"HealthCheck" | "HealthWatch"> = {
   HealthCheck: ({ service }) =>

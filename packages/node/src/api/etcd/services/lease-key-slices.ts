@@ -6,7 +6,7 @@ import { toJson } from "../transport/encoding/json-codec.ts";
 
 type Head = Init<LeaseTimeToLiveResponse>;
 
-/** At most 128 KiB of keys. */
+/** The number of keys sent in one write (slice). They take at most 128 KiB. */
 const SLICE_KEYS = 32;
 /** The prefix of a gRPC message: a compression flag and the message's length. */
 const PREFIX_BYTES = 5;
@@ -28,21 +28,24 @@ export async function sendKeysInSlices(
   }
 }
 
-/** Concatenated protobuf messages are one message, with the items of all their lists. */
+/**
+ * Encodes each slice as a separate protobuf message. That works because concatenated messages
+ * decode as one, with their repeated fields merged.
+ */
 function grpcSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
   const frame = LeaseTimeToLiveResponse.frame({ keys: keys.slice(from, from + SLICE_KEYS) });
   if (from > 0) return frame.subarray(PREFIX_BYTES);
-  const first = LeaseTimeToLiveResponse.frame(head);
+  const headFrame = LeaseTimeToLiveResponse.frame(head);
   // Each key follows its tag, and a length of one or two bytes.
   const keysBytes = keys.reduce((sum, { length }) => sum + (length < 128 ? 2 : 3) + length, 0);
-  first.writeUInt32BE(first.length - PREFIX_BYTES + keysBytes, 1);
-  return Buffer.concat([first, frame.subarray(PREFIX_BYTES)]);
+  headFrame.writeUInt32BE(headFrame.length - PREFIX_BYTES + keysBytes, 1);
+  return Buffer.concat([headFrame, frame.subarray(PREFIX_BYTES)]);
 }
 
 function jsonSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
   const batch = keys.slice(from, from + SLICE_KEYS);
   const items = JSON.stringify(toJson(LeaseTimeToLiveResponse, { keys: batch })["keys"]);
   const fields = JSON.stringify(toJson(LeaseTimeToLiveResponse, head)).slice(0, -1);
-  const before = from === 0 ? `${fields},"keys":[` : ",";
-  return Buffer.from(before + items.slice(1, -1) + (from + SLICE_KEYS < keys.length ? "" : "]}"));
+  const prefix = from === 0 ? `${fields},"keys":[` : ",";
+  return Buffer.from(prefix + items.slice(1, -1) + (from + SLICE_KEYS < keys.length ? "" : "]}"));
 }

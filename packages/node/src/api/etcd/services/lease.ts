@@ -20,7 +20,7 @@ const KEEP_ALIVES_MAX = 1024;
 const ITEM_BYTES = 128;
 
 /** A list of keys that takes more memory than this is encoded in slices. */
-const WHOLE_MAX_BYTES: number = 4 * 1024 * 1024;
+const UNSLICED_MAX_BYTES: number = 4 * 1024 * 1024;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
 
@@ -86,8 +86,8 @@ function toSeconds(durationMs: number): number {
 }
 
 /**
- * Checks only that the caller is a valid user. For lease id 0, which never exists and which no
- * native request can carry.
+ * Checks only that the caller is a valid user. Used for requests with lease id 0: that lease never
+ * exists, and no native request can carry its id.
  */
 function authorize(sender: Sender): Promise<void> {
   return sender.authorize({ type: "LeaseTimeToLive", requestId: 1, leaseId: "1", keys: false });
@@ -117,7 +117,7 @@ async function timeToLive(
     if (page.hasMoreKeys === true) continue;
     const ttl = toSeconds(page.ttlMs);
     const head = { header, id, ttl, grantedTtl: toSeconds(page.grantedTtlMs) };
-    if (bytes <= WHOLE_MAX_BYTES) return { ...head, keys };
+    if (bytes <= UNSLICED_MAX_BYTES) return { ...head, keys };
     await sendKeysInSlices(call, backend.parts.clock, head, keys);
     return {};
   }

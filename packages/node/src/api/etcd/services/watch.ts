@@ -12,7 +12,7 @@ import type { WatchCount } from "../watch/watch-table.ts";
 const REMOVAL_CHECK_MS = 500;
 const REMOVED = new EtcdError(Code.unavailable, `quorate: ${describeRefusal("notMember", null)}`);
 
-/** The Watch service. All of its streams share one budget per event loop iteration. */
+/** The Watch service. All of its streams share one limit on the bytes sent per event loop iteration. */
 export function watchHandlers(backend: Backend): Handlers<"Watch"> {
   const { service, store, clock } = backend.parts;
   const scheduler = new ReplyScheduler(clock);
@@ -55,7 +55,10 @@ class RemovalCheck {
     this.#parts = parts;
   }
 
-  /** Ends the stream once the node is removed. @throws EtcdError if it is already. */
+  /**
+   * Ends the stream once the node is removed.
+   * @throws EtcdError if the node has already been removed.
+   */
   add(call: Call, responses: ResponseStream<WatchResponse>): void {
     if (this.#parts.handshakes.isRetired) throw REMOVED;
     this.#streams.add(responses);

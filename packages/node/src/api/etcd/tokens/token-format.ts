@@ -26,8 +26,8 @@ export interface Claims {
   /** The revision of the users and roles at which the password was set. */
   readonly version: number;
   /**
-   * Identifies the cluster's latest restore or recovery. After one, the same `version` may belong
-   * to another password.
+   * Identifies the cluster's latest restore or recovery. It is needed because, after a restore or
+   * recovery, the same `version` may belong to another password.
    */
   readonly origin: OriginId | null;
   /** In ms since 1970. */

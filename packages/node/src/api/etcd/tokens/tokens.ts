@@ -30,7 +30,7 @@ interface VerifiedToken extends Claims {
   readonly principal: Principal;
   /** The name of the node that signed the token. */
   readonly issuer: string;
-  /** When the first certificate of its chain expires. */
+  /** The earliest expiry time among the certificates in the token's chain. */
   readonly chainExpiresAtMs: number;
   /**
    * The TLS credentials that the token was verified against. It is verified again when they are
@@ -64,7 +64,7 @@ export class Tokens {
     return signToken({ user, version, origin: origin(), expiresAtMs }, tls.current);
   }
 
-  /** Whether {@link principalOf} can do without checking a signature. */
+  /** Whether {@link principalOf} can resolve the token without verifying its signature. */
   isCached(token: string): boolean {
     return this.#isCurrent(this.#cache.get(this.#digestOf(token)), this.#options.wallMs());
   }
@@ -136,7 +136,8 @@ export class Tokens {
       const times = { chainExpiresAtMs, recheckAtMs: check.nextChangeMs(nowMs), usedAtMs: nowMs };
       return { ...claims, principal, issuer, trust, ...times };
     } catch {
-      // OpenSSL throws at bytes that are no certificate or signature, and anybody may send those.
+      // OpenSSL throws on a malformed certificate or signature. Any client can send one, so treat
+      // it as an invalid token.
       return null;
     }
   }

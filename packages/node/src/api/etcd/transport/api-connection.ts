@@ -46,7 +46,7 @@ type UnsentKind = "reply" | "stream";
 interface ConnectionCall {
   readonly name: MethodName;
   readonly awaitsNode: boolean;
-  /** A stream, or a wait for a lock: it does not end by itself. */
+  /** Whether the call may stay open indefinitely: it is a stream, or waits for a lock. */
   readonly isOpenEnded: boolean;
   cancel(): void;
   onWritable(): void;
@@ -63,7 +63,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
   readonly overhead: Overhead;
-  /** The status of every call, if the client was not admitted. */
+  /** If the connection was refused, the error with which all of its calls fail. */
   refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
   /** The calls whose replies are not yet sent in full. */
@@ -84,7 +84,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
   readonly #reads = new Set<() => void>();
-  /** The streams that found the connection saturated, in that order. */
+  /** The streams that wait for space in the connection's send buffer, oldest first. */
   readonly #blocked = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
   readonly #unsentBytes: Record<UnsentKind, number> = { reply: 0, stream: 0 };
@@ -258,10 +258,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     const [read] = this.#reads;
     if (read === undefined || !(this.isClosed || this.#canSendReplies())) return 0;
     this.#reads.delete(read);
-    const before = this.#readBytes;
+    const readBytesBefore = this.#readBytes;
     read();
     if (this.#reads.size > 0) this.#shared.scheduler.add(this);
-    return this.#readBytes - before;
+    return this.#readBytes - readBytesBefore;
   }
 
   /** Adjusts the count of bytes buffered for the client. `bytes` is negative once they are sent. */
@@ -320,7 +320,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#shared.turns[this.socket.isAuthenticated ? "users" : "strangers"];
   }
 
-  /** Streams that are not read must leave the user enough of the budget for other calls. */
+  /**
+   * Whether too much stream data is unsent. The limit keeps unread streams from using up the memory
+   * budget that the user's other calls need.
+   */
   #isSaturated(): boolean {
     return this.#unsentBytes.stream >= Math.min(SATURATED_BYTES, this.account.largestBytes / 4);
   }

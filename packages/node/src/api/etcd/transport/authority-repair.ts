@@ -13,7 +13,10 @@ import { systemStack } from "@quorate/wire/net";
 import { AuthorityFilter } from "./encoding/authority-filter.ts";
 import { ByteQueue } from "./encoding/byte-queue.ts";
 
-/** More than flow control lets a client send before it has seen the server's settings. */
+/**
+ * The limit on bytes buffered before node:http2 takes over. It exceeds what flow control lets a
+ * client send before it has seen the server's settings.
+ */
 const BUFFERED_MAX_BYTES = 128 * 1024;
 /** A request waits this long for the client to acknowledge our settings. */
 const ACK_WAIT_MS = 1000;
@@ -39,10 +42,12 @@ export function repairAuthority(
     isDone = true;
     deadline?.cancel();
     socket.off("data", onData).pause();
-    const first = buffered.buffer.subarray(buffered.start, buffered.end);
+    const initialBytes = buffered.buffer.subarray(buffered.start, buffered.end);
     buffered.skip(buffered.length);
-    if (filter.need !== "once" || filter.isAckDue) return ready(relay(socket, filter, first));
-    socket.unshift(Buffer.concat([first, filter.rest()]));
+    if (filter.need !== "once" || filter.isAckDue) {
+      return ready(relay(socket, filter, initialBytes));
+    }
+    socket.unshift(Buffer.concat([initialBytes, filter.rest()]));
     ready(socket);
   };
 
@@ -77,8 +82,11 @@ function settingsFrame(callsMax: number): Buffer {
   return frame;
 }
 
-/** `socket` behind `filter`, with backpressure in both directions. */
-function relay(socket: Socket, filter: AuthorityFilter, first: Buffer): Duplex {
+/**
+ * A stream that passes the input of `socket` through `filter`, with backpressure in both
+ * directions.
+ */
+function relay(socket: Socket, filter: AuthorityFilter, initialBytes: Buffer): Duplex {
   const stream = new Duplex({
     readableHighWaterMark: 1,
     read: () => void socket.resume(),
@@ -101,6 +109,6 @@ function relay(socket: Socket, filter: AuthorityFilter, first: Buffer): Duplex {
     if (filtered.length > 0 && !stream.push(filtered)) socket.pause();
   });
   socket.once("close", () => stream.destroy());
-  stream.push(first);
+  stream.push(initialBytes);
   return stream.on("error", () => undefined);
 }

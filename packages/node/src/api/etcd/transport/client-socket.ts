@@ -27,7 +27,8 @@ export class ClientSocket implements TrackedConnection {
 
   constructor(stream: ByteStream) {
     const { remoteCertificate: certificate } = stream;
-    // The port runs only on the operating system's stack, because node:http2 needs real sockets.
+    // The cast is safe: the etcd port never runs on a simulated network, because node:http2 needs
+    // real sockets.
     this.stream = stream as Socket;
     this.remoteAddress = addressOf(stream);
     this.isEncrypted = stream.encrypted === true;

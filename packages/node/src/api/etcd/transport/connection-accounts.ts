@@ -49,12 +49,12 @@ export class ConnectionAccounts {
    * if there is one.
    */
   updateOwners(): Owner | null {
-    let first: Owner | null = null;
+    let firstUser: Owner | null = null;
     for (const [caller, account] of this.#byCaller) {
       account.assign(this.#options.ownerOf(caller));
-      if (account.owner.kind !== "stranger") first ??= account.owner;
+      if (account.owner.kind !== "stranger") firstUser ??= account.owner;
     }
-    return first;
+    return firstUser;
   }
 
   /**
@@ -76,14 +76,15 @@ export class ConnectionAccounts {
    */
   chargeTo(owner: Owner): Shortfall | null {
     const { own } = this;
-    const isSame = own.owner.kind === owner.kind && own.owner.name === owner.name;
-    if (isSame && this.#memory.bytes > 0) return null;
+    const isSameOwner = own.owner.kind === owner.kind && own.owner.name === owner.name;
+    if (isSameOwner && this.#memory.bytes > 0) return null;
     this.#memory.release();
     own.assign(owner);
     const { bytes } = this.#options;
     const { connections, watches, waiters } = own.user.usage;
-    // A user whose long-lived memory is within its share may use the reserve: requests in progress
-    // finish soon, and must not keep that user from connecting.
+    // If the user's long-lived memory is within the per-user limit, the connection may use the
+    // budget's emergency reserve. Requests in progress finish soon, so their memory must not keep
+    // the user from connecting.
     const isWithinShare = connections + watches + waiters + bytes <= own.largestBytes;
     return this.#memory.trySet(own, "connections", bytes, isWithinShare);
   }

@@ -26,7 +26,10 @@ const KEEP_ALIVE_MS = 30_000;
 /** This many sockets may exceed the limit on connections while their users are being identified. */
 const SPARE_SOCKETS = 32;
 
-/** The reply to Quorate's own client. Released clients know its code, and print its text. */
+/**
+ * The reply to a native Quorate client that connects to this port by mistake. It uses an error code
+ * that released clients know, so they print its text.
+ */
 const WRONG_PORT: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
@@ -39,7 +42,7 @@ export interface EtcdListenerOptions {
   readonly security: () => PortSecurity;
   readonly connectionsMax: number;
   readonly budget: MemoryBudget;
-  /** For the TLS handshake, and again for the first bytes. */
+  /** The timeout for the TLS handshake. It applies again to the wait for the client's first bytes. */
   readonly greetingTimeoutMs: number;
   /** The ALPN names, in order of preference. */
   readonly protocols: () => readonly string[];
@@ -86,11 +89,11 @@ export class EtcdListener implements Listener {
   /** @throws ListenError if the address cannot be bound. */
   async listen(host: string, port: number): Promise<this> {
     const server = this.#createServer();
-    const bound = await server.listen({ host, port }).catch((cause: unknown) => {
+    const boundPort = await server.listen({ host, port }).catch((cause: unknown) => {
       throw cause instanceof Error ? new ListenError(cause, { host, port }) : cause;
     });
     if (this.#released !== null) await server.close();
-    else if (this.#servers.push(server) === 1) Object.assign(this, { host, port: bound });
+    else if (this.#servers.push(server) === 1) Object.assign(this, { host, port: boundPort });
     return this;
   }
 
@@ -175,28 +178,28 @@ export class EtcdListener implements Listener {
   /** Reads the first bytes, and puts them back for the server that gets the socket. */
   #sniff({ stream }: ClientSocket, done: (isHttp2: boolean) => void): void {
     const deadline = systemStack.after(this.#options.greetingTimeoutMs, () => stream.destroy());
-    let start = Buffer.alloc(0);
+    let firstBytes = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
-      start = Buffer.concat([start, chunk]);
-      if (start.length < HTTP2_START.length) return;
+      firstBytes = Buffer.concat([firstBytes, chunk]);
+      if (firstBytes.length < HTTP2_START.length) return;
       deadline.cancel();
       stream.off("data", onData).pause();
-      stream.unshift(start);
+      stream.unshift(firstBytes);
       // The hello of Quorate's native protocol begins with its length, whose first byte is 0.
-      if (start[0] === 0) {
+      if (firstBytes[0] === 0) {
         stream.resume().end(encodeFrame(WRONG_PORT), () => stream.destroy());
         return;
       }
       // Close anything that is not HTTP, such as a TLS handshake sent to a port that has no
       // certificate.
-      if (!/^[A-Z]/u.test(start.toString("latin1", 0, 1))) {
+      if (!/^[A-Z]/u.test(firstBytes.toString("latin1", 0, 1))) {
         stream.destroy();
         return;
       }
       // Defer the handover: after a full buffer, Node.js stops reading when this event returns. A
       // `read()` called within the event would then stay pending, and nothing would start reading
       // again.
-      process.nextTick(done, start.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
+      process.nextTick(done, firstBytes.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
     };
     stream.on("data", onData).once("close", () => deadline.cancel());
   }

@@ -57,7 +57,10 @@ interface ServingState {
   readonly callers: Callers;
 }
 
-/** The port of etcd's API. It answers probes from the start, and calls once the node serves. */
+/**
+ * The port of etcd's API. It answers health probes from the start, and accepts API calls once the
+ * node is serving.
+ */
 export class EtcdPort {
   /** The node's lifecycle phase. The port's owner keeps it up to date. */
   phase: NodePhase = { kind: "loading" };
@@ -91,15 +94,15 @@ export class EtcdPort {
       },
     };
     const handlers: HttpHandlers = {
-      onGrpc: (stream, headers, from) => {
-        if (from.refusal === null && this.#serving !== null) {
-          this.#serving.router.serveGrpc(stream, headers, from);
+      onGrpc: (stream, headers, connection) => {
+        if (connection.refusal === null && this.#serving !== null) {
+          this.#serving.router.serveGrpc(stream, headers, connection);
         } else {
-          refuseGrpc(stream, from.refusal ?? STOPPED);
-          from.drain();
+          refuseGrpc(stream, connection.refusal ?? STOPPED);
+          connection.drain();
         }
       },
-      onExchange: (exchange, from) => this.#serveHttp(exchange, from),
+      onExchange: (exchange, connection) => this.#serveHttp(exchange, connection),
     };
     this.#servers = new HttpServers(handlers, budget.totalBytes, clock);
     this.listener = new EtcdListener({
@@ -172,17 +175,17 @@ export class EtcdPort {
     else this.#servers.serveHttp1(connection);
   }
 
-  #serveHttp(exchange: Exchange, from: ApiConnection): void {
+  #serveHttp(exchange: Exchange, connection: ApiConnection): void {
     // HAProxy checks with this method by default. etcd replies 200 on any path, whatever its health.
-    if (exchange.method === "OPTIONS" && from.refusal === null) {
+    if (exchange.method === "OPTIONS" && connection.refusal === null) {
       return reply(exchange, this.#serving === null ? 503 : 200, "", {});
     }
     const url = URL.parse(exchange.target, "http://localhost");
     if (url === null) return reply(exchange, 400, "the path is malformed\n");
     const path = GATEWAY_PATH.exec(url.pathname)?.groups?.["path"];
-    if (from.refusal !== null) {
-      from.drain();
-      refuseJson(exchange, from.refusal);
+    if (connection.refusal !== null) {
+      connection.drain();
+      refuseJson(exchange, connection.refusal);
     } else if (path === undefined) {
       this.#pages
         .serve(exchange, url)
@@ -191,7 +194,7 @@ export class EtcdPort {
       const text = `quorate: the node is ${this.phase.kind}; /readyz says why`;
       refuseJson(exchange, new EtcdError(Code.unavailable, text));
     } else {
-      this.#serving.router.serveJson(exchange, path, from);
+      this.#serving.router.serveJson(exchange, path, connection);
     }
   }
 }

@@ -13,7 +13,10 @@ import { CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX, WINDOWS } from "./limits.t
 import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
 
-/** What a connection buffers in addition if its bytes pass through JavaScript: one read of its socket. */
+/**
+ * The extra memory of a connection whose bytes are relayed through JavaScript (see
+ * `repairAuthority`): the size of one socket read.
+ */
 const RELAY_BYTES = 64 * 1024;
 
 /**
@@ -23,8 +26,9 @@ const RELAY_BYTES = 64 * 1024;
 const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
 
 /*
- * What else a session buffers is bounded by Node.js: it stops reading while a write is blocked, takes one
- * block of headers at a time, and ends a session with 1,000 unsent replies to pings and settings.
+ * The options for an HTTP/2 session. Its internal buffers need no limit here, because Node.js
+ * bounds them: it stops reading while a write is blocked, takes one block of headers at a time, and
+ * ends a session with 1,000 unsent replies to pings and settings.
  */
 function http2Options(budgetBytes: number): ServerOptions {
   // Only the budget limits the streams of a connection.
@@ -125,7 +129,8 @@ export class HttpServers {
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore);
       connection.noteCall();
-      // Node.js keeps a stream that was reset without an error until it is read, outside HTTP/2's limit.
+      // Enforce our own limit on calls. A stream that was reset without an error no longer counts
+      // against HTTP/2's stream limit, but Node.js keeps it in memory until it is read.
       const finiteCount = connection.calls.size - connection.openEndedCount;
       if (finiteCount >= 2 * Math.max(CALLS_MAX, limits.streamsMax)) connection.disconnect();
       if (connection.isClosed) return session.destroy();
@@ -163,7 +168,8 @@ export class HttpServers {
       const noteArrival = (): void => void (connection.requestMs = this.#clock.nowMs());
       noteArrival();
       request.once("end", noteArrival);
-      // Node.js would discard the body of a refused request uncounted, unless reading has begun.
+      // Start reading now. Otherwise Node.js would discard the body of a refused request without
+      // letting us count its bytes.
       request.on("error", ignore).read(0);
       response.on("error", ignore).on("close", () => {
         client.pendingCount -= 1;
@@ -190,7 +196,10 @@ interface Http1Client {
   isDraining: boolean;
 }
 
-/** For a request that has started no call: a status page, or a refusal. Its body is discarded. */
+/**
+ * Charges the memory budget for a request that started no API call: it asked for a status page, or
+ * was refused. Its body is discarded.
+ */
 function chargeNonCall(
   { headers, input, output }: Pick<Exchange, "headers" | "input" | "output">,
   connection: ApiConnection,

@@ -2,8 +2,8 @@ import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../../ports/clock.ts";
 
 /**
- * Also bounds the steps in each phase of an event loop iteration, because the time limit misses the
- * promise callbacks that a step schedules.
+ * The maximum number of job steps in each phase of an event loop iteration. The scheduler's time
+ * limit alone is not enough, because it misses the promise callbacks that a step schedules.
  */
 const STEPS_MAX = 512;
 

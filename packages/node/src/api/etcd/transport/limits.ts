@@ -11,7 +11,7 @@ const MIB = 1024 * 1024;
  * gets a specific error.
  */
 export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
-/** The same in JSON, where bytes are base64. */
+/** The size limit for a message in JSON, where bytes are base64. */
 export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
 /**
  * The size limit for a login, and for any message from an unauthenticated caller. A watch request
@@ -23,7 +23,10 @@ export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
 /** Open calls per connection, apart from streams and waits for locks. An HTTP/2 client queues further ones. */
 export const CALLS_MAX: number = LIMITS.openCalls.value;
-/** The same until a client of a cluster with authentication has logged in. */
+/**
+ * Open calls per connection before the client has logged in, if the cluster has authentication
+ * enabled.
+ */
 export const ANONYMOUS_CALLS_MAX: number = LIMITS.anonymousCalls.value;
 /** HTTP/1.1 requests that a client may send ahead of their replies. */
 export const PIPELINED_MAX = 32;
@@ -49,10 +52,17 @@ export const WINDOWS = {
   idleMs: 10_000,
 } as const;
 
-/** A stream is not writable while it has this much unsent, or any while its connection is congested. */
+/** A stream is not writable while it has this many unsent bytes. */
 export const STREAM_UNSENT_MAX_BYTES: number = 256 * 1024;
+/**
+ * A connection is congested when its streams together have this many unsent bytes. A stream is then
+ * writable only if it has nothing unsent.
+ */
 export const CONGESTED_BYTES: number = 4 * 1024 * 1024;
-/** No stream of a connection is writable above this, or less on a small node. Keep-alives are exempt. */
+/**
+ * When a connection's streams together have this many unsent bytes, only lease keep-alive streams
+ * remain writable. The threshold is lower on a node with little memory.
+ */
 export const SATURATED_BYTES: number = 32 * 1024 * 1024;
 
 /**
@@ -89,16 +99,16 @@ export const OVERHEAD = {
   users: { maxBytes: (8 * MIB) as number, sharedMaxBytes: (64 * MIB) as number, pollMs: 200 },
   /** All unauthenticated clients count as one user. */
   strangers: { maxBytes: (128 * 1024) as number, sharedMaxBytes: (2 * MIB) as number, pollMs: 20 },
-  /** After this time, bytes count half against `sharedMaxBytes`. */
+  /** The half-life of the byte count that is compared with `sharedMaxBytes`. */
   halfLifeMs: 500,
   /**
-   * The credit per call: its headers, and the window of its stream, which may be in flight when it
-   * is refused.
+   * The credit that each call earns. It covers the call's headers, and one flow-control window of
+   * body data, which may still be in flight if the call is refused.
    */
   callBytes: (HEADERS_MAX_BYTES + 64 * 1024) as number,
   /** The framing of one part of a body. */
   partBytes: 64,
-  /** For the pings of an idle client. */
+  /** The credit earned per millisecond, which covers the pings of an idle client. */
   bytesPerMs: 4,
   /**
    * The cap on accumulated credit. It covers an unauthenticated client whose calls are all refused

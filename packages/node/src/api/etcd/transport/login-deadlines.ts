@@ -1,7 +1,10 @@
 import { LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 
-/** This long before the deadline, a client is told to use a new connection, which it does without an error. */
+/**
+ * This long before its login deadline, a client is told to use a new connection. It can then switch
+ * without a failed call.
+ */
 const NOTICE_MS = 5000;
 /** For this long after it opens, a connection is not evicted in favor of a newer one. */
 const GRACE_MS = 1000;
@@ -72,8 +75,9 @@ export class LoginDeadlines {
   }
 
   /**
-   * Admits `connection`, and evicts others if necessary. Only for a connection that is in use: an
-   * evicted client reconnects at once, so unused ones would evict each other without end.
+   * Admits `connection`, and evicts others if necessary. Call this only for a connection that is in
+   * use: an evicted client reconnects at once, so unused connections would evict each other
+   * endlessly.
    */
   admitOrEvictOthers(connection: UnauthenticatedConnection): boolean {
     while (!connection.tryAdmit()) if (!this.#evictIdlest(connection.source)) return false;
@@ -81,19 +85,20 @@ export class LoginDeadlines {
   }
 
   /**
-   * Evicts the oldest of the least active connections. It chooses among those of `source` if there
-   * are any, because that host's share may be what is full. Returns false if all are too new, or
-   * are being served.
+   * Evicts the oldest of the least active connections. It prefers connections from the host
+   * `source`, because that host may have reached its own memory limit. Returns false if all
+   * candidates are too new, or are being served.
    */
   #evictIdlest(source: string): boolean {
-    const staleMs = this.#clock.nowMs() - GRACE_MS;
-    const all = [...this.#waiting].filter(([one]) => one.isAdmitted);
-    const sameSource = all.filter(([one]) => one.source === source);
-    const stale = (sameSource.length > 0 ? sameSource : all).flatMap(([one, { sinceMs }]) =>
-      sinceMs <= staleMs ? [one] : [],
+    const graceCutoffMs = this.#clock.nowMs() - GRACE_MS;
+    const admitted = [...this.#waiting].filter(([connection]) => connection.isAdmitted);
+    const sameSource = admitted.filter(([connection]) => connection.source === source);
+    const evictable = (sameSource.length > 0 ? sameSource : admitted).flatMap(
+      ([connection, { sinceMs }]) => (sinceMs <= graceCutoffMs ? [connection] : []),
     );
     const victim =
-      stale.find((one) => one.activity === "idle") ?? stale.find((one) => one.activity === "open");
+      evictable.find((connection) => connection.activity === "idle") ??
+      evictable.find((connection) => connection.activity === "open");
     victim?.evict();
     return victim !== undefined;
   }

@@ -31,8 +31,8 @@ export class Overhead {
   }
 
   /**
-   * Grants credit: an allowance for bytes that may arrive without an event. Nothing checks what the
-   * client uses it for.
+   * Grants credit: an allowance for bytes that Node.js may consume without reporting them. Nothing
+   * checks what the client uses it for.
    */
   credit(bytes: number): void {
     this.#allowedBytes += bytes;
@@ -47,7 +47,8 @@ export class Overhead {
     const decayedBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
     this.recentBytes = Math.max(0, decayedBytes + bytesRead - this.#countedBytes);
     this.#countedBytes = bytesRead;
-    // A client acknowledges what it reads, with window updates and pings.
+    // Allow one byte of input per byte written, because a client acknowledges what it reads with
+    // window updates and pings.
     const netBytes = bytesRead - bytesWritten;
     const allowedBytes = this.#allowedBytes + (nowMs - this.#checkedMs) * OVERHEAD.bytesPerMs;
     this.#allowedBytes = Math.min(allowedBytes, netBytes + OVERHEAD.creditMaxBytes);
@@ -58,7 +59,7 @@ export class Overhead {
 
 interface PolledConnection {
   readonly overhead: Overhead;
-  /** Connections with the same name share a limit. */
+  /** The name of the connection's user. Connections with the same sender share a limit. */
   readonly sender: string;
   disconnect(): void;
 }
@@ -108,8 +109,10 @@ export class OverheadPoll {
     for (const group of Map.groupBy(quietestFirst, ({ sender }) => sender).values()) {
       // Exclude the busiest connection: one may use all its credit, as happens when many large
       // calls are refused.
-      const rest = group.slice(0, -1).reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
-      if (rest <= sharedMaxBytes) continue;
+      const bytesExceptBusiest = group
+        .slice(0, -1)
+        .reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
+      if (bytesExceptBusiest <= sharedMaxBytes) continue;
       // Disconnect down to an eighth of the limit. Stopping just below it would let the remaining
       // connections exceed it again at every poll.
       let keptBytes = 0;

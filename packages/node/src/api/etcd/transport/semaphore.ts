@@ -13,7 +13,7 @@ interface Claim extends Permit {
   readonly onGranted: () => void;
 }
 
-/** A weighted semaphore that serves in order. A weight above its capacity is granted alone. */
+/** A weighted FIFO semaphore. A weight above its capacity is granted once no other permit is held. */
 export class Semaphore {
   readonly #capacity: number;
   readonly #waiting = new Set<Claim>();
@@ -29,7 +29,7 @@ export class Semaphore {
       isGranted: this.#waiting.size === 0 && this.#fits(weight),
       weight,
       onGranted,
-      shrink: (kept) => this.#shrink(claim, kept),
+      shrink: (newWeight) => this.#shrink(claim, newWeight),
       release: () => {
         this.#waiting.delete(claim);
         this.#shrink(claim, 0);
@@ -44,8 +44,8 @@ export class Semaphore {
     return this.#used === 0 || this.#used + weight <= this.#capacity;
   }
 
-  #shrink(claim: Claim, kept: number): void {
-    const freed = Math.max(0, claim.weight - kept);
+  #shrink(claim: Claim, newWeight: number): void {
+    const freed = Math.max(0, claim.weight - newWeight);
     claim.weight -= freed;
     if (claim.isGranted) this.#used -= freed;
     for (const next of this.#waiting) {

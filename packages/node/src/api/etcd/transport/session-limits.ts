@@ -1,7 +1,7 @@
 /*
- * Limits what an HTTP/2 client may send: how many calls, and how much of each. node:http2 has no
- * window for a single stream and always refills the connection's, so both are controlled with
- * SETTINGS.
+ * Limits how many calls an HTTP/2 client may open, and how much data it may have in flight on each.
+ * Both limits are set with SETTINGS frames, because node:http2 cannot resize the window of a single
+ * stream, and always refills the connection's window.
  */
 import type { Http2Session } from "node:http2";
 import type { Account } from "../../../budget/account.ts";
@@ -16,13 +16,17 @@ const UNACKNOWLEDGED_MAX = 4;
  * changed by this fraction of the call limit.
  */
 const STEP = 1 / 8;
-/** A client that has cancelled its streams may be opening as many again, so the limit falls this much later. */
+/**
+ * The delay before the stream limit is lowered, because a client that has cancelled its streams may
+ * be about to reopen them.
+ */
 const LOWER_AFTER_MS = 10_000;
 
 /** How many connections of each user have enlarged (wide) flow-control windows. */
 const wideCounts = new WeakMap<User, number>();
 
 interface WideWindows {
+  /** Returns the memory that was borrowed from the budget for the wide windows. */
   readonly repay: () => void;
   readonly user: User;
   timer: Timer;
@@ -38,7 +42,7 @@ export class SessionLimits {
   #openEnded = 0;
   #lowerTimer: Timer | null = null;
   #wide: WideWindows | null = null;
-  #isStale = false;
+  #hasUnsentSettings = false;
   #unacknowledged = 0;
 
   /** The session has begun with `callsMax` streams and narrow windows. */
@@ -63,9 +67,9 @@ export class SessionLimits {
   }
 
   /**
-   * Raises the stream limit to cover `count` open-ended calls. A client queues calls beyond the
-   * limit, which spreads out a burst, but they would hang behind calls that never end. The memory
-   * budget bounds the open-ended calls, and `ceiling` bounds the stream limit.
+   * Raises the stream limit to cover `count` open-ended calls. Otherwise they could occupy all
+   * streams, and the client would queue its other calls forever. The memory budget bounds the
+   * open-ended calls, and `ceiling` bounds the stream limit.
    */
   setOpenEnded(count: number, ceiling: number): void {
     const step = STEP * this.#callsMax;
@@ -97,7 +101,8 @@ export class SessionLimits {
     const { user } = account;
     const count = (wideCounts.get(user) ?? 0) + 1;
     if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isLowOnMemory(account)) return;
-    // The client has not yet acknowledged the last settings, which may have narrowed the windows.
+    // Do not widen yet: the client has not acknowledged the last settings, which may have narrowed
+    // the windows.
     if (this.#unacknowledged > 1) return;
     const repay = account.borrow(WINDOWS.wideBytes, () => this.narrow());
     if (repay === null) return;
@@ -106,7 +111,10 @@ export class SessionLimits {
     this.#update();
   }
 
-  /** A request of `account` is buffered while it waits. */
+  /**
+   * Call when a waiting request of `account` has buffered input. Narrows the windows if memory is
+   * low.
+   */
   noteBuffered(account: Account): void {
     if (this.#wide !== null && isLowOnMemory(account)) this.narrow();
   }
@@ -136,13 +144,13 @@ export class SessionLimits {
   }
 
   #update(): void {
-    this.#isStale = true;
+    this.#hasUnsentSettings = true;
     if (this.#unacknowledged < UNACKNOWLEDGED_MAX) this.#send();
   }
 
   #send(): void {
     if (this.#session.destroyed) return;
-    this.#isStale = false;
+    this.#hasUnsentSettings = false;
     this.#unacknowledged += 1;
     const settings = {
       maxConcurrentStreams: this.streamsMax,
@@ -150,7 +158,7 @@ export class SessionLimits {
     };
     this.#session.settings(settings, () => {
       this.#unacknowledged -= 1;
-      if (this.#isStale) this.#update();
+      if (this.#hasUnsentSettings) this.#update();
     });
   }
 }

@@ -8,7 +8,10 @@ import type { Call } from "../rpc.ts";
 import { encodePart, toEtcdEvent, type Events } from "./event-parts.ts";
 import { estimateEncodedBytes, type EventMemory } from "./event-memory.ts";
 
-/** With `fragment`, messages are cut between events at this size, which every gRPC client accepts. */
+/**
+ * If a watch has the `fragment` option, its responses are split between events at this size, which
+ * every gRPC client accepts.
+ */
 const FRAGMENT_MAX_BYTES: number = 1536 * 1024;
 /**
  * Without `fragment`, all events of a revision form one message of at most this size, which the
@@ -38,7 +41,10 @@ export interface Delivery {
   readonly parts?: readonly Buffer[];
 }
 
-/** The native request for an etcd watch. A negative start is left to the caller to cancel. */
+/**
+ * The native request for an etcd watch. The caller must reject a negative start revision; here it
+ * becomes 0.
+ */
 export function toNativeWatch(
   { key, rangeEnd, startRevision, prevKv, filters }: WatchCreateRequest,
   requestId: number,
@@ -59,12 +65,13 @@ export function toNativeWatch(
 }
 
 /**
- * One watch of a stream. The store returns a large revision in parts, and this joins them: etcd's
- * clients resume after the last revision that they have seen, and would lose the rest.
+ * One watch of a stream. The store returns a large revision in parts, and this class joins them,
+ * because etcd's clients resume after the last revision that they have seen and would lose the
+ * remaining parts.
  *
- * It never waits for memory while it holds events. If a revision stops fitting, it drops them and
- * only measures the rest. Then it rewinds in the history, and waits for memory for the whole
- * revision.
+ * The watch never waits for memory while it holds events. If memory runs out during a revision, it
+ * drops the events read so far and only measures the rest. Then it rewinds to that revision, and
+ * waits until there is memory for all of it.
  */
 export class EtcdWatch {
   readonly id: WatchId;
@@ -75,13 +82,13 @@ export class EtcdWatch {
   /** What the last {@link pull} has read from the store. */
   pulledBytes = 0;
   readonly #allowsFragments: boolean;
-  #held: WatchEvent[] = [];
+  #bufferedEvents: WatchEvent[] = [];
   /** The encoded events of a whole revision, as far as it has been read. */
   #parts: Buffer[] = [];
   /** The revision of the next response's first event. */
   #firstRevision = 0;
-  /** The events that were read for the next response, whether they are held or were dropped. */
-  #count = 0;
+  /** The number of events read for the next response, including any that were dropped. */
+  #eventCount = 0;
   #dataBytes = 0;
   /**
    * Whether those events were dropped for lack of memory, so that the rest of the revision is only
@@ -89,10 +96,10 @@ export class EtcdWatch {
    */
   #isDropped = false;
   /** The measured size of a dropped revision, kept until that revision has been read again. */
-  #measured: { readonly revision: number; readonly bytes: number } | null = null;
+  #droppedRevision: { readonly revision: number; readonly bytes: number } | null = null;
   /** The revision of the last message from the store. */
   #revision = 0;
-  #isPart = false;
+  #isRevisionIncomplete = false;
   /** Whether the client has fragments, and waits for the last one. */
   #isFragmented = false;
   #revocation: Refusal | null = null;
@@ -106,7 +113,7 @@ export class EtcdWatch {
 
   /** While true, the stream sends nothing else: the Go client joins only adjacent fragments. */
   get isMidRevision(): boolean {
-    return this.#isPart || this.#held.length > 0;
+    return this.#isRevisionIncomplete || this.#bufferedEvents.length > 0;
   }
 
   /**
@@ -114,21 +121,21 @@ export class EtcdWatch {
    * for this watch's response.
    */
   get keepsTurn(): boolean {
-    return this.isMidRevision || this.#measured !== null;
+    return this.isMidRevision || this.#droppedRevision !== null;
   }
 
   /** The memory of the response that it is collecting. */
   get memoryBytes(): number {
     if (this.#isDropped) return 0;
-    return Math.max(this.#responseBytes, this.#measured?.bytes ?? 0);
+    return Math.max(this.#responseBytes, this.#droppedRevision?.bytes ?? 0);
   }
 
   /** The memory that must be available before the watch begins a response. */
   get neededBytes(): number {
-    return Math.max(BATCH_BYTES, this.#measured?.bytes ?? 0);
+    return Math.max(BATCH_BYTES, this.#droppedRevision?.bytes ?? 0);
   }
 
-  /** Whether it needs far more than any ordinary batch of events. */
+  /** Whether the next response needs far more memory than an ordinary batch of events. */
   get hasLargeRevision(): boolean {
     return this.neededBytes > 4 * BATCH_BYTES;
   }
@@ -138,14 +145,14 @@ export class EtcdWatch {
    * response replaces the events.
    */
   get #responseBytes(): number {
-    return Math.max(HELD_EVENT_BYTES * this.#count, estimateEncodedBytes(this.#dataBytes));
+    return Math.max(HELD_EVENT_BYTES * this.#eventCount, estimateEncodedBytes(this.#dataBytes));
   }
 
   standing(): WatchSyncState {
     return this.#revocation === null ? this.source.standing() : "behind";
   }
 
-  /** From now on it yields `refusal`, and no event. */
+  /** From now on, {@link pull} returns `refusal` instead of events. */
   revoke(refusal: Refusal): void {
     this.#revocation ??= refusal;
   }
@@ -158,20 +165,25 @@ export class EtcdWatch {
   pull(memory: EventMemory, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
     if (this.#revocation !== null) return this.#revocation;
-    if (this.#count === 0 && !memory.has(this.neededBytes)) return "noRoom";
+    if (this.#eventCount === 0 && !memory.has(this.neededBytes)) return "noRoom";
     return this.#allowsFragments ? this.#pullFragment(memory) : this.#pullWhole(memory, encoding);
   }
 
   /** If memory is short, the fragment is smaller. */
   #pullFragment(memory: EventMemory): Delivery | Refusal | null {
-    while (this.#dataBytes <= FRAGMENT_MAX_BYTES && (this.#isPart || this.#count === 0)) {
-      if (this.#count > 0 && !memory.has(this.#responseBytes + BATCH_BYTES)) break;
+    while (
+      this.#dataBytes <= FRAGMENT_MAX_BYTES &&
+      (this.#isRevisionIncomplete || this.#eventCount === 0)
+    ) {
+      if (this.#eventCount > 0 && !memory.has(this.#responseBytes + BATCH_BYTES)) break;
       const message = this.source.next();
       if (message === null || "code" in message) return message;
       this.#add(message);
-      if (this.#count === 0) break;
+      if (this.#eventCount === 0) break;
     }
-    return this.#take(this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fragmentLength() : this.#count);
+    return this.#take(
+      this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fragmentLength() : this.#eventCount,
+    );
   }
 
   #pullWhole(
@@ -186,18 +198,18 @@ export class EtcdWatch {
       return { code: "tooLarge", message: text };
     }
     if (this.#isDropped || !memory.has(this.#responseBytes)) this.#drop();
-    if (this.#held.length > 0) {
+    if (this.#bufferedEvents.length > 0) {
       this.#parts.push(encodePart(message.events, encoding));
-      this.#held = [];
+      this.#bufferedEvents = [];
     }
-    if (this.#isPart) return null;
+    if (this.#isRevisionIncomplete) return null;
     return this.#isDropped ? this.#rewind(memory) : this.#takeWhole();
   }
 
   #takeWhole(): Delivery | null {
-    if (this.#revision >= (this.#measured?.revision ?? 0)) this.#measured = null;
-    if (this.#parts.length === 0) return this.#take(this.#count);
-    this.#count = 0;
+    if (this.#revision >= (this.#droppedRevision?.revision ?? 0)) this.#droppedRevision = null;
+    if (this.#parts.length === 0) return this.#take(this.#eventCount);
+    this.#eventCount = 0;
     this.#dataBytes = 0;
     this.isQuiet = false;
     return { revision: this.#revision, fragment: false, events: [], parts: this.#parts.splice(0) };
@@ -205,27 +217,27 @@ export class EtcdWatch {
 
   #drop(): void {
     this.#isDropped = true;
-    this.#held = [];
+    this.#bufferedEvents = [];
     this.#parts = [];
   }
 
   #rewind(memory: EventMemory): "noRoom" | null {
     this.source.rewind(this.#firstRevision);
-    this.#measured = { revision: this.#firstRevision, bytes: this.#responseBytes };
+    this.#droppedRevision = { revision: this.#firstRevision, bytes: this.#responseBytes };
     this.#isDropped = false;
-    this.#count = 0;
+    this.#eventCount = 0;
     this.#dataBytes = 0;
     return memory.has(this.neededBytes) ? null : "noRoom";
   }
 
   #add({ revision, isPart, events }: WatchEvents): void {
     this.#revision = revision;
-    this.#isPart = isPart;
-    if (this.#count === 0) this.#firstRevision = events[0]?.kv.modRevision ?? 0;
-    this.#count += events.length;
+    this.#isRevisionIncomplete = isPart;
+    if (this.#eventCount === 0) this.#firstRevision = events[0]?.kv.modRevision ?? 0;
+    this.#eventCount += events.length;
     for (const event of events) {
       const bytes = sizeOf(event);
-      this.#held.push(event);
+      this.#bufferedEvents.push(event);
       this.pulledBytes += bytes;
       this.#dataBytes += bytes;
     }
@@ -234,14 +246,21 @@ export class EtcdWatch {
   /** How many of the held events make a fragment. An event is never cut. */
   #fragmentLength(): number {
     let bytes = 0;
-    const count = this.#held.findIndex((event) => (bytes += sizeOf(event)) > FRAGMENT_MAX_BYTES);
+    const count = this.#bufferedEvents.findIndex(
+      (event) => (bytes += sizeOf(event)) > FRAGMENT_MAX_BYTES,
+    );
     return Math.max(1, count);
   }
 
   #take(count: number): Delivery | null {
-    if (count === 0 && (this.#isPart || (!this.wantsProgress && !this.#isFragmented))) return null;
-    this.#count -= count;
-    const taken = this.#held.splice(0, count);
+    if (
+      count === 0 &&
+      (this.#isRevisionIncomplete || (!this.wantsProgress && !this.#isFragmented))
+    ) {
+      return null;
+    }
+    this.#eventCount -= count;
+    const taken = this.#bufferedEvents.splice(0, count);
     for (const event of taken) this.#dataBytes -= sizeOf(event);
     this.#isFragmented = this.isMidRevision;
     this.isQuiet = false;

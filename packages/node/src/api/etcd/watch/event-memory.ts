@@ -2,7 +2,7 @@ import type { Account, Reservation, Shortfall } from "../../../budget/account.ts
 import type { Clock } from "../../../ports/clock.ts";
 import { MemoryCharge } from "../memory-charge.ts";
 
-/** In JSON, bytes are base64. */
+/** The assumed ratio of encoded size to data size. It allows for base64 in JSON. */
 const ENCODED_RATIO = 1.5;
 /** After this long without memory, the client is told to resume, maybe at another node. */
 const WAIT_MAX_MS = 30_000;
@@ -12,7 +12,7 @@ export function estimateEncodedBytes(dataBytes: number): number {
   return Math.ceil(ENCODED_RATIO * dataBytes);
 }
 
-/** A wait that was given up. */
+/** Why a stream gave up waiting for memory. */
 export interface MemoryWaitFailure {
   readonly shortfall: Shortfall;
   /** The memory is held by connections and watches, so waiting will not free it. */

@@ -1,4 +1,7 @@
-/* A response with many events is encoded a batch at a time, so that other work runs in between. */
+/*
+ * A watch response with many events is encoded in parts, so that other work can run in between.
+ * Each part is the encoding of one array of events.
+ */
 import type { WatchEvent } from "@quorate/wire";
 import type { Init } from "@quorate/wire/etcd";
 import { EventType, GRPC_PREFIX_BYTES, WatchResponse } from "@quorate/wire/etcd";
@@ -8,7 +11,10 @@ import { toJson } from "../transport/encoding/json-codec.ts";
 
 export type Events = NonNullable<Init<WatchResponse>["events"]>;
 
-/** A response up to this size is written in one piece. A larger one is not worth a copy. */
+/**
+ * Responses up to this size are copied into one buffer. Larger ones are written as separate
+ * buffers.
+ */
 const JOINED_MAX_BYTES: number = 64 * 1024;
 
 /**
@@ -36,18 +42,21 @@ function encode(events: Events, encoding: Call["encoding"]): Buffer {
   return Buffer.from(`,${list.slice(1, -1)}`);
 }
 
-/** The bytes of a response that has `fields`, and the events of `parts`. */
+/**
+ * Encodes a response from its `fields` and its already encoded events (`parts`). Returns the
+ * buffers to write.
+ */
 export function joinParts(
   fields: Init<WatchResponse>,
   parts: readonly Buffer[],
   encoding: Call["encoding"],
 ): Buffer[] {
-  const pieces = frameParts(fields, parts, encoding);
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  if (length > JOINED_MAX_BYTES) return pieces;
-  const whole = Buffer.allocUnsafeSlow(length);
-  pieces.reduce((at, piece) => at + piece.copy(whole, at), 0);
-  return [whole];
+  const buffers = frameParts(fields, parts, encoding);
+  const length = buffers.reduce((sum, buffer) => sum + buffer.length, 0);
+  if (length > JOINED_MAX_BYTES) return buffers;
+  const combinedBuffer = Buffer.allocUnsafeSlow(length);
+  buffers.reduce((at, buffer) => at + buffer.copy(combinedBuffer, at), 0);
+  return [combinedBuffer];
 }
 
 function frameParts(

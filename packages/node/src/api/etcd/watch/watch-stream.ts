@@ -25,7 +25,10 @@ import { PermissionCheck } from "../../../service/access/permission-check.ts";
 
 /** The id in a response that is for no watch, or for all of them. */
 const NO_WATCH = -1;
-/** Each step is charged this many bytes of the scheduler's budget, besides its events. */
+/**
+ * The fixed cost of each `sendNext` call in the reply scheduler's byte budget. The size of its
+ * events is added to this.
+ */
 const STEP_BYTES = 4096;
 /** The charge to the scheduler's budget for checking one watch during a progress request. */
 const CHECK_BYTES = 16;
@@ -36,10 +39,16 @@ const PROGRESS_POLL_MS = 20;
 /** With `progress_notify`, a watch gets a response this often even if the store is idle, as in etcd. */
 const QUIET_MAX_MS: number = 10 * 60 * 1000;
 
-/** etcd gives no reason here, which leaves the npm client `etcd3` with an empty error message. */
+/**
+ * The cancel reason of a watch whose revision was compacted. etcd sends none, which leaves the npm
+ * client `etcd3` with an empty error message.
+ */
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 
-/** The Go client recognizes a refusal of access by its whole text, and logs in again if that may help. */
+/**
+ * Status code names for the text of an access error. The Go client matches that exact text to
+ * decide whether to log in again.
+ */
 const CODE_NAMES: Readonly<Record<number, string>> = {
   [Code.invalidArgument]: "InvalidArgument",
   [Code.permissionDenied]: "PermissionDenied",
@@ -78,7 +87,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #check: PermissionCheck;
   #isCatchingUp = false;
   /** The lowest revision that can answer the pending progress request. Null if there is none. */
-  #progressFrom: number | null = null;
+  #minProgressRevision: number | null = null;
   #progressTimer: Timer | null = null;
   #quietTimer: Timer;
   #isClosed = false;
@@ -101,7 +110,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#wake();
   }
 
-  /** The watches go on: a client of the JSON gateway ends its request body, and then reads. */
+  /**
+   * Keeps the watches open, because a client of the JSON gateway ends its request body before it
+   * reads the events.
+   */
   onHalfClose(): void {}
 
   /** Call when the call has ended. */
@@ -152,7 +164,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#check.reset();
     if (createRequest !== null) this.#create(createRequest);
     else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId, {});
-    else if (progressRequest !== null) this.#progressFrom ??= backend.revision;
+    else if (progressRequest !== null) this.#minProgressRevision ??= backend.revision;
     if (this.#requests.length === 0) responses.setPaused(false);
   }
 
@@ -250,7 +262,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     return true;
   }
 
-  /** Returns false if it waits. A watch must not go silent, so it ends if the wait fails. */
+  /**
+   * Returns false while the watch must keep waiting. If the wait fails, this ends the watch or the
+   * stream with an error, so that the watch does not stall silently.
+   */
   #waitForMemory(watch: EtcdWatch): boolean {
     const failure = this.#memory.wait(watch.neededBytes);
     if (failure === null) return false;
@@ -272,10 +287,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { store, clock } = this.#options;
     // Without watches the request gets no answer, as in etcd, which sends the answer through one of
     // the watches.
-    if (this.#table.size === 0) this.#progressFrom = null;
-    if (this.#progressFrom === null || this.#isClosed) return 0;
-    if (store.revision >= this.#progressFrom && this.#table.areAllCurrent()) {
-      this.#progressFrom = null;
+    if (this.#table.size === 0) this.#minProgressRevision = null;
+    if (this.#minProgressRevision === null || this.#isClosed) return 0;
+    if (store.revision >= this.#minProgressRevision && this.#table.areAllCurrent()) {
+      this.#minProgressRevision = null;
       this.#send({ watchId: NO_WATCH }, store.revision);
     } else {
       this.#progressTimer ??= clock.after(PROGRESS_POLL_MS, () => {
@@ -298,7 +313,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     }
   }
 
-  /** Ends the watches whose user has lost the right to them. Events that are still due are not sent. */
+  /** Ends the watches whose user has lost read permission. Undelivered events are not sent. */
   readonly #recheck = (): void => {
     for (const watch of this.#table.all()) {
       const refusal = watch.source.recheck();

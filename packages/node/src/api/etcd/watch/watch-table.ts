@@ -79,24 +79,24 @@ export class WatchTable implements WatchSink {
   /** Without a start revision, the watch begins after `minRevision` at the earliest. */
   open(request: WatchCreateRequest, id: WatchId, minRevision: number): EtcdWatch | Rejection {
     const { service, context, count, account } = this.#options;
-    const given = toNativeWatch(request, this.#nextRequestId++, minRevision);
-    if (isEmptyRange(given)) return "mvcc: watcher range is empty";
-    const native = { ...given, ...withLegalBounds(given) };
+    const uncheckedRequest = toNativeWatch(request, this.#nextRequestId++, minRevision);
+    if (isEmptyRange(uncheckedRequest)) return "mvcc: watcher range is empty";
+    const nativeRequest = { ...uncheckedRequest, ...withLegalBounds(uncheckedRequest) };
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
     if (count.watches >= LIMITS.watches.value) {
       const message = `a connection can have at most ${LIMITS.watches.value} watches`;
       return { code: "overloaded", message };
     }
-    const shortfall = account.tryCharge("watches", watchBytes(native));
+    const shortfall = account.tryCharge("watches", watchBytes(nativeRequest));
     if (shortfall !== null) return shortfall;
-    const source = service.watch(native, context, this);
+    const source = service.watch(nativeRequest, context, this);
     if ("code" in source) {
-      account.release("watches", watchBytes(native));
+      account.release("watches", watchBytes(nativeRequest));
       return source;
     }
     const watch = new EtcdWatch(id, source, request);
     this.#watches.set(id, watch);
-    this.#byRequest.set(native.requestId, watch);
+    this.#byRequest.set(nativeRequest.requestId, watch);
     count.watches += 1;
     return watch;
   }
@@ -138,9 +138,9 @@ export class WatchTable implements WatchSink {
   areAllCurrent(): boolean {
     let areCurrent = true;
     for (const watch of this.#watches.values()) {
-      const standing = watch.standing();
-      if (standing === "behind") this.ready(watch.source);
-      if (standing !== "current") areCurrent = false;
+      const syncState = watch.standing();
+      if (syncState === "behind") this.ready(watch.source);
+      if (syncState !== "current") areCurrent = false;
     }
     return areCurrent;
   }

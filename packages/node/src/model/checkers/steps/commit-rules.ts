@@ -16,17 +16,21 @@ export function checkLeaderCommits(
 ): void {
   if (before.role !== "leader") return;
   const { configuration, currentTerm } = before;
-  const held = (id: NodeId): LogIndex => (id === node ? after.durableIndex : matchIndexOf(id));
-  for (const index of allVoters(configuration).map(held)) {
+  const storedIndex = (id: NodeId): LogIndex =>
+    id === node ? after.durableIndex : matchIndexOf(id);
+  for (const index of allVoters(configuration).map(storedIndex)) {
     if (index <= after.commitIndex || termAt(index) !== currentTerm) continue;
     requireRule(
-      !hasQuorum(configuration, (id) => held(id) >= index),
+      !hasQuorum(configuration, (id) => storedIndex(id) >= index),
       () => `a quorum has stored entry ${index} of this term, but ${node} did not commit it`,
     );
   }
 }
 
-/** The leader's own disk counts like a follower's (Diss. §10.2.1). */
+/**
+ * Checks for a commit after the leader's own disk write, which counts toward the quorum like a
+ * follower's (Diss. §10.2.1).
+ */
 export function checkPersistedStep(step: Step, termAt: TermAt): void {
   const { peers } = step.before;
   checkLeaderCommits(step, termAt, (id) => peers.find((peer) => peer.id === id)?.matchIndex ?? 0);

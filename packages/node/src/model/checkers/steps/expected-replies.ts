@@ -9,7 +9,7 @@ import type {
 import type { Envelope, Output } from "../../../raft/index.ts";
 import { requireRule } from "./step.ts";
 
-/** The reply that Figures 2 and 13 prescribe. */
+/** The reply that Figures 2 and 13 of the Raft paper prescribe. */
 export type ExpectedReply = {
   readonly to: NodeId;
   readonly term: Term;
@@ -88,14 +88,14 @@ export class ExpectedReplies {
    */
   cut(index: LogIndex): void {
     this.#expected = this.#expected.filter((reply) => {
-      const isCut = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
-      return !isCut || !this.#unbatched.has(reply);
+      const isTruncated = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
+      return !isTruncated || !this.#unbatched.has(reply);
     });
     this.#batchedIndex = Math.min(this.#batchedIndex, index - 1);
   }
 
   /** A snapshot that ends at `index` replaces the whole log (Raft §7). */
-  startedAfter(index: LogIndex): void {
+  snapshotInstalled(index: LogIndex): void {
     this.cut(1);
     this.#batchedIndex = index;
   }
@@ -142,8 +142,8 @@ export class ExpectedReplies {
 }
 
 /**
- * A reply that waits for the disk may be dropped if a message of a later term to the same server is
- * also waiting. So may a rejection that is repeated.
+ * A reply that waits for the disk may be dropped if another message to the same server is also
+ * waiting, and that message has a later term or repeats the same rejection.
  */
 function isSupersededBy(reply: ExpectedReply, { to, message }: Envelope): boolean {
   if (reply.to !== to) return false;

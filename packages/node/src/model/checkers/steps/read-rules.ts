@@ -13,6 +13,7 @@ interface LeaderRead {
   readonly round: number;
   /** The commit index at the time of the request. The read index must not be lower. */
   readonly commitIndex: LogIndex;
+  /** The leadership period in which the read began. Each change of leader or term starts a new one. */
   readonly period: number;
   isConfirmed: boolean;
 }
@@ -20,12 +21,15 @@ interface LeaderRead {
 /**
  * Checks the reads of one process (Diss. §6.4). Each read completes exactly once. Pending reads are
  * aborted as soon as the leader or the term changes. A leader serves a read only after a quorum has
- * echoed a round that began after the request.
+ * acknowledged a heartbeat round that began after the request.
  */
 export class ReadRules {
   readonly #node: NodeId;
-  /** Read ids across restarts: a late reply must not match a new request with the same id. */
-  readonly #used: Set<RequestId>;
+  /**
+   * All read ids used so far, across restarts. An id must not be reused, or a late reply could
+   * match a new request.
+   */
+  readonly #usedIds: Set<RequestId>;
   /** The node's own pending reads, each with the leadership period it began in; oldest first. */
   readonly #waiting = new Map<RequestId, number>();
   /**
@@ -33,19 +37,19 @@ export class ReadRules {
    * network duplicates counts as a new one.
    */
   #leaderReads: LeaderRead[] = [];
-  /** The latest round of this leadership period that each follower has echoed. */
-  readonly #echoed = new Map<NodeId, number>();
+  /** The latest round that each follower has acknowledged in this leadership period. */
+  readonly #ackedRounds = new Map<NodeId, number>();
   #period = 0;
 
-  constructor(node: NodeId, used: Set<RequestId>) {
+  constructor(node: NodeId, usedIds: Set<RequestId>) {
     this.#node = node;
-    this.#used = used;
+    this.#usedIds = usedIds;
   }
 
   /** One of the server's own clients requested a read, in the state `view`. */
   localReadRequested(id: RequestId, view: RaftView): void {
-    requireRule(!this.#used.has(id), () => `${this.#node} reused the read id ${id}`);
-    this.#used.add(id);
+    requireRule(!this.#usedIds.has(id), () => `${this.#node} reused the read id ${id}`);
+    this.#usedIds.add(id);
     this.#waiting.set(id, this.#period);
     this.#addLeaderRead(this.#node, id, view);
   }
@@ -58,28 +62,28 @@ export class ReadRules {
   changed(before: RaftView, after: RaftView): void {
     // A leader that has lost contact with a majority reports no `leaderId`, but its leadership
     // period continues.
-    const isSame =
+    const isSamePeriod =
       (after.leaderId === before.leaderId || after.role === "leader") &&
       after.currentTerm === before.currentTerm &&
       (after.role === "leader") === (before.role === "leader");
-    if (isSame) return;
+    if (isSamePeriod) return;
     this.#period += 1;
-    this.#echoed.clear();
+    this.#ackedRounds.clear();
   }
 
   stepped({ input, before, after }: Step): void {
     if (after.role !== "leader" || before.currentTerm !== after.currentTerm) return;
     if (input.kind === "message" && input.message.type === "AppendEntriesReply") {
-      this.#echo(input.from, input.message, before);
+      this.#recordAck(input.from, input.message, before);
     }
     for (const read of this.#leaderReads) {
       if (read.isConfirmed || read.period !== this.#period) continue;
       // If this read is unconfirmed, so are the later ones.
-      const isEchoed = hasQuorum(
+      const isAckedByQuorum = hasQuorum(
         after.configuration,
-        (id) => id === this.#node || (this.#echoed.get(id) ?? 0) >= read.round,
+        (id) => id === this.#node || (this.#ackedRounds.get(id) ?? 0) >= read.round,
       );
-      if (!isEchoed) return;
+      if (!isAckedByQuorum) return;
       read.isConfirmed = true;
     }
   }
@@ -109,15 +113,15 @@ export class ReadRules {
 
   #addLeaderRead(from: NodeId, id: RequestId, { role, round, commitIndex }: RaftView): void {
     if (role !== "leader") return;
-    const needs = { round: round + 1, commitIndex, period: this.#period };
-    this.#leaderReads.push({ from, id, ...needs, isConfirmed: false });
+    const requirements = { round: round + 1, commitIndex, period: this.#period };
+    this.#leaderReads.push({ from, id, ...requirements, isConfirmed: false });
   }
 
-  #echo(from: NodeId, reply: AppendEntriesReply, before: RaftView): void {
+  #recordAck(from: NodeId, reply: AppendEntriesReply, before: RaftView): void {
     const isCurrent =
       reply.term === before.currentTerm && !isForEarlierTerm(reply) && reply.round <= before.round;
     if (!isCurrent) return;
-    this.#echoed.set(from, Math.max(this.#echoed.get(from) ?? 0, reply.round));
+    this.#ackedRounds.set(from, Math.max(this.#ackedRounds.get(from) ?? 0, reply.round));
   }
 
   /**

@@ -23,7 +23,10 @@ export function followsSender(
   return before.role !== "leader" && (before.leaderId === null || before.leaderId === from);
 }
 
-/** The expected reply to AppendEntries (Raft Figure 2). Null for a second leader in one term. */
+/**
+ * The expected reply to AppendEntries (Raft Figure 2). Null if this server knows of a different
+ * leader in the sender's term.
+ */
 export function expectedReply(
   step: PendingStep & { readonly unappliedBytes?: number },
   from: NodeId,
@@ -32,11 +35,11 @@ export function expectedReply(
 ): ExpectedReply | null {
   const { before, referencedTerm, unappliedBytes = 0 } = step;
   const { prevLogIndex, round, entries } = request;
-  const answer = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
-  const refusal = { ...answer, success: false, matchIndex: 0, isRequired: true };
+  const baseReply = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
+  const refusal = { ...baseReply, success: false, matchIndex: 0, isRequired: true };
   if (request.term < before.currentTerm) {
-    // The sender must learn the newer term. It may have been re-elected in that term, so the reply
-    // has no conflict hint, which marks it as the reply to a stale request.
+    // The reply tells the sender the newer term. The sender may itself lead that term by now, so
+    // the reply omits the conflict hint to show that it answers a stale request.
     return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
   }
   if (!followsSender(step, from, request)) return null;
@@ -54,8 +57,16 @@ export function expectedReply(
   const noConflict = { conflictTerm: null, conflictIndexMax: 0 };
   const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), unappliedBytes);
   const isBehind = bytes > UNAPPLIED_MAX_BYTES;
-  const held = isBehind ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) } : {};
-  return { ...answer, ...noConflict, ...held, term, success: true, matchIndex, isRequired: false };
+  const backpressure = isBehind ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) } : {};
+  return {
+    ...baseReply,
+    ...noConflict,
+    ...backpressure,
+    term,
+    success: true,
+    matchIndex,
+    isRequired: false,
+  };
 }
 
 /**
@@ -142,11 +153,13 @@ export function checkChunkReplyStep(step: Step, from: NodeId, reply: InstallSnap
 
 /** A reply to a request from an earlier term does not count as contact with the follower (§6.2). */
 function checkReplyIgnored({ node, before, after }: Step, from: NodeId): void {
-  const known = peerOf(before, from);
-  if (known === null) return;
+  const peerBefore = peerOf(before, from);
+  if (peerBefore === null) return;
   const peer = peerOf(after, from);
   requireRule(
-    peer !== null && isSame(known, peer) && after.confirmedRound === before.confirmedRound,
+    peer !== null &&
+      isSameProgress(peerBefore, peer) &&
+      after.confirmedRound === before.confirmedRound,
     () => `${node} acted in term ${before.currentTerm} on a reply of ${from} from an earlier term`,
   );
 }
@@ -246,7 +259,7 @@ function peerOf({ peers }: RaftView, id: NodeId): PeerView | null {
   return peers.find((peer) => peer.id === id) ?? null;
 }
 
-function isSame(a: PeerView, b: PeerView): boolean {
+function isSameProgress(a: PeerView, b: PeerView): boolean {
   return (
     a.matchIndex === b.matchIndex &&
     a.nextIndex === b.nextIndex &&

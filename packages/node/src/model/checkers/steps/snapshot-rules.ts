@@ -5,7 +5,10 @@ import { followsSender } from "./replication-rules.ts";
 import type { Step, PendingStep } from "./step.ts";
 import { requireRule } from "./step.ts";
 
-/** Whether the log contains the snapshot's entries. By Log Matching, the last one suffices. */
+/**
+ * Whether the log contains the snapshot's entries. By Log Matching, it is enough to compare the
+ * last one.
+ */
 export function logCoversSnapshot(
   { before, referencedTerm }: PendingStep,
   message: InstallSnapshot,
@@ -15,8 +18,9 @@ export function logCoversSnapshot(
 }
 
 /**
- * The immediate reply to a chunk (Raft Figure 13, step 1): the current term if the chunk's is
- * stale, or "installed" if the log already has the entries. Null if the chunk must be stored first.
+ * The immediate reply to a snapshot chunk (Raft Figure 13, step 1): a rejection if the chunk's term
+ * is stale, or "installed" if the log already has the entries. Null if the chunk must be stored
+ * first.
  */
 export function expectedChunkReply(
   step: PendingStep,

@@ -57,9 +57,10 @@ export interface StepMonitorOptions {
 }
 
 /**
- * Observes one core from outside, input by input, and checks it against an independent
- * implementation of Figures 2 and 13 and §§5-9. A step is checked when the next one begins or when
- * a view is supplied, whichever is first, to avoid building extra views.
+ * Observes one Raft core from outside, and checks each step (the handling of one input) against an
+ * independent implementation of Raft Figures 2 and 13 and §§5-9. The check needs a view of the
+ * resulting state. To avoid building extra views, it waits until the next step begins or the caller
+ * supplies one.
  */
 export class StepMonitor {
   world: StepWorld;
@@ -79,6 +80,7 @@ export class StepMonitor {
   #reply: ExpectedReply | null = null;
   /** Ticks as a non-leader since the server started or last heard from a leader. */
   #silentTicks = 0;
+  /** `withdraw()` was called, so this server must no longer campaign. */
   #isWithdrawn = false;
 
   constructor(core: RaftCore, { config, world, readIds }: StepMonitorOptions) {
@@ -166,10 +168,12 @@ export class StepMonitor {
         persisted(sequence);
       },
       snapshotTaken: (index, keepsTrailing) => {
-        // The rule counts trailing entries, so it applies only while the log is well below the byte
-        // limit.
-        const isSmall = core.bytesAfter(core.view().firstLogIndex) < TRAILING_MAX_BYTES / 2;
-        this.#begin(keepsTrailing !== false && isSmall ? { kind: "snapshotTaken", index } : OTHER);
+        // `checkTakenStep` checks how many entries stay in the log after a snapshot. A byte limit
+        // can reduce that number, so check only while the log is well below the limit.
+        const isLogSmall = core.bytesAfter(core.view().firstLogIndex) < TRAILING_MAX_BYTES / 2;
+        this.#begin(
+          keepsTrailing !== false && isLogSmall ? { kind: "snapshotTaken", index } : OTHER,
+        );
         return snapshotTaken(index, keepsTrailing);
       },
       snapshotChunkStored: (chunk, nextOffset) => {
@@ -183,7 +187,7 @@ export class StepMonitor {
         const pending = this.#begin(input, message.lastIncludedIndex);
         this.#expect(expectedStoredReply(pending, from, message, null));
         const isInstalled = snapshotReceived(chunk);
-        if (isInstalled) this.#replies.startedAfter(message.lastIncludedIndex);
+        if (isInstalled) this.#replies.snapshotInstalled(message.lastIncludedIndex);
         return isInstalled;
       },
     };
@@ -339,18 +343,19 @@ export class StepMonitor {
 
   #checkTick(step: Step): void {
     const { node, after } = step;
-    if (!this.#isWithdrawn) checkTick(step, this.world, () => this.#uncommitted(step));
-    else requireRule(after.role === "follower", () => `${node} campaigns after it withdrew`);
+    if (!this.#isWithdrawn) {
+      checkTick(step, this.world, () => this.#uncommittedConfigurations(step));
+    } else requireRule(after.role === "follower", () => `${node} campaigns after it withdrew`);
   }
 
   /** The configurations in the log beyond the commit index. A tick never changes them. */
-  #uncommitted({ before: { commitIndex, lastLogIndex } }: Step): Configuration[] {
-    const members: Configuration[] = [];
+  #uncommittedConfigurations({ before: { commitIndex, lastLogIndex } }: Step): Configuration[] {
+    const configurations: Configuration[] = [];
     for (let index = commitIndex + 1; index <= lastLogIndex; index++) {
       const entry = this.#core.entryAt(index);
-      if (entry?.kind === "configuration") members.push(decodeConfiguration(entry.data));
+      if (entry?.kind === "configuration") configurations.push(decodeConfiguration(entry.data));
     }
-    return members;
+    return configurations;
   }
 
   #checkMessage(step: Step, from: NodeId, message: RaftMessage): void {

@@ -40,7 +40,7 @@ export type TermAt = (index: LogIndex) => Term | null;
 
 /** Global knowledge that no single server has. */
 export interface StepWorld {
-  /** The latest configuration up to `index`, which is committed. */
+  /** The latest committed configuration at or before `index`. */
   committedAt(index: LogIndex): Configuration;
   /** Whether the disk of `node` has ever lost entries. */
   hasLostEntries(node: NodeId): boolean;

@@ -10,11 +10,11 @@ export class TransferRules {
   #elapsedTicks = 0;
 
   stepped({ node, config, input, before, after }: Step): void {
-    const goesOn =
+    const isSameTransfer =
       before.transferTarget !== null &&
       after.transferTarget === before.transferTarget &&
       after.currentTerm === before.currentTerm;
-    if (!goesOn) this.#elapsedTicks = 0;
+    if (!isSameTransfer) this.#elapsedTicks = 0;
     else if (input.kind === "tick") this.#elapsedTicks += 1;
     requireRule(
       this.#elapsedTicks < config.electionTicks,

@@ -6,8 +6,9 @@ import type { Step, PendingStep, StepWorld } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration does
- * not matter for its own right to vote, since it may have been promoted without knowing. Null if the request is ignored (§6).
+ * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1), or null if the request is
+ * ignored (§6). A server may vote even if its own configuration does not list it as a voter, since
+ * it may have been promoted without knowing.
  */
 export function expectedVote(
   { before, config }: PendingStep,
@@ -16,21 +17,21 @@ export function expectedVote(
   silentTicks: number,
 ): ExpectedReply | null {
   const { currentTerm, votedFor } = before;
-  const isLater = request.term > currentTerm;
+  const isLaterTerm = request.term > currentTerm;
   const withholdsVote = !request.leadershipTransfer && hasRecentLeader(before, config, silentTicks);
   const allowsDisruption =
     config.plainElections === true && !config.leaseReads && isVoter(before.configuration, from);
-  if (isLater && withholdsVote && !allowsDisruption) return null;
+  if (isLaterTerm && withholdsVote && !allowsDisruption) return null;
   // With lease reads, a voter withholds its vote even if it has already learned the new term from
   // another message (§6.4.1).
   const isBoundByLease = config.leaseReads && withholdsVote;
-  const isFree =
-    isLater || votedFor === request.candidateId || (votedFor === null && !isBoundByLease);
+  const isVoteAvailable =
+    isLaterTerm || votedFor === request.candidateId || (votedFor === null && !isBoundByLease);
   return {
     type: "RequestVoteReply",
     to: from,
     term: Math.max(currentTerm, request.term),
-    voteGranted: request.term >= currentTerm && isFree && isUpToDate(before, request),
+    voteGranted: request.term >= currentTerm && isVoteAvailable && isUpToDate(before, request),
     isRequired: true,
   };
 }
@@ -81,10 +82,10 @@ export function checkVoteStep(
   if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
   // If the election timeout was shortened because the leader's process exited, a later term
   // restores its normal length.
-  const isRestored =
+  const isTimeoutRestored =
     after.currentTerm > before.currentTerm && before.electionTimeoutTicks < config.electionTicks;
   requireRule(
-    hasSameTimer(before, after, isRestored ? config.electionTicks : 0),
+    hasSameTimer(before, after, isTimeoutRestored ? config.electionTicks : 0),
     () => `${node} changed its election timer for ${request.candidateId}, without voting for it`,
   );
 }
@@ -116,7 +117,7 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
 
 /**
  * A leader has the votes of a quorum of the configuration that it campaigned with (Raft §5.2, §6).
- * If it is the only voter, its own vote appears in no message.
+ * Its own vote is assumed, because a sole voter sends no message that would show it.
  */
 export function checkElected({ node, before, after }: Step, world: StepWorld): void {
   if (before.role === "leader" || after.role !== "leader") return;
@@ -168,7 +169,10 @@ function hasRecentLeader(
   return (leaderId !== null || leaseReads) && silentTicks < electionTicks;
 }
 
-/** At least as up to date as the voter's log, including entries lost to damage (Raft §5.4.1). */
+/**
+ * Whether the candidate's log is at least as up to date as the voter's (Raft §5.4.1). If disk
+ * damage shortened the voter's log, its former end (`voteFloor`) counts too.
+ */
 function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
   const { voteFloor, lastLogTerm, lastLogIndex } = view;
   const isAtLeast = (term: number, index: number): boolean =>

@@ -18,8 +18,8 @@ export function loginHandlers(
     AuthEnable: async (_request, call) => {
       await requireRoot(backend, call);
       const { isAuthEnabled, users } = await backend.send(READ_ACCESS, call);
-      // Require a root user, as etcd does. An admin with the cluster key needs none, but an etcd
-      // client would lock itself out.
+      // Require a root user, as etcd does. Without one, an etcd client would lock itself out,
+      // although an admin with the cluster key would still have access.
       const root = users.find(({ name }) => name === "root");
       if (!isAuthEnabled && root?.roles.includes("root") !== true) {
         const problem = root === undefined ? "does not exist" : "does not have root role";
@@ -33,7 +33,8 @@ export function loginHandlers(
         const { isAuthEnabled, accessRevision } = await backend.send(READ_ACCESS, call);
         return { header: backend.header(), enabled: isAuthEnabled, authRevision: accessRevision };
       } catch (error) {
-        // This leaks nothing: the error itself would show that authentication is enabled.
+        // Tell an unauthenticated caller that authentication is enabled. That leaks nothing,
+        // because the error would reveal it too.
         if (!(error instanceof RefusedError) || error.refusal.code !== "unauthenticated") {
           throw error;
         }

@@ -10,7 +10,7 @@ import { changeAccess, invalidManagement, notFound, requireRoot } from "./change
 
 const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
 
-/** By their numbers in etcd's API. */
+/** Indexed by the permission type's number in etcd's API. */
 const PERMISSION_TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
 
 type UserMethod =
@@ -47,7 +47,7 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
       changeAccess(backend, call, { kind: "revokeRole", user, role }),
     UserGet: async ({ name }, call) => {
       const { users } = await backend.send(READ_ACCESS, call);
-      const user = users.find((one) => one.name === name);
+      const user = users.find((candidate) => candidate.name === name);
       if (user !== undefined) return { header: backend.header(), roles: user.roles };
       await requireRoot(backend, call);
       throw notFound("user");
@@ -61,8 +61,9 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
 }
 
 /**
- * etcd's users create the role `root` and often grant it permissions. In Quorate it is built in and
- * has all permissions, so both calls succeed without effect.
+ * On etcd, admins create the role `root` and often grant it permissions. In Quorate that role is
+ * built in and has all permissions, so `RoleAdd` and `RoleGrantPermission` succeed for it without
+ * effect.
  */
 export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
   return {
@@ -87,7 +88,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
     },
     RoleGet: async ({ role: name }, call) => {
       const { users, roles } = await backend.send(READ_ACCESS, call);
-      const role = roles.find((one) => one.name === name);
+      const role = roles.find((candidate) => candidate.name === name);
       if (role === undefined && !users.some((user) => user.roles.includes(name))) {
         await requireRoot(backend, call);
         if (!isBuiltIn(name)) throw notFound("role");
@@ -105,7 +106,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
       // A built-in role is listed once somebody has it.
       const names = new Set([
         ...roles.map(({ name }) => name),
-        ...users.flatMap((one) => one.roles),
+        ...users.flatMap((user) => user.roles),
       ]);
       return { header: backend.header(), roles: [...names].sort() };
     },

@@ -10,8 +10,9 @@ import { viewLostError, withHeldView } from "../kv/held-view.ts";
 import type { StepQueue } from "../kv/step-queue.ts";
 
 /**
- * Hashes this member's own copy of the keys that exist at a revision (0: the current one). The result is
- * equal on all members, but not to etcd's, which hashes its storage format. The caller checks permissions.
+ * Hashes this member's own copy of the keys that exist at a revision (0: the current one). All
+ * members get the same hash. It differs from etcd's hash, which covers etcd's storage format. The
+ * caller checks permissions.
  */
 export function hashKeys(
   backend: Backend,

@@ -122,8 +122,10 @@ function downgrade(backend: Backend): Handler<"Downgrade"> {
 function alarm(backend: Backend): Handler<"Alarm"> {
   return async (request, call) => {
     if (request.action !== AlarmAction.GET) await backend.senderOf(call).authorize(OPERATE);
-    const all = activeAlarms(await readStatus(backend, call));
-    const alarms = all.filter((one) => [AlarmType.NONE, one.alarm].includes(request.alarm));
+    const allAlarms = activeAlarms(await readStatus(backend, call));
+    const alarms = allAlarms.filter((active) =>
+      [AlarmType.NONE, active.alarm].includes(request.alarm),
+    );
     if (request.action === AlarmAction.GET) return { header: backend.header(), alarms };
     if (request.action !== AlarmAction.DEACTIVATE) {
       throw new EtcdError(Code.unimplemented, "quorate: alarms cannot be raised by hand");

@@ -19,8 +19,8 @@ import { catchUp } from "../catch-up.ts";
 const STATUS = { type: "Status", requestId: 0 } as const;
 const PEER_URL = /^https?:\/\/(?:(?<name>[^@/]+)@)?(?<address>[^@/]+)\/?$/u;
 /**
- * The longest address that the native protocol, which forwards and replicates the change, can
- * carry.
+ * The maximum length of a member's address in the native protocol, which forwards and replicates
+ * membership changes.
  */
 const ADDRESS_MAX_LENGTH = 259;
 
@@ -37,9 +37,9 @@ export function clusterHandlers(
       };
     },
     MemberAdd: async ({ peerUrls, isLearner: asLearner }, call) => {
-      const before = await statusBeforeChange(backend, call);
+      const statusBefore = await statusBeforeChange(backend, call);
       const { name: id, address } = parsePeerUrls(peerUrls);
-      if (before.members.some((one) => one.address === address)) {
+      if (statusBefore.members.some((existing) => existing.address === address)) {
         throw etcdError(Code.failedPrecondition, "Peer URLs already exists");
       }
       if (id === undefined || !isIdentifier(id)) {
@@ -47,12 +47,12 @@ export function clusterHandlers(
         throw new EtcdError(Code.invalidArgument, message);
       }
       const members = await changeMembers(backend, call, { kind: "add", id, address, asLearner });
-      const member = toEtcdMember(before, { id, address, voter: false, role: "learner" });
+      const member = toEtcdMember(statusBefore, { id, address, voter: false, role: "learner" });
       return { header: headerWithoutRevision(backend), member, members };
     },
     MemberRemove: async ({ id: etcdId }, call) => {
-      const before = await statusBeforeChange(backend, call);
-      const id = requireMember(before, etcdId);
+      const statusBefore = await statusBeforeChange(backend, call);
+      const id = requireMember(statusBefore, etcdId);
       const members = await changeMembers(backend, call, { kind: "remove", id });
       // Filter the member out: a removed voter stays in the configuration until joint consensus has
       // ended.
@@ -68,9 +68,9 @@ export function clusterHandlers(
       return { header: headerWithoutRevision(backend), members };
     },
     MemberPromote: async ({ id: etcdId }, call) => {
-      const before = await statusBeforeChange(backend, call);
-      const id = requireMember(before, etcdId);
-      if (before.members.some((one) => one.id === id && one.voter)) {
+      const statusBefore = await statusBeforeChange(backend, call);
+      const id = requireMember(statusBefore, etcdId);
+      if (statusBefore.members.some((member) => member.id === id && member.voter)) {
         throw etcdError(Code.failedPrecondition, "can only promote a learner member");
       }
       const members = await changeMembers(backend, call, { kind: "promote", id });

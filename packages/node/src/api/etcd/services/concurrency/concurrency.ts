@@ -1,4 +1,7 @@
-/* The Lock and Election services. They use the same keys as the recipes of etcd's clients. */
+/*
+ * The Lock and Election services. They use the same keys as the client-side locks and elections of
+ * etcd's libraries.
+ */
 import type { KeyRecord, Operation, TxnReply } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
@@ -13,8 +16,11 @@ import { deleteOperation, putOperation, LockQueue } from "./lock-queue.ts";
 
 const EMPTY = new Uint8Array(0);
 
-/** Each response is charged this many bytes of the scheduler's budget, besides its record. */
-const STEP_BYTES = 4096;
+/**
+ * The fixed cost of one Observe response in the reply scheduler's byte budget. The size of its
+ * record is added to this.
+ */
+const RESPONSE_OVERHEAD_BYTES = 4096;
 
 type Methods = "Lock" | "Unlock" | "Campaign" | "Proclaim" | "Leader" | "Observe" | "Resign";
 
@@ -27,20 +33,20 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
     return openQueue(leader.name, call).ifRevision(condition, step);
   };
   return {
-    Lock: withRecipeErrors(async ({ name, lease }: etcd.LockRequest, call) => {
+    Lock: withEtcdErrorCodes(async ({ name, lease }: etcd.LockRequest, call) => {
       const { key, revision } = await openQueue(name, call).acquire(lease, EMPTY);
       return { header: backend.header(revision), key };
     }),
-    Unlock: withRecipeErrors(async ({ key }: etcd.UnlockRequest, call) => {
+    Unlock: withEtcdErrorCodes(async ({ key }: etcd.UnlockRequest, call) => {
       const request = { key, rangeEnd: EMPTY, prevKv: false };
       return { header: (await deleteRange(backend, request, call)).header ?? null };
     }),
-    Campaign: withRecipeErrors(async ({ name, lease, value }: etcd.CampaignRequest, call) => {
+    Campaign: withEtcdErrorCodes(async ({ name, lease, value }: etcd.CampaignRequest, call) => {
       const ticket = await openQueue(name, call).acquire(lease, value);
       const leader = { name, key: ticket.key, rev: ticket.createRevision, lease: ticket.lease };
       return { header: backend.header(ticket.revision), leader };
     }),
-    Proclaim: withRecipeErrors(async (request: etcd.ProclaimRequest, call) => {
+    Proclaim: withEtcdErrorCodes(async (request: etcd.ProclaimRequest, call) => {
       const leader = requireLeaderKey(request);
       const put = {
         ...putOperation(leader.key, request.value, leader.lease),
@@ -52,12 +58,12 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
       }
       return { header: backend.header(reply.revision) };
     }),
-    Resign: withRecipeErrors(async (request: etcd.ResignRequest, call) => {
+    Resign: withEtcdErrorCodes(async (request: etcd.ResignRequest, call) => {
       const leader = { ...requireLeaderKey(request), rev: Math.max(0, request.leader?.rev ?? 0) };
       const { revision } = await runIfLeader(leader, deleteOperation(leader.key), call);
       return { header: backend.header(revision) };
     }),
-    Leader: withRecipeErrors(async ({ name }: etcd.LeaderRequest, call) => {
+    Leader: withEtcdErrorCodes(async ({ name }: etcd.LeaderRequest, call) => {
       const { revision, kvs } = await openQueue(name, call).first();
       if (kvs[0] === undefined) throw new EtcdError(Code.unknown, "election: no leader");
       return { header: backend.header(revision), kv: kvs[0] };
@@ -72,16 +78,16 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
  * internal client that drops status codes. Availability and access codes are kept, because clients
  * act on them.
  */
-function withRecipeErrors<Request, Response>(
+function withEtcdErrorCodes<Request, Response>(
   handler: (request: Request, call: Call) => Promise<Response>,
 ): (request: Request, call: Call) => Promise<Response> {
-  const dropped = new Set<number>([Code.notFound, Code.invalidArgument]);
+  const droppedCodes = new Set<number>([Code.notFound, Code.invalidArgument]);
   return async (request, call) => {
     try {
       checkSize(call);
       return await handler(request, call);
     } catch (error) {
-      if (!(error instanceof EtcdError) || !dropped.has(error.code)) throw error;
+      if (!(error instanceof EtcdError) || !droppedCodes.has(error.code)) throw error;
       throw new EtcdError(Code.unknown, error.message, { cause: error });
     }
   };
@@ -125,7 +131,7 @@ function createSender(
       memory.hold(0);
       responses.send({ header: backend.header(revision), kv });
       resolve();
-      return STEP_BYTES + bytes;
+      return RESPONSE_OVERHEAD_BYTES + bytes;
     },
   };
   responses.onDrain(wake);
@@ -142,10 +148,12 @@ function createSender(
 
 /** Sends the leader, each value that it proclaims, and then its successor, until the call ends. */
 async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<void> {
-  let sent: KeyRecord | null = null;
+  let lastSent: KeyRecord | null = null;
   const send: Send = async (kv, revision) => {
-    if (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0) return;
-    sent = kv;
+    if (kv.modRevision === lastSent?.modRevision && Buffer.compare(kv.key, lastSent.key) === 0) {
+      return;
+    }
+    lastSent = kv;
     await sendRecord(kv, revision);
   };
   while (!call.isEnded) {

@@ -15,7 +15,7 @@ export interface KeyChangesOptions {
   readonly onlyDeletes: boolean;
 }
 
-/** The changes to some keys, pulled by a call that waits for them. */
+/** Lets a call watch key ranges and wait for their next changes with `next()`. */
 export class KeyChanges {
   readonly #options: KeyChangesOptions;
   readonly #watches: GuardedWatch[] = [];

@@ -19,10 +19,11 @@ import { grant } from "../lease.ts";
 import { KeyChanges } from "./key-changes.ts";
 
 /**
- * The TTL of the lease that is granted to a lock contender that brings none. That lease is never
+ * If a lock contender supplies no lease, it is granted one with this TTL. That lease is never
  * renewed.
  */
 const DEFAULT_TTL_S = 60;
+/** As a range end, an empty array selects only the start key. */
 const ONE_KEY = new Uint8Array(0);
 const SLASH = 0x2f;
 
@@ -46,7 +47,7 @@ export class LockQueue {
   readonly #backend: Backend;
   readonly #reads: RangeReads;
   readonly #call: Call;
-  /** Kept, because a wait may outlast the call's token. */
+  /** Resolved once, because the call's token may expire while it waits for the lock. */
   readonly #sender: Sender;
 
   constructor(backend: Backend, reads: RangeReads, name: Uint8Array, call: Call) {
@@ -59,7 +60,10 @@ export class LockQueue {
     this.range = withLegalBounds({ key: this.#prefix, rangeEnd });
   }
 
-  /** Joins the queue and waits to be first. `revision` is a revision at which the ticket was first. */
+  /**
+   * Joins the queue and waits to reach its head. `revision` is a revision at which the ticket was
+   * at the head.
+   */
   async acquire(lease: LeaseId | null, value: Uint8Array): Promise<Ticket & { revision: number }> {
     const call = this.#call;
     const id =
@@ -69,9 +73,9 @@ export class LockQueue {
     // client holds.
     let mayWithdraw = ticket.isNew;
     try {
-      // A key that has to wait holds no lock, so it may be deleted on failure. The exception is a
-      // call that has already ended: its write may have landed after that of the client's retry,
-      // which needs the key.
+      // Once the key has to wait, we know that it holds no lock, so it may be deleted on failure.
+      // But not if this call has already ended: the client may have retried, and the retry needs
+      // the same key.
       const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw ||= !call.isEnded));
       if (call.isEnded) throw canceled();
       return { ...ticket, revision };
@@ -104,9 +108,9 @@ export class LockQueue {
   }
 
   /**
-   * Unlike etcd, this rewrites the key if it already exists. The key keeps its place, and the late
-   * withdrawal of an earlier call with the same lease, perhaps at another node, can no longer
-   * delete it.
+   * Joins the queue by writing the contender's key. Unlike etcd, it rewrites a key that already
+   * exists. The key keeps its place in the queue but gets a new modRevision, so a delayed
+   * `#withdraw` by an earlier call with the same lease (perhaps at another node) cannot delete it.
    */
   async #join(lease: LeaseId, value: Uint8Array): Promise<Ticket> {
     const key = Buffer.concat([this.#prefix, Buffer.from(leaseNumber(lease).toString(16))]);
@@ -116,10 +120,11 @@ export class LockQueue {
     }
     const put = { ...putOperation(key, value, lease), prevKv: true };
     const call = this.#call;
-    const created = { key, rangeEnd: ONE_KEY, target: "create", operand: 0 } as const;
-    // The outcome is needed even if the call ends, to withdraw the key. So this write may land
-    // late, and must not replace a value that its client has proclaimed since.
-    const untilKnown: CallDeadline = {
+    const createRevisionCompare = { key, rangeEnd: ONE_KEY, target: "create", operand: 0 } as const;
+    // The first write is retried until its outcome is known, even after the call ends, so that the
+    // key can be withdrawn. It may therefore be applied late. It only creates the key, so it cannot
+    // overwrite a value that the client has proclaimed since.
+    const untilOutcomeKnown: CallDeadline = {
       ...DETACHED,
       needsOutcome: true,
       onEnd: (listener) => call.onEnd(listener),
@@ -128,10 +133,14 @@ export class LockQueue {
       },
     };
     while (!call.isEnded) {
-      const first = await this.#transact([{ ...created, result: "equal" }], put, untilKnown);
-      const { revision, answer } = first.answer.succeeded
-        ? first
-        : await this.#transact([{ ...created, result: "greater" }], put, call);
+      const createReply = await this.#transact(
+        [{ ...createRevisionCompare, result: "equal" }],
+        put,
+        untilOutcomeKnown,
+      );
+      const { revision, answer } = createReply.answer.succeeded
+        ? createReply
+        : await this.#transact([{ ...createRevisionCompare, result: "greater" }], put, call);
       const [response] = answer.responses;
       // The key was deleted between the two transactions, so start again.
       if (response?.kind !== "put") continue;
@@ -155,14 +164,17 @@ export class LockQueue {
         maxCreateRevision: createRevision,
       });
       if (kvs[0]?.createRevision !== createRevision) throw sessionExpired();
-      const ahead = kvs.find((record) => record.createRevision < createRevision);
-      if (ahead === undefined) {
+      const predecessor = kvs.find((record) => record.createRevision < createRevision);
+      if (predecessor === undefined) {
         if (hasWaited) await this.#checkLease(ticket);
         return revision;
       }
       onWait();
       this.#call.noteWaiting();
-      const ranges = [ahead.key, key].map((one) => ({ key: one, rangeEnd: ONE_KEY }));
+      const ranges = [predecessor.key, key].map((watchedKey) => ({
+        key: watchedKey,
+        rangeEnd: ONE_KEY,
+      }));
       const deletes = this.changes(ranges, revision, true);
       await deletes.next().finally(() => deletes.close());
     }

@@ -13,25 +13,28 @@ export interface Branch {
 }
 
 /**
- * Extra allowance of scan work for the compares. It is well above the number of keys that a write
- * may scan, because a view's work counter (`effort`) also counts deleted keys and seeks.
+ * A margin added to the limit on how much a transaction's compares may scan. It is well above the
+ * scan limit for writes, because the read view's work counter (`effort`) also counts deleted keys
+ * and seeks.
  */
-const SPARE_EFFORT = 4 * LIMITS.rescannedKeys.value;
+const SCAN_WORK_MARGIN = 4 * LIMITS.rescannedKeys.value;
 
 /**
  * Evaluates the compares, and appends the chosen branch's ranges to `ranges`. Returns null if that
- * branch writes. Also returns null if the transaction contains writes and its compares scan far
- * more than a write may: it will be rejected anyway.
+ * branch writes. Also returns null if the transaction contains writes and its compares far exceed
+ * the scan limit for writes: it will be rejected anyway.
  */
 export function* chooseBranch(
   view: RangeView,
   transaction: Transaction,
   ranges: RangeSelection[],
-  effortMax: number = onlyReads(transaction) ? Infinity : FREE_SCANS * view.keyCount + SPARE_EFFORT,
+  maxScanWork: number = onlyReads(transaction)
+    ? Infinity
+    : FREE_SCANS * view.keyCount + SCAN_WORK_MARGIN,
 ): Steps<Branch | null> {
   let succeeded = true;
   for (const compare of transaction.compare) {
-    if (view.effort.total > effortMax) return null;
+    if (view.effort.total > maxScanWork) return null;
     succeeded = yield* view.holds(compare);
     if (!succeeded) break;
   }
@@ -41,7 +44,8 @@ export function* chooseBranch(
       steps.push(ranges.push(step) - 1);
       continue;
     }
-    const nested = step.kind === "txn" ? yield* chooseBranch(view, step, ranges, effortMax) : null;
+    const nested =
+      step.kind === "txn" ? yield* chooseBranch(view, step, ranges, maxScanWork) : null;
     if (nested === null) return null;
     steps.push(nested);
   }

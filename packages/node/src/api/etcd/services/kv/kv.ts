@@ -203,7 +203,7 @@ async function writeOrRead(
   call: Call,
 ): Promise<etcd.Init<etcd.TxnResponse>> {
   for (let attempt = 1; ; attempt++) {
-    const before = backend.revision;
+    const revisionBefore = backend.revision;
     try {
       const { revision, answer } = await transact(backend, transaction, call);
       const responses = toEtcdResponses(answer, revision);
@@ -217,7 +217,7 @@ async function writeOrRead(
       const response = await reads.txn(transaction, context);
       if (response !== null) return response;
       // Either the branch that writes is too large, or the compares have changed their result meanwhile.
-      if (backend.revision === before || attempt === TXN_ATTEMPTS_MAX) throw error;
+      if (backend.revision === revisionBefore || attempt === TXN_ATTEMPTS_MAX) throw error;
     }
   }
 }
@@ -240,11 +240,11 @@ async function compact(
   } catch (error) {
     if (!isRefusal(error, "compacted")) throw error;
     // etcd accepts 0 for a store that has never been compacted.
-    const isFirst = error.refusal.compactRevision === 0 && request.revision === 0;
-    if (!isFirst && !wasAutoCompacted) throw error;
+    const isInitialZero = error.refusal.compactRevision === 0 && request.revision === 0;
+    if (!isInitialZero && !wasAutoCompacted) throw error;
   }
-  // Wait until this node has applied the compaction. It creates no revision, so later reads here
-  // could not wait for it.
+  // Wait until this node has applied the compaction, so that later reads here see it. Reads wait
+  // only for revisions, and a compaction creates none.
   await new Promise((resolve) => service.access.catchUp(resolve));
   return { header: backend.header(revision) };
 }
@@ -252,8 +252,8 @@ async function compact(
 type ResponseOp = etcd.Init<etcd.ResponseOp>;
 
 /**
- * The responses to a transaction that left the store at `revision`. Their headers have only a
- * revision: the previous one up to the first change, and `revision` from there on.
+ * Converts the results of a transaction that left the store at `revision`. Each response header has
+ * only a revision: `revision - 1` for operations before the first change, otherwise `revision`.
  */
 function toEtcdResponses({ responses }: TransactionAnswer, revision: number): ResponseOp[] {
   let header = { revision: responses.some(changesStore) ? revision - 1 : revision };

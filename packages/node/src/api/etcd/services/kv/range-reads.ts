@@ -13,10 +13,11 @@ import { RefusedError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
 import { findReadRange } from "./branches.ts";
-import { type Deletion, fitsWhole, RangeReply, type ReplyKind } from "./range-reply.ts";
+import { type Deletion, canSendInOnePiece, RangeReply, type ReplyKind } from "./range-reply.ts";
 import type { ReadResponse } from "./reply-parts.ts";
 import { StepQueue } from "./step-queue.ts";
 
+/** As a range end, an empty array selects only the start key. */
 const ONE_KEY = new Uint8Array(0);
 
 /** A selection of every record of a range, in key order. */
@@ -56,8 +57,8 @@ export class RangeReads {
   }
 
   /**
-   * Returns a small reply. A large reply is instead sent directly to the client, which ends the
-   * call.
+   * Reads a range. If the reply is small, it is returned. If it is large, it is sent directly to
+   * the client, which ends the call.
    */
   async range(
     selection: RangeSelection,
@@ -102,8 +103,8 @@ export class RangeReads {
   ): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
     const request = this.#buildRequest({ ...WHOLE_RANGE, key, rangeEnd }, context.isSerializable);
     await context.sender.send(toProbeRequest(request), context.call);
-    const before = { ...request, revision: deletion.revision - 1 };
-    return (await this.#replyNow("range", before, context, deletion)) ?? {};
+    const readBeforeDelete = { ...request, revision: deletion.revision - 1 };
+    return (await this.#replyNow("range", readBeforeDelete, context, deletion)) ?? {};
   }
 
   /** For the node's own use. `selection` must have a small limit. */
@@ -122,7 +123,7 @@ export class RangeReads {
   ): Promise<etcd.Init<etcd.RangeResponse> | null> {
     const request = this.#buildRequest(selection, isSerializable);
     const { revision, kvs, count } = await sender.send(request, call);
-    if (!fitsWhole(call, kvs[0]?.value.length ?? 0)) return null;
+    if (!canSendInOnePiece(call, kvs[0]?.value.length ?? 0)) return null;
     return { header: this.#backend.header(revision), kvs, more: false, count };
   }
 
@@ -138,7 +139,10 @@ export class RangeReads {
     return (await this.#replyNow(kind, request, context)) ?? {};
   }
 
-  /** Call once this node's state is recent enough. */
+  /**
+   * Reads from the local store and replies. Call only after the read barrier, when this node's
+   * state is recent enough.
+   */
   #replyNow(
     kind: ReplyKind,
     request: RangeRequest | TxnRequest,

@@ -14,14 +14,14 @@ import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./
 import type { StepQueue } from "./step-queue.ts";
 
 /** A reply up to this size is built as objects, and encoded by the transport. */
-const WHOLE_MAX_BYTES = 64 * 1024;
+const SMALL_REPLY_MAX_BYTES = 64 * 1024;
 /** The memory that a record takes as an object, besides its key and value. */
 const RECORD_BYTES = 256;
 /** Scanning a key takes as long as sending this many bytes. */
 const BYTES_PER_SCANNED_KEY = 64;
 /**
- * How often a read may restart because a compaction overtook its scan. A restarted read holds off
- * the removal of compacted versions for longer.
+ * How often a read may restart because a compaction removed versions that its scan still needed. A
+ * restarted read makes the store keep compacted versions for longer.
  */
 const RESTARTS_MAX = 3;
 
@@ -30,7 +30,10 @@ const STATE_REPLACED = new EtcdError(
   "quorate: the node fell behind, and replaced its state during the reply: retry",
 );
 
-/** `records` are returned to the node itself, and never sent. */
+/**
+ * The form of the reply. The kind `records` is for the node's internal reads, and is never sent to
+ * a client.
+ */
 export type ReplyKind = "range" | "stream" | "txn" | "records";
 
 /**
@@ -54,10 +57,14 @@ export interface ReplyOptions {
   readonly read: RangeSelection | Transaction;
   /** Set if this is the reply to a `DeleteRange`. */
   readonly deletion?: Deletion | undefined;
-  /** @throws EtcdError if the caller may not read the ranges, or no longer. */
+  /** @throws EtcdError if the caller does not currently have permission to read the ranges. */
   readonly authorize: () => void;
 }
 
+/**
+ * The next action: return the reply in one piece (`whole`), send it one buffer at a time
+ * (`slices`), fail (`refused`), or wait for memory and start again (`wait`).
+ */
 type Plan =
   | { readonly kind: "whole"; readonly response: ReadResponse | null }
   | { readonly kind: "slices"; readonly parts: Iterable<ReplyPart>; readonly sliceBytes: number }
@@ -65,10 +72,10 @@ type Plan =
   | { readonly kind: "wait"; readonly bytes: number };
 
 /** Whether a reply of `bytes` can be sent in one piece now. */
-export function fitsWhole(call: Call, bytes: number): boolean {
+export function canSendInOnePiece(call: Call, bytes: number): boolean {
   return (
     bytes <= UNRESERVED_MAX_BYTES ||
-    (bytes <= WHOLE_MAX_BYTES && call.account.hasRoom("replies", 2 * bytes))
+    (bytes <= SMALL_REPLY_MAX_BYTES && call.account.hasRoom("replies", 2 * bytes))
   );
 }
 
@@ -96,8 +103,8 @@ export class RangeReply {
   }
 
   /**
-   * Returns a small reply. A large reply is instead sent directly to the client, which ends the
-   * call. Returns null if a transaction takes a branch that writes.
+   * Runs the read. If the reply is small, it is returned. If it is large, it is sent directly to
+   * the client, which ends the call. Returns null if a transaction takes a branch that writes.
    * @throws EtcdError
    */
   async run(): Promise<ReadResponse | null> {
@@ -127,7 +134,8 @@ export class RangeReply {
         await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
         if (view.loss !== null) return null;
-        // The memory is held because of the scan, so the client must not count as stalled.
+        // Report progress, so that the client is not treated as stalled: it is the node's scan that
+        // holds the memory.
         call.account.noteProgress();
         step = planning.next();
       }
@@ -173,7 +181,10 @@ export class RangeReply {
     return view;
   }
 
-  /** Must not throw, because its first step runs before the view is certain to be closed. */
+  /**
+   * Selects the records and decides how to reply. Must not throw: its first step runs outside the
+   * `try` whose `finally` closes the view.
+   */
   *#plan(view: RangeView): Steps<Plan> {
     const { backend, call, kind, read, deletion } = this.#options;
     const selections = "compare" in read ? [] : [read];
@@ -184,27 +195,30 @@ export class RangeReply {
       return { kind: "refused", error: new RefusedError(backend.parts.service.refuse(1, refusal)) };
     }
     const { ranges, records } = view;
-    const listBytes = yield* view.count();
-    const maxBytes = listBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
-    if (listBytes > UNRESERVED_MAX_BYTES && !this.#memory.tryHold(maxBytes)) {
+    const versionListBytes = yield* view.count();
+    const maxBytes = versionListBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
+    if (versionListBytes > UNRESERVED_MAX_BYTES && !this.#memory.tryHold(maxBytes)) {
       return { kind: "wait", bytes: maxBytes };
     }
     yield* view.select();
     const header = backend.header((deletion ?? view).revision);
     const outline = { header, branch, ranges, isDelete: deletion !== undefined };
-    const wholeBytes = estimateReplyBytes(view);
-    if (kind === "records" || fitsWhole(call, wholeBytes)) {
-      call.connection.noteRead(Math.min(wholeBytes, WHOLE_MAX_BYTES));
-      return { kind: "whole", response: buildResponse(outline, (at) => readRecords(view, at)) };
+    const estimatedBytes = estimateReplyBytes(view);
+    if (kind === "records" || canSendInOnePiece(call, estimatedBytes)) {
+      call.connection.noteRead(Math.min(estimatedBytes, SMALL_REPLY_MAX_BYTES));
+      return {
+        kind: "whole",
+        response: buildResponse(outline, (rangeIndex) => readRecords(view, rangeIndex)),
+      };
     }
     const sizes = yield* view.pin(this.#format.sizeOf(records));
     const totalBytes = sizes.reduce((sum, bytes) => sum + bytes + RECORD_BYTES, SLICE_MIN_BYTES);
     const sliceBytes = Math.min(totalBytes, SLICE_MAX_BYTES);
-    if (!this.#memory.tryHold(listBytes + sliceBytes)) {
-      return { kind: "wait", bytes: listBytes + sliceBytes };
+    if (!this.#memory.tryHold(versionListBytes + sliceBytes)) {
+      return { kind: "wait", bytes: versionListBytes + sliceBytes };
     }
     this.#memory.resize(
-      ranges.reduce((sum, one) => sum + one.versions.buffer.byteLength, sliceBytes),
+      ranges.reduce((sum, range) => sum + range.versions.buffer.byteLength, sliceBytes),
     );
     const parts =
       kind === "stream"
@@ -250,20 +264,22 @@ export class RangeReply {
   }
 }
 
-/** Stops counting above {@link WHOLE_MAX_BYTES}. */
+/** Stops counting above {@link SMALL_REPLY_MAX_BYTES}. */
 function estimateReplyBytes({ ranges, records }: RangeView): number {
   let bytes = 0;
   for (const { versions, selection } of ranges) {
     for (const version of versions) {
       bytes += RECORD_BYTES;
       bytes += selection.keysOnly ? records.keyBytesOf(version) : records.bytesOf(version);
-      if (bytes > WHOLE_MAX_BYTES) return bytes;
+      if (bytes > SMALL_REPLY_MAX_BYTES) return bytes;
     }
   }
   return bytes;
 }
 
-function readRecords({ ranges, records }: RangeView, at: number): KeyRecord[] {
-  const isValueWanted = ranges[at]?.selection.keysOnly === false;
-  return Array.from(ranges[at]?.versions ?? [], (one) => records.recordOf(one, isValueWanted));
+function readRecords({ ranges, records }: RangeView, rangeIndex: number): KeyRecord[] {
+  const isValueWanted = ranges[rangeIndex]?.selection.keysOnly === false;
+  return Array.from(ranges[rangeIndex]?.versions ?? [], (version) =>
+    records.recordOf(version, isValueWanted),
+  );
 }

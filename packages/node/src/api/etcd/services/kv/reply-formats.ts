@@ -7,7 +7,10 @@ import { leaseIdOf, leaseNumber } from "../../../../kv/primitives/lease-id.ts";
 import type { ViewRecords } from "../../../../kv/mvcc/range-view.ts";
 import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
 
-/** The writers return the offset at which they have stopped. */
+/**
+ * Encodes records into the output buffer `slice`. Each write method returns the offset after the
+ * last byte written.
+ */
 export interface ReplyFormat {
   /** Returns a function that gives a record's encoded size. For JSON it is an estimate. */
   sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
@@ -31,7 +34,7 @@ export interface RecordHead {
 const numberTag = (field: number): number => field * 8;
 const bytesTag = (field: number): number => field * 8 + 2;
 
-/** `field`: the number of the reply's field for its records. */
+/** `field` is the protobuf field number under which the reply holds its records. */
 const grpcFormat = (field: number): ReplyFormat => ({
   sizeOf: (records) => (version, keysOnly) => {
     const keyBytes = records.keyBytesOf(version);
@@ -71,10 +74,16 @@ export function fieldPrefix(field: number, messageBytes: number): Buffer {
 
 function recordSize(keyBytes: number, valueBytes: number, fields: VersionFields): number {
   const { createRevision, modRevision, version, leaseHigh, leaseLow } = fields;
-  const numbers = 3 + varintSize(createRevision) + varintSize(modRevision) + varintSize(version);
+  const numberFieldBytes =
+    3 + varintSize(createRevision) + varintSize(modRevision) + varintSize(version);
   const leaseBits = leaseHigh === 0 ? 32 - Math.clz32(leaseLow) : 64 - Math.clz32(leaseHigh);
-  const lease = leaseBits === 0 ? 0 : 1 + Math.ceil(leaseBits / 7);
-  return fieldSize(keyBytes) + numbers + (valueBytes === 0 ? 0 : fieldSize(valueBytes)) + lease;
+  const leaseBytes = leaseBits === 0 ? 0 : 1 + Math.ceil(leaseBits / 7);
+  return (
+    fieldSize(keyBytes) +
+    numberFieldBytes +
+    (valueBytes === 0 ? 0 : fieldSize(valueBytes)) +
+    leaseBytes
+  );
 }
 
 function fieldSize(bytes: number): number {

@@ -36,9 +36,12 @@ export function buildResponse(
   kvsOf: (range: number) => readonly etcd.Init<etcd.KeyValue>[],
 ): ReadResponse {
   if (isDelete) return { header, deleted: ranges[0]?.count ?? 0, prevKvs: kvsOf(0) };
-  const rangeResponse = (at: number, ownHeader: Partial<etcd.ResponseHeader>): ReadResponse => {
-    const { more = false, count = 0 } = ranges[at] ?? {};
-    return { header: ownHeader, kvs: kvsOf(at), more, count };
+  const rangeResponse = (
+    rangeIndex: number,
+    ownHeader: Partial<etcd.ResponseHeader>,
+  ): ReadResponse => {
+    const { more = false, count = 0 } = ranges[rangeIndex] ?? {};
+    return { header: ownHeader, kvs: kvsOf(rangeIndex), more, count };
   };
   const txnResponse = (
     { succeeded, steps }: Branch,
@@ -55,7 +58,11 @@ export function buildResponse(
   return branch === null ? rangeResponse(0, header) : txnResponse(branch, header);
 }
 
-/** The parts of one message. `sizes` are those of each range's records. @throws EtcdError */
+/**
+ * Yields the parts of a reply that is sent as one message. `sizes[i]` is the encoded size of the
+ * records of range i.
+ * @throws EtcdError
+ */
 export function* messageParts(
   view: RangeView,
   outline: Outline,
@@ -64,11 +71,11 @@ export function* messageParts(
 ): Generator<ReplyPart> {
   const framings =
     encoding === "grpc" ? grpcFramings(outline, sizes) : jsonFramings(outline, sizes);
-  yield* framings.map((framing, at) => ({
+  yield* framings.map((framing, rangeIndex) => ({
     framing,
-    versions: view.ranges[at]?.versions ?? NO_VERSIONS,
-    keysOnly: view.ranges[at]?.selection.keysOnly === true,
-    startsMessage: at === 0,
+    versions: view.ranges[rangeIndex]?.versions ?? NO_VERSIONS,
+    keysOnly: view.ranges[rangeIndex]?.selection.keysOnly === true,
+    startsMessage: rangeIndex === 0,
   }));
 }
 
@@ -108,21 +115,24 @@ export function* streamParts(view: RangeView, outline: Outline): Generator<Reply
 /** The encoded bytes that precede the records of each range, and those that follow the last range. */
 function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
   const { header, branch } = outline;
-  /** A number stands for records of that size. */
+  /**
+   * The message in order. A buffer is encoded framing, and a number is a placeholder for that many
+   * bytes of records.
+   */
   const pieces: (Buffer | number)[] = [EMPTY];
   let totalBytes = 0;
   const add = (piece: Buffer | number): void => {
     pieces.push(piece);
     totalBytes += typeof piece === "number" ? piece : piece.length;
   };
-  const addRange = (at: number, ownHeader: Partial<etcd.ResponseHeader>): void => {
-    const [head, tail] = encodeHeadAndTail(outline, at, ownHeader);
-    for (const piece of [head, sizes[at] ?? 0, tail]) add(piece);
+  const addRange = (rangeIndex: number, ownHeader: Partial<etcd.ResponseHeader>): void => {
+    const [head, tail] = encodeHeadAndTail(outline, rangeIndex, ownHeader);
+    for (const piece of [head, sizes[rangeIndex] ?? 0, tail]) add(piece);
   };
   const addTxn = ({ succeeded, steps }: Branch, ownHeader: Partial<etcd.ResponseHeader>): void => {
     add(bodyOf(etcd.TxnResponse.frame({ header: ownHeader, succeeded })));
     for (const step of steps) {
-      // The prefix of an element of `responses` holds its length, which is known only afterwards.
+      // Leave a slot for this response's length prefix, and fill it in once the length is known.
       const [prefixIndex, bytesBefore] = [pieces.push(EMPTY) - 1, totalBytes];
       if (typeof step === "number") addRange(step, { revision: header.revision });
       else addTxn(step, {});
@@ -147,17 +157,19 @@ function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
 function jsonFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
   // Give each range one placeholder record, at which the JSON is split below. An empty `kvs` would
   // be omitted from the JSON.
-  const marked = buildResponse(outline, () => [{}]);
+  const withPlaceholders = buildResponse(outline, () => [{}]);
   const readType = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
-  const [type, list] =
+  const [type, listOpening] =
     outline.isDelete === true
       ? [etcd.DeleteRangeResponse, ',"prev_kvs":[']
       : [readType, ',"kvs":['];
-  const hasRecords = (at: number): boolean => (sizes[at] ?? 0) > 0;
-  return JSON.stringify(toJson(type, marked))
-    .split(`${list}{}]`)
-    .map((framing, at) =>
-      Buffer.from(`${hasRecords(at - 1) ? "]" : ""}${framing}${hasRecords(at) ? list : ""}`),
+  const hasRecords = (rangeIndex: number): boolean => (sizes[rangeIndex] ?? 0) > 0;
+  return JSON.stringify(toJson(type, withPlaceholders))
+    .split(`${listOpening}{}]`)
+    .map((framing, rangeIndex) =>
+      Buffer.from(
+        `${hasRecords(rangeIndex - 1) ? "]" : ""}${framing}${hasRecords(rangeIndex) ? listOpening : ""}`,
+      ),
     );
 }
 
@@ -166,10 +178,10 @@ const EMPTY: Buffer = Buffer.alloc(0);
 /** The fields before and after the records of a range. */
 function encodeHeadAndTail(
   { ranges, isDelete = false }: Outline,
-  at: number,
+  rangeIndex: number,
   header: Partial<etcd.ResponseHeader>,
 ): [head: Buffer, tail: Buffer] {
-  const { more = false, count = 0 } = ranges[at] ?? {};
+  const { more = false, count = 0 } = ranges[rangeIndex] ?? {};
   if (isDelete) return [bodyOf(etcd.DeleteRangeResponse.frame({ header, deleted: count })), EMPTY];
   return [
     bodyOf(etcd.RangeResponse.frame({ header })),

@@ -2,9 +2,12 @@ import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { ReplyFormat } from "./reply-formats.ts";
 
-/** A large reply is encoded in slices. The smallest slice holds any record apart from its value. */
+/**
+ * A large reply is encoded and sent one buffer (slice) at a time. Even the smallest slice has space
+ * for a record's key and metadata.
+ */
 export const SLICE_MIN_BYTES: number = 2 * KEY_MAX_BYTES;
-/** One to five milliseconds of encoding. */
+/** A slice of this size takes one to five milliseconds to encode. */
 export const SLICE_MAX_BYTES: number = 256 * 1024;
 const TAIL_MAX_BYTES = 64;
 
@@ -28,22 +31,22 @@ export function* fillSlices(
   slice: Buffer,
 ): Generator<number, number, void> {
   const { records } = view;
-  const fullAt = slice.length - SLICE_MIN_BYTES;
+  const flushThreshold = slice.length - SLICE_MIN_BYTES;
   let at = 0;
   for (const { framing, versions, keysOnly, startsMessage } of parts) {
-    for (let done = 0; done < framing.length;) {
-      if (at > fullAt || (at > 0 && done === 0 && startsMessage)) {
+    for (let copiedBytes = 0; copiedBytes < framing.length;) {
+      if (at > flushThreshold || (at > 0 && copiedBytes === 0 && startsMessage)) {
         yield at;
         at = 0;
       }
-      const piece = framing.subarray(done, done + slice.length - at);
+      const piece = framing.subarray(copiedBytes, copiedBytes + slice.length - at);
       slice.set(piece, at);
       at += piece.length;
-      done += piece.length;
+      copiedBytes += piece.length;
     }
     let isFirst = true;
     for (const version of versions) {
-      if (at > fullAt || (at > 0 && view.effort.add(0))) {
+      if (at > flushThreshold || (at > 0 && view.effort.add(0))) {
         yield at;
         at = 0;
       }
@@ -51,14 +54,14 @@ export function* fillSlices(
       const valueBytes = keysOnly ? 0 : records.bytesOf(version) - key.length;
       const record = { key, valueBytes, fields: records.fieldsOf(version), isFirst };
       at = format.writeHead(slice, at, record);
-      for (let done = 0; done < valueBytes;) {
+      for (let copiedBytes = 0; copiedBytes < valueBytes;) {
         const freeBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
         // Look the value up again for each piece, because the store may move it in memory between
         // two slices.
-        const piece = records.viewOf(version).subarray(done, done + freeBytes);
+        const piece = records.viewOf(version).subarray(copiedBytes, copiedBytes + freeBytes);
         at = format.writeValue(slice, at, piece);
-        done += piece.length;
-        if (done < valueBytes && at > fullAt) {
+        copiedBytes += piece.length;
+        if (copiedBytes < valueBytes && at > flushThreshold) {
           yield at;
           at = 0;
         }

@@ -35,12 +35,18 @@ function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw invalid("key is not provided");
 }
 
-/** A negative minimum excludes no key. But like any filter, it makes etcd sort before it applies the limit. */
+/**
+ * Replaces a negative minimum with 1. Neither excludes any key, but unlike 0 both count as a
+ * filter, which makes etcd sort before it applies the limit.
+ */
 function normalizeMinRevision(revision: number): number {
   return revision < 0 ? 1 : revision;
 }
 
-/** The store has no negative numbers. In etcd, a negative maximum excludes every key. */
+/**
+ * Translates a range request. The store accepts no negative numbers, so they are replaced with
+ * equivalents. For example, a negative maximum revision excludes every key, as in etcd.
+ */
 export function translateRange(request: etcd.RangeRequest): RangeSelection {
   const { key, rangeEnd } = withLegalBounds(request);
   const { keysOnly, countOnly, maxModRevision, maxCreateRevision } = request;

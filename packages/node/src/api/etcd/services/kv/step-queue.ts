@@ -2,10 +2,16 @@ import type { Clock } from "../../../../ports/clock.ts";
 import { TURN_WORK } from "../../../../ports/work.ts";
 import { TurnQueue } from "../../../../service/turn-queue.ts";
 
-/** A step takes up to about five milliseconds. */
+/**
+ * Long reads run in steps of up to about five milliseconds. This many steps run per event loop
+ * iteration.
+ */
 const STEPS_PER_ITERATION = 4;
 
-/** Bounds the steps of long reads in each event loop iteration. Connections take turns. */
+/**
+ * Limits how many steps of long reads run in each event loop iteration. Connections are served
+ * round-robin.
+ */
 export class StepQueue {
   /** How many steps have been taken. */
   count = 0;

@@ -28,7 +28,7 @@ export interface Route {
   readonly name: MethodName;
   readonly meteredType: MeteredType;
   readonly method: Method<unknown, object, MethodKind>;
-  readonly handler: (...given: unknown[]) => Promise<unknown>;
+  readonly handler: (...args: unknown[]) => Promise<unknown>;
 }
 
 /** What all calls of a serving node share. */
@@ -128,8 +128,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
    * request is being served.
    */
   get awaitsNode(): boolean {
-    // Anybody can open a health watch, and it gets its response at once. So it must not protect an
-    // unauthenticated connection from eviction.
+    // A health watch never counts as waiting. Anybody can open one, and a waiting call would
+    // protect an unauthenticated connection from eviction.
     if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
@@ -173,7 +173,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     const { use, essential } = this.#cost;
     this.account = account;
     this.#isAdmitted = true;
-    // Keep-alive streams stay open, so thousands of them must not take the budget's reserve.
+    // Above a quarter of the user's memory limit, keep-alive streams may not use the memory
+    // reserved for essential calls. They stay open, so thousands of them could exhaust it.
     const isOverShare = use === "connections" && account.usage[use] > account.largestBytes / 4;
     const isEssential = essential !== "no" && !isOverShare;
     const shortfall = this.#memory.trySet(account, use, this.#ownBytes(), isEssential);
@@ -250,16 +251,17 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     }
   }
 
-  onRequest(request: unknown, held: HeldRequest): void {
-    // The connection's other large requests must not wait for a call that may never end.
-    if (this.#route.method.kind !== "unary") held.permit?.release();
+  onRequest(request: unknown, heldRequest: HeldRequest): void {
+    // A stream may never end, so release its large-request permit now. Otherwise it would block the
+    // connection's other large requests.
+    if (this.#route.method.kind !== "unary") heldRequest.permit?.release();
     if (this.#requests === null) {
-      this.#permit = held.permit;
-      this.requestBytes = held.messageBytes;
+      this.#permit = heldRequest.permit;
+      this.requestBytes = heldRequest.messageBytes;
       this.#reader.stop();
-      void this.#serve(request, held);
+      void this.#serve(request, heldRequest);
     } else {
-      this.#requests.onRequest(request, held);
+      this.#requests.onRequest(request, heldRequest);
     }
   }
 
@@ -276,7 +278,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#cost.bytes + this.#wire.metadata.bytes;
   }
 
-  async #serve(request: unknown, held: HeldRequest): Promise<void> {
+  async #serve(request: unknown, heldRequest: HeldRequest): Promise<void> {
     try {
       const response = await this.#route.handler(request, this, this);
       if (this.#route.method.kind !== "unary") this.end();
@@ -284,8 +286,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     } catch (error) {
       this.fail(error);
     }
-    // Held until now even if the call was cancelled: a write that was proposed stays in the log.
-    held.close();
+    // The request's memory is released only now, even if the call was cancelled earlier: a proposed
+    // write stays in the log.
+    heldRequest.close();
   }
 
   async #openStreams(): Promise<void> {

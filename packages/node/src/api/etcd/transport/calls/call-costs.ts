@@ -8,7 +8,7 @@ export const CONNECTION_BYTES: { readonly plain: number; readonly encrypted: num
   plain: 40 * 1024,
   encrypted: 96 * 1024,
 };
-/** Each user on a connection. */
+/** The charge for each user on a connection. */
 export const CALLER_BYTES = 2048;
 /** A stream of HTTP/2 and its call, apart from the headers. */
 export const CALL_BYTES = 3584;
@@ -16,15 +16,18 @@ export const CALL_BYTES = 3584;
 export const RESPONSE_BYTES = 384;
 
 const REQUEST_BYTES = 1024;
-/** A decoded field, and what the service translates it to. */
+/** The charge for one decoded field, including its translation to a native request. */
 const FIELD_BYTES = 192;
 
-/** A request is held as it arrived, decoded, and encoded again for the log. */
+/**
+ * The memory for one request, which exists in three forms: as received, decoded, and re-encoded for
+ * the log.
+ */
 export function requestMemoryBytes(messageBytes: number, fields: number): number {
   return REQUEST_BYTES + 2 * messageBytes + FIELD_BYTES * fields;
 }
 
-/** What an open call of one method holds. */
+/** The memory charged for each open call of a method. */
 export interface CallCost {
   readonly use: MemoryUse;
   readonly bytes: number;
@@ -56,9 +59,10 @@ const COSTS: { readonly [Name in MethodName]?: CallCost } = {
 };
 
 /**
- * The highest limit on concurrent streams that a connection may be offered. The memory budget
- * admits fewer long-lived calls than this from one caller, so a stream remains for its next call. A
- * burst of this many calls also stays within the budget; exceeding that would close the connection.
+ * The highest limit on concurrent streams that a connection may be offered. It is high enough that
+ * a caller's long-lived calls hit the memory budget first, so a stream is always free for the next
+ * call. It is low enough that a burst of this many calls fits the budget; exceeding the budget
+ * would close the connection.
  */
 export function maxStreamsFor(largestBytes: number): number {
   return Math.floor(largestBytes / 6000);

@@ -88,17 +88,18 @@ export class CallGate {
     if (account.owner.kind !== "stranger" || UNAUTHENTICATED_METHODS.has(name)) {
       return call.onAdmitted(account);
     }
-    this.#confirm(call, caller).then(
+    this.#confirmUser(call, caller).then(
       () => call.onAdmitted(account),
       (error: unknown) => call.fail(statusFor(name, error)),
     );
   }
 
   /**
-   * Resolves if the caller turns out to be a user that this node did not know yet. @throws
-   * EtcdError
+   * Rechecks a caller that appears unauthenticated. Resolves if it is a valid user that this node
+   * did not know yet.
+   * @throws EtcdError
    */
-  async #confirm(call: GatedCall, caller: Caller): Promise<void> {
+  async #confirmUser(call: GatedCall, caller: Caller): Promise<void> {
     const { service } = this.#parts;
     const retries = new Retries(this.#parts, ANY_USER, caller, call);
     for (;;) {
@@ -120,7 +121,8 @@ function auditedAs(name: MethodName): ClientRequest["type"] {
  * but `Observe`.
  */
 function statusFor(name: MethodName, error: unknown): unknown {
-  const isRecipe = /^(?:Lock|Unlock|Campaign|Proclaim|Resign|Leader)$/u.test(name);
-  const dropsCode = isRecipe && error instanceof EtcdError && error.code === Code.invalidArgument;
+  const isLockOrElection = /^(?:Lock|Unlock|Campaign|Proclaim|Resign|Leader)$/u.test(name);
+  const dropsCode =
+    isLockOrElection && error instanceof EtcdError && error.code === Code.invalidArgument;
   return dropsCode ? new EtcdError(Code.unknown, error.message, { cause: error }) : error;
 }

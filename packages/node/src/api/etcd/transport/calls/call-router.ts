@@ -74,10 +74,10 @@ export class CallRouter {
 }
 
 function unknownMethod(path: string): EtcdError {
-  const cut = path.lastIndexOf("/");
-  const service = path.slice(1, cut);
+  const lastSlash = path.lastIndexOf("/");
+  const service = path.slice(1, lastSlash);
   const text = Object.values(METHODS).some((method) => method.path.startsWith(`/${service}/`))
-    ? `unknown method ${path.slice(cut + 1)} for service ${service}`
+    ? `unknown method ${path.slice(lastSlash + 1)} for service ${service}`
     : `unknown service ${service}`;
   return new EtcdError(Code.unimplemented, text);
 }

@@ -28,11 +28,11 @@ export class HeldRequest extends MemoryCharge {
 
   /** Counts the request's current memory towards the uploads of `user`. Null stops counting it. */
   setUploader(user: User | null): void {
-    const before = this.#upload;
-    if (before !== null) {
-      before.timer?.cancel();
-      before.user.uploadBytes -= before.bytes;
-      if (before.isSlow) before.user.slowUploadBytes -= before.bytes;
+    const previousUpload = this.#upload;
+    if (previousUpload !== null) {
+      previousUpload.timer?.cancel();
+      previousUpload.user.uploadBytes -= previousUpload.bytes;
+      if (previousUpload.isSlow) previousUpload.user.slowUploadBytes -= previousUpload.bytes;
     }
     this.#upload = user === null ? null : { user, bytes: this.bytes, timer: null, isSlow: false };
     if (user !== null) user.uploadBytes += this.bytes;

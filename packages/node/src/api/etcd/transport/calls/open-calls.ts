@@ -10,15 +10,16 @@ import { etcdError } from "../../errors.ts";
 const SWEEP_MS = 100;
 
 /**
- * Streams that require a leader end after this many minimum election timeouts without one. That
- * allows three elections, each of up to two timeouts.
+ * Streams that require a leader are ended when there has been no leader for this many minimum
+ * election timeouts. That allows three elections, each lasting up to two timeouts.
  */
 const LEADERLESS_TIMEOUTS = 6;
 
 /**
- * Calls that are admitted even during an election. A client reopens them at once when its member
- * dies, and gives up if it gets `no leader`. etcd's followers have not yet noticed a dead leader at
- * that point, but Quorate's have, and would otherwise refuse them.
+ * Calls that are admitted even during an election. When the leader dies, its clients reopen these
+ * calls on a follower at once, and give up if they get `no leader`. An etcd follower accepts them
+ * because it has not yet noticed the failure. A Quorate follower notices sooner, so it needs this
+ * exception.
  */
 const REOPENED_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
 
@@ -29,7 +30,7 @@ export interface OpenCall {
   readonly name: MethodName;
   readonly deadlineMs: number | null;
   readonly requiresLeader: boolean;
-  /** A stream, or a wait for a lock: it does not end by itself. */
+  /** Whether the call may stay open indefinitely: it is a stream, or waits for a lock. */
   readonly isOpenEnded: boolean;
   end(error: EtcdError): void;
 }
@@ -42,20 +43,26 @@ export interface OpenCallsOptions {
 
 const NO_LEADER = etcdError(Code.unavailable, "no leader");
 export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
-/** Clients report `no leader` to their caller, but resume a watch by themselves after any other text. */
+/**
+ * Deliberately not `no leader`: clients pass that error on to the application, but resume a watch
+ * by themselves after any other text.
+ */
 const STUCK = new EtcdError(
   Code.unavailable,
   "quorate: this member is not keeping up with the cluster; use another endpoint",
 );
 const DEADLINE_EXCEEDED = new EtcdError(Code.deadlineExceeded, "context deadline exceeded");
 
-/** The calls in progress. It ends those that have timed out, lack a leader, or outlast the node. */
+/**
+ * Tracks the calls in progress. It ends a call when its deadline passes, when it requires a leader
+ * and there is none, or when the node stops.
+ */
 export class OpenCalls {
   readonly #options: OpenCallsOptions;
   readonly #calls = new Set<OpenCall>();
   #timer: Timer | null = null;
   #leaderlessSinceMs: number | null = null;
-  #isCutOff = false;
+  #isLeaderlessTooLong = false;
   #isStuck = false;
   #onEmpty: (() => void) | null = null;
   #isDraining = false;
@@ -86,7 +93,7 @@ export class OpenCalls {
     const refusal = this.#stuckRefusal(call);
     if (refusal !== null) return refusal;
     if (call.requiresLeader && !this.#options.hasLeader()) {
-      if (this.#isCutOff || !REOPENED_METHODS.has(call.name)) return NO_LEADER;
+      if (this.#isLeaderlessTooLong || !REOPENED_METHODS.has(call.name)) return NO_LEADER;
     }
     this.#calls.add(call);
     if (call.deadlineMs !== null || call.requiresLeader) this.#sweepLater();
@@ -129,17 +136,19 @@ export class OpenCalls {
     const { clock, hasLeader, electionTimeoutMs } = this.#options;
     const nowMs = clock.nowMs();
     const sinceMs = hasLeader() ? null : (this.#leaderlessSinceMs ?? nowMs);
-    this.#isCutOff = nowMs - (sinceMs ?? nowMs) >= LEADERLESS_TIMEOUTS * electionTimeoutMs;
-    let isNeeded = sinceMs !== null;
+    this.#isLeaderlessTooLong =
+      nowMs - (sinceMs ?? nowMs) >= LEADERLESS_TIMEOUTS * electionTimeoutMs;
+    let needsAnotherSweep = sinceMs !== null;
     for (const call of this.#calls) {
       if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
       // End only open-ended calls: a write may still commit, and `no leader` would claim that it
       // was not applied.
-      else if (this.#isCutOff && call.requiresLeader && call.isOpenEnded) call.end(NO_LEADER);
-      else isNeeded ||= call.deadlineMs !== null || call.requiresLeader;
+      else if (this.#isLeaderlessTooLong && call.requiresLeader && call.isOpenEnded) {
+        call.end(NO_LEADER);
+      } else needsAnotherSweep ||= call.deadlineMs !== null || call.requiresLeader;
     }
     this.#leaderlessSinceMs = sinceMs;
     this.#timer = null;
-    if (isNeeded) this.#sweepLater();
+    if (needsAnotherSweep) this.#sweepLater();
   }
 }

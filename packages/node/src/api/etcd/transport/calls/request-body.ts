@@ -14,7 +14,10 @@ export class RequestBody {
   #isStopped = false;
   #hasEnded = false;
 
-  /** Chunks arrive even while it is paused: as many as flow control had already allowed. */
+  /**
+   * `onChunk` may be called even while the body is paused, for data that flow control had already
+   * allowed.
+   */
   constructor(input: Readable, onChunk: (chunk: Buffer) => void) {
     this.#input = input;
     input.push = (chunk: Buffer | null): boolean => {
@@ -29,7 +32,10 @@ export class RequestBody {
     };
   }
 
-  /** Returns the bytes that arrived before the request's event. Call it right after construction. */
+  /**
+   * Returns the bytes that Node.js had buffered before this object was created. Call it right after
+   * construction.
+   */
   takeBuffered(): Buffer | null {
     const { readableLength } = this.#input;
     return readableLength > 0 ? (this.#input.read(readableLength) as Buffer) : null;

@@ -20,7 +20,7 @@ export type { Framing };
  * How many chunks of large requests each user has sent. While that grows, the user's other requests
  * keep waiting for memory.
  */
-const progress = new WeakMap<User, number>();
+const uploadProgress = new WeakMap<User, number>();
 
 export interface RequestReceiver {
   readonly name: MethodName;
@@ -29,7 +29,7 @@ export interface RequestReceiver {
   readonly clock: Clock;
   readonly requestType: Message<unknown>;
   readonly maxTxnOps: number;
-  /** Whether the call has any number of requests. */
+  /** Whether the call carries a stream of requests instead of exactly one. */
   readonly isBidirectional: boolean;
   /** The memory budget category of a request once it has been delivered. */
   readonly requestUse: MemoryUse;
@@ -40,8 +40,9 @@ export interface RequestReceiver {
 }
 
 /**
- * Reads the requests of one call, no faster than its handler, its connection and the memory budget take
- * them. Each is received, scanned, charged, decoded and delivered, and other work may run in between.
+ * Reads the requests of one call, with backpressure from its handler, its connection and the memory
+ * budget. Each request is received, scanned to count its fields, charged to the budget, decoded and
+ * delivered. Other work may run between these stages.
  */
 export class RequestReader implements Job {
   readonly #body: RequestBody;
@@ -49,6 +50,7 @@ export class RequestReader implements Job {
   readonly #receiver: RequestReceiver;
   /** The charge for buffered input that {@link #held} does not already cover. */
   readonly #buffered = new MemoryCharge();
+  /** The memory and the permit of the request that is being read. */
   #held: HeldRequest | null = null;
   #message: Buffer | null = null;
   /** The total memory that the current message needs, or 0 until it has been scanned. */
@@ -73,8 +75,8 @@ export class RequestReader implements Job {
       this.#needsInput = false;
       this.resume();
     });
-    const early = this.#body.takeBuffered();
-    if (early !== null) this.#onChunk(early);
+    const bufferedInput = this.#body.takeBuffered();
+    if (bufferedInput !== null) this.#onChunk(bufferedInput);
   }
 
   setPaused(isPaused: boolean): void {
@@ -162,7 +164,9 @@ export class RequestReader implements Job {
       const bytes = requestMemoryBytes(expectedBytes, 16);
       if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return;
     }
-    if (held.permit !== null) progress.set(account.user, (progress.get(account.user) ?? 0) + 1);
+    if (held.permit !== null) {
+      uploadProgress.set(account.user, (uploadProgress.get(account.user) ?? 0) + 1);
+    }
     const message = framing.next() ?? (this.#hasEnded ? framing.finish() : null);
     if (message instanceof Promise) {
       void this.#awaitInflated(held, message);
@@ -236,24 +240,25 @@ export class RequestReader implements Job {
   }
 
   /**
-   * Returns false if it has to wait. When reading resumes, either `held` has `bytes` or the
-   * reservation is retried.
+   * Reserves `bytes` of memory for the request. Returns false if the reader must wait. When it
+   * resumes, the memory is either charged to `held` or requested again.
    */
   #reserve(held: HeldRequest, use: MemoryUse, bytes: number, isUrgent = false): boolean {
     const { account, connection, isBidirectional, requestUse } = this.#receiver;
     // Lock waits and stream requests do not count towards the user's limit on uploads: they may be
     // held for long, and would block other requests.
     const isUpload = requestUse === "pending";
-    let seen = progress.get(account.user);
+    let latestProgress = uploadProgress.get(account.user);
     const keepsWaiting = (): boolean => {
-      const before = seen;
-      seen = progress.get(account.user);
+      const previousProgress = latestProgress;
+      latestProgress = uploadProgress.get(account.user);
       return (
-        seen !== before ||
+        latestProgress !== previousProgress ||
         // Earlier uploads were fully received, and will free their memory when they finish, at
         // worst after an election.
         (account.user.uploadBytes > 0 && account.user.usage.pending > 0) ||
-        // The waiters that were refused just before have freed their buffers.
+        // There is enough memory now, because other waiting requests were just refused and freed
+        // their buffers.
         account.hasRoom(use, bytes)
       );
     };

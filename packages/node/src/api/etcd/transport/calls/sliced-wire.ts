@@ -1,16 +1,17 @@
 import type { CallWire } from "./api-call.ts";
 
 /**
- * A client that reads one slice within the memory budget's stall timeout counts as slow rather than
- * stalled.
+ * Large responses are written in slices of this size. A client that reads one slice within the
+ * memory budget's stall timeout counts as slow rather than stalled.
  */
 export const SLICE_BYTES: number = 128 * 1024;
 
 type Output = Pick<CallWire, "write" | "finish">;
 
 /**
- * A wire that writes a stream's large responses one slice at a time. A write reports only that all of it
- * was sent, so a client that is reading a large response would otherwise look stalled.
+ * Wraps `wire` so that large responses are written one slice at a time. A write's callback fires
+ * only when all of its bytes are sent, so a client that is reading a large response would otherwise
+ * look stalled.
  */
 export function slicedWire(wire: CallWire, onProgress: () => void): CallWire {
   const { input, output, metadata, framing, encoding } = wire;

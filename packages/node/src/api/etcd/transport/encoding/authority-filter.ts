@@ -7,7 +7,10 @@ import { ByteQueue } from "./byte-queue.ts";
 
 const PREFACE_BYTES = 24;
 const HEAD_BYTES = 9;
-/** We never allow more, so node:http2 ends a connection that sends a longer frame. */
+/**
+ * The maximum frame payload that this server allows. node:http2 ends a connection that sends a
+ * longer frame.
+ */
 const PAYLOAD_MAX_BYTES = 16_384;
 const FRAME = { headers: 1, settings: 4, windowUpdate: 8 } as const;
 const FLAG_ACK = 0x1;
@@ -68,11 +71,11 @@ export class AuthorityFilter {
       else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
       at = end;
     }
-    const passed = bytes.subarray(0, at);
-    this.#passThroughBytes = at - passed.length;
-    queue.skip(passed.length + receivedBytes - bytes.length);
+    const forwarded = bytes.subarray(0, at);
+    this.#passThroughBytes = at - forwarded.length;
+    queue.skip(forwarded.length + receivedBytes - bytes.length);
     queue.retain();
-    return passed;
+    return forwarded;
   }
 
   /** The beginning of a frame that {@link process} has held back. */
@@ -122,17 +125,17 @@ function replaceAuthority(block: Buffer): boolean {
   };
   // Scan at most six fields: two dynamic table size updates, and four pseudo-headers.
   for (let fields = 0; fields < 6 && at < block.length; fields += 1) {
-    const first = block.readUInt8(at);
-    if (first >= 0x80 || first >> 5 === 1) {
-      readInteger(first >= 0x80 ? 7 : 5);
+    const firstByte = block.readUInt8(at);
+    if (firstByte >= 0x80 || firstByte >> 5 === 1) {
+      readInteger(firstByte >= 0x80 ? 7 : 5);
       continue;
     }
-    const name = readInteger(first >= 0x40 ? 6 : 4);
+    const nameIndex = readInteger(firstByte >= 0x40 ? 6 : 4);
     const lengthAt = at;
     const length = readInteger(7);
-    if (name === 0 || name > PSEUDO_INDEX_MAX || at + length > block.length) break;
+    if (nameIndex === 0 || nameIndex > PSEUDO_INDEX_MAX || at + length > block.length) break;
     const value = block.subarray(at, at + length);
-    if (name === AUTHORITY_INDEX) return overwrite(block, lengthAt, value);
+    if (nameIndex === AUTHORITY_INDEX) return overwrite(block, lengthAt, value);
     at += length;
   }
   return false;

@@ -1,8 +1,8 @@
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /**
- * Up to this size the buffer grows in small steps, because a paused call buffers less than this.
- * Above it, the buffer grows by half.
+ * Up to this size the buffer grows in small steps, to waste little memory on paused calls, which
+ * always buffer less than this. Above it, the buffer grows by half.
  */
 const LARGE_BYTES = 128 * 1024;
 const SLACK_BYTES = 4096;

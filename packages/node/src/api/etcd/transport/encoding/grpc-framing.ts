@@ -6,7 +6,10 @@ import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
 
 /** The highest compression ratio that deflate can achieve. */
 const GZIP_RATIO_MAX = 1032;
-/** Crafted gzip takes 45 ms for each MiB, so a longer message is inflated on another thread. */
+/**
+ * Compressed messages up to this size are inflated on the main thread, and larger ones in the
+ * thread pool. Malicious gzip data can take 45 ms per MiB.
+ */
 const INLINE_GZIP_MAX_BYTES = 128 * 1024;
 
 /** Serializes background decompression, because writes to the Raft log need the same thread pool. */

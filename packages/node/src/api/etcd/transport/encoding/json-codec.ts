@@ -20,8 +20,9 @@ const RANGES = {
 /** Indexed by the target of a compare. */
 const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
 /**
- * For every `oneof` except a compare's operand: if several members are given, the first in this
- * list wins. The last member of each `oneof` never wins, and is not listed.
+ * If JSON sets several members of a protobuf `oneof`, the one that comes first in this list is
+ * kept. The lowest-priority member of each `oneof` need not be listed. A compare's operand is
+ * chosen by `OPERANDS` instead.
  */
 const PRECEDENCE = [
   "requestPut",
@@ -76,16 +77,16 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
     throw mismatch(name, "an object");
   }
   const message: Record<string, unknown> = {};
-  let members = 0;
+  let oneOfMemberCount = 0;
   for (const field of type.fields) {
     const value = (json as Fields)[field.jsonName] ?? (json as Fields)[field.name] ?? null;
     if (value === null) continue;
-    if (field.isInOneOf) members += 1;
+    if (field.isInOneOf) oneOfMemberCount += 1;
     if (!field.isRepeated) message[field.name] = valueFromJson(field, value);
     else if (!Array.isArray(value)) throw mismatch(field.jsonName, "an array");
     else message[field.name] = value.map((item) => valueFromJson(field, item));
   }
-  return members > 1 ? withOneMember(type, message) : message;
+  return oneOfMemberCount > 1 ? withOneMember(type, message) : message;
 }
 
 /**
@@ -128,9 +129,9 @@ function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string
 }
 
 function parseInteger(text: string): bigint | null {
-  const [, whole, fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
-  if (whole === undefined) return null;
-  const digits = BigInt(whole + fraction);
+  const [, integerPart, fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
+  if (integerPart === undefined) return null;
+  const digits = BigInt(integerPart + fraction);
   const shift = Number(exponent) - fraction.length;
   if (shift === 0) return digits;
   const scale = 10n ** BigInt(Math.abs(shift));
@@ -141,8 +142,8 @@ function parseInteger(text: string): bigint | null {
 function bytesFromJson(value: unknown, name: string): Buffer {
   const text = typeof value === "string" ? value.replaceAll(/[\r\n]/gu, "") : "?";
   const padding = BASE64.exec(text)?.[1];
-  const isWhole = padding === "" ? text.length % 4 !== 1 : text.length % 4 === 0;
-  if (padding === undefined || !isWhole) throw mismatch(name, "base64");
+  const hasValidLength = padding === "" ? text.length % 4 !== 1 : text.length % 4 === 0;
+  if (padding === undefined || !hasValidLength) throw mismatch(name, "base64");
   return Buffer.from(text, "base64");
 }
 

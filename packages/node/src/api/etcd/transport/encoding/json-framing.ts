@@ -23,7 +23,10 @@ export class JsonFraming implements Framing {
   readonly #declaredBytes: number;
   readonly #valuesMax: number;
   readonly #queue = new ByteQueue();
-  /** An empty body is an empty request, but only if the method takes exactly one. */
+  /**
+   * True until a method that takes exactly one request has received it. If the body ends while this
+   * is true, it counts as an empty request.
+   */
   #awaitsRequest: boolean;
   /** The scan of the object at the start of the queue. */
   #scan: JsonScan | null = null;
@@ -31,13 +34,13 @@ export class JsonFraming implements Framing {
   /** `declaredBytes`: the `Content-Length`, or NaN. */
   constructor(
     type: Message<unknown>,
-    takesOne: boolean,
+    takesOneRequest: boolean,
     declaredBytes: number,
     maxTxnOps: number = LIMITS.transactionOperations.value,
   ) {
     this.#valuesMax = fieldLimitFor(type, LIMITS.jsonValues.value, maxTxnOps);
     this.#type = type;
-    this.#awaitsRequest = takesOne;
+    this.#awaitsRequest = takesOneRequest;
     this.#declaredBytes = declaredBytes < JSON_MAX_BYTES ? declaredBytes : JSON_MAX_BYTES;
   }
 

@@ -20,7 +20,10 @@ const NAMES = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
   `quorate: a large request in JSON can have at most ${NAMES.max} different member names: leave out the unknown ones`,
 );
-/** A shorter integer fits a double. */
+/**
+ * Numbers with at least this many characters may lose precision as a double. Shorter integers are
+ * always exact.
+ */
 const LONG_NUMBER_BYTES = 16;
 
 /** Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the rest. */
@@ -33,7 +36,7 @@ export class JsonScan {
   #values = 0;
   #isInString = false;
   /** The previous byte, apart from whitespace, has opened an object or an array. */
-  #isFirst = false;
+  #isAfterOpenBracket = false;
   #numberBytes = 0;
   #longNumbers = 0;
   /** Where the next name begins, or 0 if it is not checked. */
@@ -47,7 +50,10 @@ export class JsonScan {
     this.#valuesMax = valuesMax;
   }
 
-  /** `bytes` begin with the object, and have grown since the last call. @throws EtcdError */
+  /**
+   * Continues the scan. `bytes` holds all input received so far, from the start of the object.
+   * @throws EtcdError
+   */
   advance(bytes: Buffer): void {
     if (bytes[0] !== OPEN) throw invalid("the body must be a JSON object");
     while (this.length < bytes.length && !this.isComplete) {
@@ -90,11 +96,13 @@ export class JsonScan {
     }
     if (byte <= SPACE) return;
     const closes = byte === CLOSE || byte === CLOSE_LIST;
-    if (byte === COMMA || (this.#isFirst && !closes)) this.#count(byte);
+    if (byte === COMMA || (this.#isAfterOpenBracket && !closes)) this.#count(byte);
     if (byte === COLON && this.#nameStart > 0) this.#noteName(bytes);
-    this.#isFirst = byte === OPEN || byte === OPEN_LIST;
+    this.#isAfterOpenBracket = byte === OPEN || byte === OPEN_LIST;
     this.#isInString = byte === QUOTE;
-    if (this.#isFirst && ++this.#depth > DEPTH_MAX) throw invalid("the body is nested too deeply");
+    if (this.#isAfterOpenBracket && ++this.#depth > DEPTH_MAX) {
+      throw invalid("the body is nested too deeply");
+    }
     if (closes) this.isComplete = --this.#depth === 0;
   }
 

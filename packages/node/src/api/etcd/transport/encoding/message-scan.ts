@@ -5,13 +5,16 @@ import { etcdError } from "../../errors.ts";
 import { FIELDS_MAX } from "../limits.ts";
 
 /**
- * Each level of nested transactions takes two message levels (an operation and its request), and so
- * does the innermost request.
+ * The maximum nesting depth of protobuf messages. Each nested transaction adds two levels (an
+ * operation and its request), and the innermost operation adds two more.
  */
 const DEPTH_MAX: number = 2 * (LIMITS.transactionDepth.value + 1);
 
 const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations in txn request");
-/** The fields of a condition and of a range in each branch, with all their options. */
+/**
+ * The fields allowed per transaction operation: enough for one compare, plus one range request in
+ * each branch, with all options set.
+ */
 const FIELDS_PER_OPERATION = 36;
 
 /** A limit on fields or JSON values, raised so that a transaction of `maxTxnOps` operations fits. */

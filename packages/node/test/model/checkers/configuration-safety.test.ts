@@ -8,7 +8,7 @@ import {
   checkCampaign,
   checkCaughtUp,
   checkInForce,
-  checkNames,
+  checkRetiredIds,
   quorumsOverlap,
 } from "../../../src/model/checkers/configuration-safety.ts";
 import { ConfigurationMirror } from "../../../src/model/checkers/configuration-mirror.ts";
@@ -86,14 +86,14 @@ test("membership checker: a candidate must be a voter, or a voter whose removal 
 
 test("membership checker: a removed server must stay listed as retired and never be added again (§6)", () => {
   const retired = (...ids: readonly string[]): Configuration => ({ ...three, retired: ids });
-  checkNames(9, four, retired("n4"));
-  checkNames(9, retired("n4"), retired("n4"));
+  checkRetiredIds(9, four, retired("n4"));
+  checkRetiredIds(9, retired("n4"), retired("n4"));
   for (const [before, after] of [
     [four, three],
     [retired("n4"), three],
     [retired("n4"), { ...four, retired: ["n4"] }],
   ] as const) {
-    assertViolates("Configuration Safety", () => checkNames(9, before, after));
+    assertViolates("Configuration Safety", () => checkRetiredIds(9, before, after));
   }
 });
 

@@ -1,8 +1,8 @@
 import type { Keys, QuorateClient } from "@quorate/client/lib";
 
 /**
- * The keys deleted per request: half the limit that applies while the cluster has a member of an
- * older version.
+ * The number of keys deleted per request. A cluster with a member of an older version limits how
+ * many keys one request may delete, and this is half of that limit.
  */
 const BATCH_KEYS = 10_000;
 
@@ -12,7 +12,7 @@ type Deletion = Awaited<ReturnType<QuorateClient["deleteRange"]>>;
  * Deletes any number of keys in batches. Resolves with the last result, the total count, and the
  * revision of the first batch.
  */
-export async function deleteInParts(
+export async function deleteInBatches(
   client: QuorateClient,
   keys: Keys,
 ): Promise<Deletion & { readonly firstRevision: number }> {
@@ -21,7 +21,7 @@ export async function deleteInParts(
   for (;;) {
     // Find each batch at the current revision, because the deletes may cause an older revision to
     // be compacted.
-    const batch = await firstKeys(client, keys);
+    const batch = await findFirstBatch(client, keys);
     const change = await client.deleteRange(batch ?? keys);
     deleted += change.deleted;
     firstRevision ??= change.revision;
@@ -30,7 +30,7 @@ export async function deleteInParts(
 }
 
 /** The range of the first batch, or null if all remaining keys fit in one. */
-async function firstKeys(client: QuorateClient, keys: Keys): Promise<Keys | null> {
+async function findFirstBatch(client: QuorateClient, keys: Keys): Promise<Keys | null> {
   let from: Uint8Array | null = null;
   let count = 0;
   for await (const { key } of client.range(keys, { keysOnly: true, limit: BATCH_KEYS + 1 })) {

@@ -99,7 +99,7 @@ test("reply checker: when a follower truncates entries, it may still acknowledge
   again.cut(2);
   assertViolates("Rules Of A Step", () => give(again, 2));
   const replaced = holding(4);
-  replaced.startedAfter(9);
+  replaced.snapshotInstalled(9);
   assertViolates("Rules Of A Step", () => give(replaced, 4));
   replaced.expect({ ...stored(9), to: "n2", conflictIndexMax: 0, isRequired: false });
   replaced.cut(9);
