@@ -3,8 +3,8 @@ import { addAbortListener, removeAbortListener } from "../runtime/abort-listener
 import type { CallContext } from "./call.ts";
 
 /**
- * The minimum pause before retrying after an authentication or permission error. Jitter can double
- * it.
+ * The minimum length of the shared pause after an authentication or permission error. Jitter can
+ * double it. A retry that joins a running pause waits only for the rest of it.
  */
 const PAUSE_MIN_MS = 1000;
 /**

@@ -39,9 +39,9 @@ const UNWRITTEN_MAX_BYTES = 256 * 1024;
 const LARGE_VALUE_BYTES = 16 * 1024;
 
 /**
- * A client that holds a lease keeps at most this many bytes of writes in flight. A node stops
- * reading from a connection at 4 MiB of uncommitted puts, and would then miss the lease's
- * keep-alives.
+ * A client that holds a lease delays a large write that would bring a connection's writes in flight
+ * above this many bytes. A node stops reading from a connection at 4 MiB of uncommitted puts, and
+ * would then miss the lease's keep-alives.
  */
 const LEASE_HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
 

@@ -22,8 +22,8 @@ const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable:
 
 /**
  * Makes `console.log` and `JSON.stringify` show the byte fields of `target` as text if they are
- * valid UTF-8. `target` is a result, or the prototype of its class. The fields themselves are not
- * changed.
+ * valid UTF-8 (for JSON, also free of `UNESCAPED_CONTROL`). `target` is a result, or the prototype
+ * of its class. The fields themselves are not changed.
  */
 export function printable<Target extends object>(target: Target): Target {
   Object.defineProperty(target, "toJSON", TO_JSON);

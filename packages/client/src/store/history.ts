@@ -41,8 +41,8 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
   /** The store's revision when the list began. */
   readonly revision: number;
   /**
-   * The history before this revision has been compacted: from that time, only each key's value as
-   * of this revision is listed, in key order. 0 if nothing is compacted.
+   * The history before this revision has been compacted: of those changes, only the values that
+   * were still current at this revision are listed, in key order. 0 if nothing is compacted.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;

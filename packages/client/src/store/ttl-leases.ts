@@ -211,7 +211,7 @@ export class TtlLeases {
 /**
  * Whether a write had no effect because its lease has ended, is full, or may not be used by this
  * user. The last happens if the lease has a key that the user may no longer write, or if the
- * credentials have changed. Only these errors are worth a retry with a new lease.
+ * credentials have changed. Retrying any other refusal with a new lease would only use up leases.
  */
 export function isLeaseRefused(error: unknown): boolean {
   if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;

@@ -215,9 +215,9 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // Mark `id` as confirmed, unless it is provisional and the change is automatic. This includes
-    // the first member with a given name: without the mark, a later, abandoned replacement with
-    // that name would make it look provisional.
+    // Mark `id` as confirmed, unless it is provisional and the change is automatic. The first
+    // member with a given name is marked too: otherwise a later, abandoned replacement with that
+    // name would make it look provisional.
     if (request.obstacle !== null && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }

@@ -120,8 +120,8 @@ export class RaftState {
   electionElapsedTicks = 0;
   electionTimeoutTicks: number;
   /**
-   * Ticks since the leader of `currentTerm` was heard from. A voter refuses other candidates until
-   * this reaches an election timeout.
+   * Ticks since the leader of `currentTerm` was heard from. Until this reaches an election
+   * timeout, a voter may refuse other candidates: see `hasRecentLeader`.
    */
   leaderSilenceTicks: number;
   /**

@@ -167,7 +167,7 @@ function lineageRefusal({ clusterId, nodeId }: OwnLog, hello: Hello): HelloRefus
   const supportsOrigins = hello.capabilities.includes(ORIGIN_CAPABILITY);
   return {
     type: "HelloRefused",
-    // Version 0.1 does not know `lineageRefusal`, and closes the connection on an unknown code.
+    // Version 0.1 does not know `otherHistory`, and closes the connection on an unknown code.
     code: supportsOrigins ? "otherHistory" : "wrongCluster",
     message:
       `${nodeId} and ${hello.from} have data of two clusters that were bootstrapped separately, ` +

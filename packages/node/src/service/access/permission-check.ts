@@ -32,7 +32,7 @@ export class PermissionCheck {
     return "wait";
   }
 
-  /** Audits a refusal from {@link authorize}, and returns the error for the caller. */
+  /** Audits a refusal from {@link judge}, and returns the error for the caller. */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }
