@@ -81,7 +81,7 @@ test(
 );
 
 test(
-  "FailureRecord: when the project is not itself a git checkout, the source files are copied, even inside another repository",
+  "FailureRecord: when the project is not the root of a git checkout, a failed run saves a copy of the source files",
   { skip },
   (t) => {
     const [alone, outer] = [new Tree(t), new Tree(t)];

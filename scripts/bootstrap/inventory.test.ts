@@ -57,7 +57,7 @@ test("build inventory: a step is repeated if its inputs changed or it was interr
   assert.equal(inventory.isIntact("v1"), false);
 });
 
-test("build inventory: a copied output folder with an extra file still counts as intact", (t) => {
+test("build output still counts as intact after the project folder is copied and a stray file is added", (t) => {
   const copy = join(temporaryFolder(t), "a copy");
   fs.cpSync(finishStep(t).root, copy, { recursive: true, verbatimSymlinks: true });
   fs.writeFileSync(join(copy, "out/.DS_Store"), "");

@@ -34,7 +34,7 @@ test("mutation testing: a mutant counts as caught if a test fails only with the 
   assert.equal((await tryMutant(MUTANT, testThat("blind", ""))).kind, "missed");
 });
 
-test("mutation testing: a test that also fails without the mutation does not count as catching it", async () => {
+test("mutation testing: a mutant is reported as unusable if its test already fails on the original code", async () => {
   const attempt = await tryMutant(MUTANT, testThat("red", 'throw new Error("anyway");'));
   assert.ok(attempt.kind === "unfit" && attempt.why.endsWith("is red anyway"));
 });

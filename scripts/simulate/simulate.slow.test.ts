@@ -21,7 +21,7 @@ function savedBy(t: TestContext, output: string): string {
   return readFileSync(join(folder, "failures.txt"), "utf8");
 }
 
-test("simulate: when a run is scaled down and some faults are disabled, the same seed still gives the same result", async () => {
+test("simulate: the command line and the simulate() function produce the same trace for the same seed and options", async () => {
   const args = ["--seed", "42", "--without", "drop,crash,changes", "--safety-ms", "600"];
   const { stdout, code } = await run(...args, "--nodes", "3", "--json");
   assert.equal(code, 0, stdout);

@@ -17,7 +17,7 @@ function start(env: NodeJS.ProcessEnv) {
   return JSON.parse(execFileSync(process.execPath, args, { env, encoding: "utf8" }));
 }
 
-test("test isolation: tests do not see the user's configuration variables, home directory or proxy, but downloads can still use them", (t) => {
+test("test isolation: the user's configuration variables, home directory and proxy are hidden from tests", (t) => {
   const kept = { PATH: "/opt/tools", TMPDIR: temporaryFolder(t), QUORATE_SEED: "7" };
   const removed = {
     QUORATE_CONFIG: "prod/quorate.json",

@@ -21,7 +21,7 @@ test("test tiers: npm test includes exactly three system test files", async () =
   assert.equal(system.filter((file) => tierOf(file) === "main").length, 3);
 });
 
-test("every path filter of the verification suites matches at least one test file", async () => {
+test("every path pattern that selects long tests or planted-bug tests matches at least one test file", async () => {
   const files = await findTests();
   for (const part of [...LONG_TESTS, ...PLANTED_BUG_TESTS]) {
     assert.ok(files.join("\n").includes(part), part);

@@ -32,7 +32,7 @@ test("README figures: when a number differs between the README and the performan
   ]);
 });
 
-test("README figures: rewording the README or the performance page does not silently disable the comparison of their numbers", () => {
+test("the check of the README's benchmark numbers reports an error if a heading or row that it relies on is renamed", () => {
   assert.deepEqual(mismatchedFigures(README.replace("Figures", "Speed"), PERFORMANCE), [
     'README.md: no table under "Figures"',
   ]);

@@ -476,7 +476,7 @@ test("the checker's time budget is measured with the injected clock", () => {
   assert.ok(verdict.kind === "unknown" && verdict.why === "time", formatVerdict(verdict));
 });
 
-test("linearizability checker: when a retried write reports the retry's log index, operations are ordered by revision instead", () => {
+test("linearizability checker: when a retry's log index puts a write out of order, operations are ordered by revision instead", () => {
   const operations = read(`
     A 0 9 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
     B 10 19 [{"kind":"delete","key":"x"},{"revision":2,"deleted":true}]

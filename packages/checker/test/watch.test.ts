@@ -118,7 +118,7 @@ test("watch: two streams that deliver different changes for one revision are a v
   assert.equal(problemOf(check(...unknown, one, other)), "watchPhantom");
 });
 
-test("watch checker: a key is recognized in both base64 and text form, and is never confused with a key=value pair", () => {
+test("watch checker: a key matches its base64 form, and a delete of the key 'a=1' is not mistaken for a put of a=1", () => {
   const bytes = { b64: "YQ==" };
   const told = watch({ events: [put(1, "a", "1")], throughRevision: 1 });
   const operations = [
@@ -142,7 +142,7 @@ test("watch checker: once one stream delivers a write whose outcome was unknown,
   assert.equal(problemOf(check(unknown, one, other)), "watchGap");
 });
 
-test("watch checker: a stream must deliver a transaction's delete only if the key is known to have existed", () => {
+test("watch checker: when a transaction deletes a key, a delete event is required only if the key is known to have existed", () => {
   const problemWith = (putKey: string, deletedKey: string, told: object): string => {
     const success = [
       { kind: "put", key: putKey, value: "6" },

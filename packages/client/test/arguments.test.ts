@@ -275,7 +275,7 @@ test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", 
   }
 });
 
-test("client: when created without endpoints, rejects puts until a status(address) call supplies a node's address", async (t) => {
+test("a client created without endpoints rejects puts until it learns a node's address from a status(address) call", async (t) => {
   const { nodes } = await setUp(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());

@@ -38,7 +38,7 @@ test("after the cluster is rolled back to older data, the client accepts the new
   assert.equal(next.count("Put"), 1);
 });
 
-test("client: when a node sends updates about the cluster's history out of order, a put still succeeds", async (t) => {
+test("client: a put succeeds even if the node sends an outdated HistoryUpdate message after a newer one", async (t) => {
   const { nodes, client } = await setUp(t);
   const node = nodes.node(0);
   const relayed = [FIRST, { ...SECOND, revision: nodes.revision }];

@@ -20,7 +20,7 @@ function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: 
   };
 }
 
-test("in-flight calls: a single shared timer, never shorter than 1 ms, wakes each call on time", () => {
+test("client: pending calls share one timer, which fires within 1 ms of each call's deadline", () => {
   let nowMs = 0;
   const waits: { readonly atMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
   const after: NetworkStack["after"] = (delayMs, fn) => {

@@ -42,7 +42,7 @@ for (const former of ["ends", "runs on"]) {
   });
 }
 
-test("a client used only for calls to a specific node does not poll for members", async (t) => {
+test("a client that only requests one node's status does not start polling the member list", async (t) => {
   const { group, client, stack } = await fastPollingClient(t);
   await client.status(group.node(0).address);
   await elapse(stack, 50);

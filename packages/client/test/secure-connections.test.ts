@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  "a put does not fail just because one node has an untrusted certificate, even while the other nodes are down",
+  "put: when the only running node has an untrusted certificate, the client keeps retrying until a trusted node is back",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS, OURS, FOREIGN);

@@ -230,7 +230,7 @@ test("session: if an extra session cannot be opened, writes continue in the firs
   );
 });
 
-test("session: when a write is cancelled, the client stops opening the extra session that the write needed", async (t) => {
+test("session: when a write is cancelled while waiting for an additional session, the client stops trying to open that session", async (t) => {
   const { group, client, leader } = await start(t, 1);
   await client.put("k", "v");
   holdPuts(group, (node, request) =>
@@ -333,7 +333,7 @@ test("session: cancelling one write while the session opens does not fail the ot
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: when no write is waiting any more, the client stops trying to open a session until the next write", async (t) => {
+test("session: when the only waiting write is cancelled, the client abandons its OpenSession request, and the next write starts afresh", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);

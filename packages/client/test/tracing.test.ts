@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  "tracing: when a write fails before being sent, the error code and each connection state change are published",
+  "client tracing: when a node stops, trace events report each connection state change and the error codes of the failed writes",
   asCaller(async (t) => {
     const group = await cluster(t, 1);
     const client = clientOf(t, group, { clientName: "billing" });

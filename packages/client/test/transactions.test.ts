@@ -224,7 +224,7 @@ test("a request that an older node does not support is not sent, and fails with 
   assert.deepEqual(await waiting, { revision: 8 });
 });
 
-test("client: when only an upgraded follower supports a read, the read goes to that follower, even while another member is down", async (t) => {
+test("client: a read that needs a newer server version is sent to the only upgraded node, even while another member is down", async (t) => {
   const group = await cluster(t);
   const upgraded = group.node(2);
   await Promise.all([group.node(1).stop(), upgraded.stop()]);

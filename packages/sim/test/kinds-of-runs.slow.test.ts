@@ -51,7 +51,7 @@ for (const [kind, run] of Object.entries(KINDS)) {
   });
 }
 
-test("simulator: after a restore, entries newer than the backup may be replaced, but changing older committed entries is a violation", async () => {
+test("simulator: after a restore from backup, replacing a committed entry is a violation only if the backup includes that entry", async () => {
   let Core = RaftCore;
   const stage = new Testbed(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),

@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("chaos on loopback: when a node restarts during two network faults, it gets back only the fault that affects its own link", async (t) => {
+test("chaos on loopback: when a node restarts, only the network faults on that node's own links are injected again", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);

@@ -9,7 +9,7 @@ function namesOf(name: MethodName, message: Fields, theirs: string, ours: string
   return "names" in result ? result.names : null;
 }
 
-test("etcd comparison: Quorate may refuse an overlong key that etcd accepts, but only in a put or a single-key permission grant", () => {
+test("etcd comparison: Quorate's key length limit is a tolerated difference only for puts and single-key permission grants", () => {
   const key = Buffer.alloc(4097, "k");
   const open = { key, rangeEnd: Buffer.of(0) };
   const limits = REFUSALS.find(({ differs }) => differs === "limits");
@@ -48,7 +48,7 @@ test("etcd comparison: sorted results may differ from etcd's only among items th
   }
 });
 
-test("etcd comparison: watch events may be batched differently from etcd if no revision is split and no event is newer than its header", () => {
+test("etcd comparison: watch events may be batched differently, if each batch holds whole revisions no newer than the batch's header", () => {
   const response = (revision: number, ...revisions: number[]): string => {
     const events = revisions.map((one) => ({ kv: { mod_revision: `${one}` } }));
     return `${JSON.stringify({ header: { revision: `${revision}` }, events })}\n`;

@@ -29,7 +29,7 @@ async function firstFinding(target: Target): Promise<Finding> {
   return assert.fail(`the bug went unnoticed through ${EXECUTIONS_MAX} inputs`);
 }
 
-test("fuzz: finds a decoder that trusts a length prefix, using an input of only a few bytes", async () => {
+test("fuzz: catches a decoder that allocates memory based on an unchecked length prefix, and reports a tiny failing input", async () => {
   class TrustingDecoder extends FrameDecoder {
     override push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       if (chunk.length >= 4) {

@@ -147,7 +147,7 @@ test("archive: a leader whose clock was briefly ahead does not extend the restor
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
-test("point-in-time restore: a time that the archive does not cover is refused, even after an idle cluster's clock jumps", async () => {
+test("point-in-time restore: a clock jump on an idle cluster does not make times outside the archive appear restorable", async () => {
   const { cluster, clock, archive, kill, restart, outcomeAt } = setUp("quiet jump");
   await restart();
   cluster.write();
@@ -199,7 +199,7 @@ test("archive: a point-in-time restore warns of missing changes if the clock may
   }
 });
 
-test("point-in-time restore: a slow clock on the backed-up node does not hide the warning that leases may be too recent", async () => {
+test("point-in-time restore: warns that leases may be newer than the target time, even if the backup came from a node with a slow clock", async () => {
   const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
@@ -261,7 +261,7 @@ test("archiver: lease renewals are batched for minutes, while other changes are 
   await assertArchived();
 });
 
-test("archiver: when a poll arrives while the node is still applying a lease expiry, the expiry is archived promptly anyway", async () => {
+test("archiver: a lease expiry is archived within seconds, even if the node was polled midway through applying the expiry", async () => {
   const { cluster, clock, archive, restart } = setUp("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();

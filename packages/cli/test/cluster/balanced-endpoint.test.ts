@@ -31,7 +31,7 @@ function roundRobin(...turns: ("n1" | "n2" | "closed" | "silent" | "refused")[])
   };
 }
 
-test("status through a load balancer: when a request hits a dead or paused node, it is retried a limited number of times", async (t) => {
+test("when a load balancer routes a status request to a dead or paused node, the CLI retries a limited number of times", async (t) => {
   t.mock.method(performance, "now", () => 0);
   const found = await findMatchingStatus(
     roundRobin("closed", "silent", "n1"),

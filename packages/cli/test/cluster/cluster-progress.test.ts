@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { haveRejoined } from "../../src/cluster/health/cluster-progress.ts";
 import { statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 
-test("quorate heal waits for a node that lags or campaigns, but not for nodes that are down", () => {
+test("'quorate heal' waits for lagging or campaigning nodes to rejoin, but does not wait for nodes that are down", () => {
   const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
   const isDone = (): boolean => haveRejoined(cluster.state.report, ["n1"]);
   cluster.report();

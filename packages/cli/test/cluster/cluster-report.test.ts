@@ -354,7 +354,7 @@ test("cluster status: an isolated leader is not reported as the leader, even bef
   ]);
 });
 
-test("cluster status: when nodes reject each other's connections, only the node that has no leader is marked as refused", () => {
+test("cluster status: when a node and the majority reject each other's connections, only that node is marked as refused", () => {
   const refusal = "n3 has lost its data; replace it: quorate member replace n3";
   const peersOf = (...ids: readonly string[]) =>
     statusOf("n0", ids).peers.map((peer) => ({ ...peer, refusal }));
@@ -399,7 +399,7 @@ test("cluster status: a link counts as cut even if only one of its ends reports 
   assert.equal(report.health, "degraded");
 });
 
-test("waiting for catch-up: a node only has to apply the entries that were committed when the wait began", () => {
+test("when the CLI waits for a node to catch up, the target is the commit index from the start of the wait", () => {
   const catchUp = new CatchUpTracker();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
@@ -428,7 +428,7 @@ test("cluster status: a node that is loading its data is shown as starting, with
   assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
-test("stall detection: a node's startup or catch-up counts as progress, but new writes and new terms do not", () => {
+test("when the CLI waits for a cluster, a node's startup or catch-up counts as progress, but new writes and new terms do not", () => {
   const moves = (...nodes: readonly NodeObservation[]): string =>
     progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));

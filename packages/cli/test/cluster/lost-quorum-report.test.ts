@@ -123,7 +123,7 @@ test("if the endpoints reach two unrelated clusters, status names both and advis
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("lost quorum: nodes that report being banned from the cluster are marked as refused, but the surviving node is not", () => {
+test("cluster status: when two of three nodes are banned from the cluster, both show as refused and 'quorate recover' is suggested", () => {
   const exclusion = "it is a copy; run quorate member replace";
   const copies = ["n2", "n3"].map((id) => answered(id, IDS, { ...LEADERLESS, exclusion }));
   const report = reportCluster([SURVIVOR, ...copies]);
@@ -149,7 +149,7 @@ test("cluster status: when a stray node lists this cluster's members as peers, t
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("cluster status: two re-created nodes out of three are reported as a different cluster, but one wiped node is not", () => {
+test("cluster status: two wiped nodes that elect their own leader are reported as a separate cluster, but a single wiped node is not", () => {
   const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
   const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });

@@ -38,7 +38,7 @@ test("a rolling restart is not blocked by mixed versions, an unconfirmed replace
   assert.equal(obstaclesOf({ n2: { members }, n3 }), "");
 });
 
-test("rolling restart check: a leader whose snapshot covers its whole log does not block a restart", () => {
+test("a rolling restart may proceed even if the leader's whole log has been compacted into a snapshot", () => {
   assert.equal(obstaclesOf({ n2: { logTail: [] } }), "");
 });
 

@@ -11,7 +11,7 @@ import { addressOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const SIX = ["n1", "n2", "n3", "n4", "n5", "n6"];
 
-test("the reported failure tolerance is one less than the smallest number of node failures that prevents electing a leader", () => {
+test("the reported number of tolerated node failures matches a brute-force search, for random memberships and cut links", () => {
   const id = fc.constantFrom(...SIX);
   const group = fc.subarray(SIX, { minLength: 1 });
   const groups = fc.array(group, { minLength: 1, maxLength: 2 });

@@ -37,7 +37,7 @@ test("upgrade status: lists the nodes' differing versions, and says whether the 
   assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
 });
 
-test("upgrade status: when a node is unreachable or has begun finalizing the upgrade, the node is not reported as downgradable", () => {
+test("upgrade status: a node is reported as downgradable only if it replies and has not begun finalizing the upgrade", () => {
   const begun = { ...HELD, format: 8 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");

@@ -224,7 +224,7 @@ test("status --wait exits 8 when it times out", async (context) => {
   assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);
 });
 
-test("when only the folder of a local cluster is left, the 'no local cluster' error does not list that cluster as existing", async (context) => {
+test("the 'no local cluster' error does not list a leftover folder as an existing cluster", async (context) => {
   const home = temporaryFolder(context);
   mkdirSync(join(home, "quorate", "gone", "nodes", "n1"), { recursive: true });
   const { stderr } = await runIsolated(context, ["logs", "--name", "gone"], {

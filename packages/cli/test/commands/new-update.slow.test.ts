@@ -175,7 +175,7 @@ test("quorate new --update: after a conflict is merged, rerunning the command pr
   assert.match((await folder.run("--update")).stderr, /is missing.*--image/su);
 });
 
-test("quorate new --update: reports a conflict if a manual edit would override a flag", async (t) => {
+test("quorate new --update: reports a conflict when a command-line flag contradicts the user's edit to a generated file", async (t) => {
   for (const [platform, from, to, flags] of [
     ["kubernetes", /image: ".*"/u, "image: other", imageArguments("kubernetes")],
     ["kubernetes", "replicas: 3", "replicas: 5", ["-n", "3"]],
@@ -277,7 +277,7 @@ test("quorate new --update: Compose restarts one node at a time, and stops at th
   assert.doesNotMatch(ended.stdout, /exec n1 quorate status/u);
 });
 
-test("quorate new --update: when a node is dropped, the printed steps remove it from the membership if needed, then stop it", async (t) => {
+test("quorate new --update: when a Compose cluster shrinks, the printed steps remove surplus members before stopping their containers", async (t) => {
   const ended = await (await Folder.released(t, "compose")).run("--update", "-n", "3");
   const calls = (members: string, failing?: string): string[] =>
     dockerCalls(ended, members, failing).flatMap((call) => /remove n\d|^up/u.exec(call) ?? []);

@@ -130,7 +130,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("dashboard: when a node requests pre-votes twice, a recent rejection is listed after the second request, not the first", () => {
+  it("dashboard: a pre-vote rejection is listed after the matching request, even if the same node also asked five seconds earlier", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };
@@ -142,7 +142,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n3 asked", "n3 asked again", "n1 refused"]);
   });
 
-  it("dashboard: commits made after an election are not merged into an event line from before the election", () => {
+  it("dashboard: commits before and after an election are listed on separate lines instead of being merged", () => {
     const cluster = new SyntheticCluster(THREE);
     const commit = (sequence: number, lastIndex: number): NodeEvent =>
       eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });

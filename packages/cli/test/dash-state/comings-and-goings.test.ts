@@ -125,7 +125,7 @@ test("dashboard: after a full restart, the regained quorum is listed before the 
   ]);
 });
 
-test("dashboard: a role change from before the dashboard opened keeps the node's original timestamp", () => {
+test("dashboard: a past role change is shown at the time when it happened, not when the dashboard opened", () => {
   const cluster = new SyntheticCluster(THREE);
   const wallMs = cluster.atMs - 43_000;
   cluster.report(["n1"]);

@@ -132,7 +132,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
   ]);
 });
 
-test("dashboard: on an 80x24 terminal, a write switches the view from the diagram to the Raft logs and back, only once", async () => {
+test("dashboard: on an 80x24 terminal, the Raft logs replace the diagram during a write, without flickering between the two views", async () => {
   const watched = new LiveViewFixture(1);
   let pictures = "";
   for (let frame = 0; frame < 28; frame++) {

@@ -64,7 +64,7 @@ test("dashboard: a command shows its effect before it runs, and is refused when 
   }
 });
 
-test("dashboard: when an action is checked against the quorum, only usable voters are counted", () => {
+test("dashboard: when previewing a node removal or a partition, voters with full disks do not count towards the quorum", () => {
   const { press, cluster, screen, commands } = driven();
   cluster.report(["n4", "n5"], { storageState: "full" });
   press("d");

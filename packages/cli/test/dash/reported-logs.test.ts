@@ -19,7 +19,7 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 
-test("dashboard: when a follower reports current-term entries before the leader does, they are shown in the leader's log too", () => {
+test("dashboard: current-term entries that only a follower has reported so far are also shown in the leader's log", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
   for (const line of lines) assert.match(line, /│7┃7│7│ /u);
 });
@@ -33,7 +33,7 @@ test("dashboard: the leader's log does not include a follower's extra entries fr
   for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
 });
 
-test("dashboard: when a follower in the leader's term reports higher log indexes, the leader's displayed indexes are raised to match", () => {
+test("dashboard: when a follower's status is newer than the leader's, the leader is shown with the follower's higher log indexes", () => {
   const figuresWith = (follower: Partial<NodeStatus>, leader: Partial<NodeStatus> = {}) => {
     const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
     cluster.report(cluster.ids, leader);

@@ -181,7 +181,7 @@ test("log grid: only an applied write has a check mark", () => {
   assert.deepEqual(cells, ["x=1✓", "x=1 skipped", "x=1 refused", "x=1", "(x=1)"]);
 });
 
-test("dashboard log view: a request's arrow moves towards the receiver, and identical requests from two senders are shown together", () => {
+test("dashboard: identical requests from two nodes are drawn as one arrow that moves towards the receiver", () => {
   const [early = "", late = ""] = [0.1, 0.9].map((progress) => {
     const messages = ["n1", "n2"].map((id) => request(id, "n3", "RequestVote", progress));
     return rowOf(

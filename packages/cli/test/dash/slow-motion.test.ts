@@ -39,7 +39,7 @@ function withEpisodes(
   return { ...all, after, stepAfter, at };
 }
 
-test("dashboard: when a new leader is elected, a replay of the election is offered until the user views it", async () => {
+test("dashboard: after an election, a hint offers a replay, and disappears once the user has opened the replay", async () => {
   assert.doesNotMatch(driven().screen(), /won term/u);
   const { after } = withEpisodes();
   assert.match(await after(), /n4 won term 8: e replays the election/u);
@@ -62,7 +62,7 @@ test("slow motion plays, pauses, steps, changes speed, ends and restarts", async
   assert.match(await after("W"), /client[^]*Step 1 of 4/u);
 });
 
-test("dashboard: after rewinding to an earlier time, the replay shows the last election before that time, if any", async () => {
+test("dashboard: when the user rewinds the timeline, the replay shows the last election before the selected time", async () => {
   const { after } = withEpisodes(undefined, { readOnly: true });
   assert.match(await after("home", "e"), /No election yet/u);
   assert.match(await after("6"), /Sequence[^]*No election yet/u);

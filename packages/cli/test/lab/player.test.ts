@@ -45,7 +45,7 @@ test("Raft demo: without the current-term commit rule, Figure 8 shows an old-ter
   );
 });
 
-test("Raft demo: when the current-term commit rule is off, the Figure 8 captions say that counting replicas commits an entry", () => {
+test("Raft demo: with the current-term commit rule off, the Figure 8 captions say that an old-term entry is committed by replica count", () => {
   const moments = figure8.steps.map(({ momentAt }) => momentAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);

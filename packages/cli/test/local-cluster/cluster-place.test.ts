@@ -106,7 +106,7 @@ test("when a cluster folder has been both copied and renamed, the renamed folder
   assert.deepEqual([kindOf(stateRoot, "renamed"), kindOf(stateRoot, "a-copy")], ["own", "copy"]);
 });
 
-test("if a cluster's original folder is gone and two copies exist, one copy can start only after the other is moved away", (context) => {
+test("when two copies of a deleted cluster folder exist, starting the cluster is refused until one copy is moved away", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const name of ["one", "two"]) cpSync(directory, join(stateRoot, name), { recursive: true });
@@ -135,7 +135,7 @@ test("a symlink to a cluster folder opens that cluster under its real name", (co
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });
 
-test("when the CLI's state folder is moved, an external data directory is still found, whether or not it moved too", (context) => {
+test("after the CLI's state folder is moved, a separate data directory is still found, whether that directory moved along or stayed", (context) => {
   const home = temporaryFolder(context);
   const stateRoot = join(home, "state", "quorate");
   storeCluster(stateRoot, "demo", { directory: join(home, "data") });

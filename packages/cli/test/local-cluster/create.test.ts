@@ -57,7 +57,7 @@ test("createCluster: if a port is in use, the error names the owning process and
   assert.equal(readClusterFile(stateRoot, "demo"), null);
 });
 
-test("reusing a local cluster: the node count, port and directory must match only if the user specified them", async (context) => {
+test("an existing local cluster is reused unless the user asks for a different node count, port or directory", async (context) => {
   const stateRoot = temporaryFolder(context);
   const basePort = await freeBasePort();
   const cluster = await createCluster(stateRoot, "demo", {

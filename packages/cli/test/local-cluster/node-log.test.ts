@@ -27,7 +27,7 @@ function readNewLines(follower: LogFollower): string[] {
   return lines;
 }
 
-test("node log: tailing returns only complete lines, and follow mode continues from the last of them", (context) => {
+test("following a node's log file: a half-written last line is returned only once the line is complete", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   writeFileSync(path, "one\ntwo\nthree\nhalf");
   const follower = new LogFollower(path);

@@ -44,7 +44,7 @@ test("start progress: the progress file is ignored unless it is valid and from t
   assert.equal(readStartProgress(runningNode(context, "n1", null)), null);
 });
 
-test("start progress: a node that refuses connections counts as starting only if it has not replied before", (context) => {
+test("a running node that refuses connections is shown as starting, unless that process has already replied once", (context) => {
   const node = runningNode(context, "n1", null);
   assert.equal(inferStartProgress(node, null)?.percent, 0);
   assert.ok(node.run !== null);

@@ -164,7 +164,7 @@ test("election replay: if re-executing a trace gives different outputs, the reco
   assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);
 });
 
-test("election replay: when re-executing a trace yields a win that the recorded outputs contradict, the win is not shown", () => {
+test("election replay: when a forged vote is inserted into a node's trace, the replay does not show a false election win", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.drops = ({ type }) => type === "RequestVoteReply";
@@ -200,7 +200,7 @@ test("election replay: omits earlier pre-votes that failed to unseat the leader"
   assert.ok((steps.at(-1)?.offsetMs ?? Infinity) < 200);
 });
 
-test("election replay: a restarted node's trace is reported as missing, and a long election is shortened", () => {
+test("election replay: when nodes were down during a long election, their traces are reported as missing or partial", () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const [other = ""] = real.running.filter((id) => id !== leader);

@@ -142,7 +142,7 @@ test("election replay: a dead leader is shown as 'down' at first, and as 'killed
   assert.deepEqual(await drawn(later), ["follower", currentTerm, lastLogIndex]);
 });
 
-test("when the dashboard opens later, busy nodes still have the traces of their last election and last write", async () => {
+test("dashboard: can replay the last election and the last write, even when opened after heavy traffic has filled the trace buffers", async () => {
   const real = new TracedCluster({ seed: 2, size: 3, segmentCells: 3000 });
   real.kill(real.settle());
   const leader = real.settle();
@@ -295,7 +295,7 @@ test("election replay: when the leader's exit makes an election timer expire ear
   assert.doesNotMatch(text, /its timer expires/u);
 });
 
-test("election replay: a lost message is blamed on a cut link only if the link was reported as cut when the message was lost", async () => {
+test("election replay: a message loss is attributed to a partition only if the dashboard knew of the partition at the time", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new EpisodesFixture(real);

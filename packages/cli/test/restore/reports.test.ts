@@ -70,7 +70,7 @@ test("quorum recovery report: warns that the recovered user accounts may be outd
   assert.doesNotMatch(text, /Next, replace/u);
 });
 
-test("recovery plan: does not ask to stop any node if no member is lost", () => {
+test("'quorate recover': when no member is lost, the printed plan omits the instruction to stop lost nodes", () => {
   const source = {
     log: { id: "n1", voters: ["n1"], votersOutgoing: [], lastLogIndex: 1, commitIndex: 1 },
   };

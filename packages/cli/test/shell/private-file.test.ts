@@ -90,7 +90,7 @@ test("an export writes through symlinks without replacing them, even when resume
 });
 
 test(
-  "export: when the output path is a symlink to /dev/fd, the export is refused and the open file is not replaced",
+  "export: refuses an output path that is a symlink to an open file descriptor (/dev/fd/N)",
   { skip: process.platform === "linux" ? false : "only on Linux is /dev/fd a folder of links" },
   async (t) => {
     const folder = temporaryFolder(t);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("'bench failover': after partitioning the leader or killing a follower, the cluster is healthy and no benchmark keys remain", async (context) => {
+test("'quorate bench failover' leaves the cluster healthy and deletes its test keys, whether it isolates the leader or kills a follower", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
   const failOver = async (flag: string) => {

@@ -199,7 +199,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
   );
 
   await context.test(
-    "quorate elect: --listen prints the winner, and the winner's election key is deleted when the winner is interrupted",
+    "quorate elect: an observer (--listen) sees the elected process, and interrupting that process deletes its election key",
     async () => {
       const leader = quorate.spawn(["elect", "boss", "me"]);
       const lines = linesOf(leader);

@@ -11,7 +11,7 @@ import { HAS_TMUX, Tmux } from "./tmux.ts";
 const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
 
 test(
-  "dashboard: the demo workload survives a failover, and stopping the workload or quitting deletes the workload's keys",
+  "dashboard: the demo workload keeps writing through a failover, and deletes its keys when stopped",
   { skip },
   async (context) => {
     const quorate = await LocalQuorate.prepare(context);

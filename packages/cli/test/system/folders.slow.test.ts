@@ -44,7 +44,7 @@ test("when a running cluster's folder is renamed, the cluster can still be liste
 const RELEASED = releasedPrograms();
 
 test(
-  "the current release can start a cluster created by the first release, which then refuses the upgraded data",
+  "a cluster created by the first release starts under the current release, but cannot be downgraded afterwards",
   { skip: typeof RELEASED === "string" ? RELEASED : false },
   async (context) => {
     assert.ok(typeof RELEASED !== "string");

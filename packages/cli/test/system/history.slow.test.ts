@@ -151,7 +151,7 @@ test("the history, del and revert commands work against a real node", async (con
   );
 
   await context.test(
-    "quorate revert: when keys have leases, the output lists them and explains how to restore a skipped key by hand",
+    "quorate revert: skips a key that has since been given a lease, and explains how to restore that key by hand",
     async () => {
       const lease = await client.grantLease(600_000);
       await client.put("ttl/gone", "", { lease });

@@ -109,7 +109,7 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
   assert.deepEqual([code, JSON.parse(told)], [2, { pid: child.pid, word }]);
 });
 
-test("installed package: the daemon gets the same Node.js flags as with 'quorate up', while the CLI gets no flags", () => {
+test("installed package: the launcher passes Node.js tuning flags to the daemon, but not to the CLI", () => {
   const hook = writeProgram("tell-flags.mjs", "console.log(...process.execArgv); process.exit();");
   const env = { PATH: SYSTEM_PATH, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });

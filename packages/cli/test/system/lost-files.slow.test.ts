@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("when running nodes lose their data files, they stop counting towards the quorum, but a --stale backup still saves the data", async (t) => {
+test("when the data files of all running nodes are deleted, 'snapshot save --stale' can still rescue the data", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 13);
   const httpPort = quorate.basePort + 10;
   await quorate.up("--http-listen", String(httpPort));

@@ -71,7 +71,7 @@ test("with one of three nodes down, membership changes that would lose the quoru
   );
 
   await context.test(
-    "after a wrong member address is forced, the cluster survives a restart and the address can be fixed",
+    "after 'member update --force' sets a wrong address, the cluster survives a restart and the address can be corrected",
     async () => {
       const forced = await quorate.succeed("member", "update", other, nowhere, "--force");
       assert.match(forced, /until it responds/u);

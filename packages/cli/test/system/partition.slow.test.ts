@@ -61,7 +61,7 @@ test("the partition and heal commands work against a real three-node cluster", a
   );
 
   await context.test(
-    "the 'heal' and 'partition' commands fail when unresponsive nodes prevent a link from being restored or cut",
+    "'quorate partition' and 'quorate heal' report failure when a link cannot be changed because nodes do not respond",
     async () => {
       await quorate.succeed("start");
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");

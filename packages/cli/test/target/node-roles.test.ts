@@ -8,7 +8,7 @@ import { resolveMembers } from "../../src/target/observed-cluster.ts";
 import { lastRoles } from "../../src/local-cluster/folders/last-role.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";
 
-test("node selectors: 'leader' picks the leader, and 'follower' picks a follower that no other argument names", () => {
+test("CLI node arguments: 'leader' resolves to the current leader, and 'follower' to a follower that is not already selected", () => {
   const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const resolve = (...names: string[]): string => {
     const { report } = cluster.state;
@@ -35,7 +35,7 @@ test("a member with a generated ID suffix can be selected by its name alone, unl
   assert.throws(() => resolve("n3", "n3.old"), /there is no node "n3"/u);
 });
 
-test("when a node is down, the CLI reads the node's last role from the log file, ignoring a step-down during shutdown", (context) => {
+test("the CLI reads a stopped node's last role from its log file, and a leader that stepped down to shut down still counts as leader", (context) => {
   const folder = temporaryFolder(context);
   const won = { event: "electionWon", term: 2 };
   const handover = [

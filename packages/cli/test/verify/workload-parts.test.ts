@@ -23,7 +23,7 @@ test("workload random generator: the same seed gives the same sequence, while ot
   assert.ok(mean > 0.48 && mean < 0.52, String(mean));
 });
 
-test("round-robin picker: every item is returned once per round, unless the caller puts the item back", () => {
+test("round-robin picker: an item that the caller puts back is returned again at the end of the round", () => {
   const dice = new Dice("1");
   const rotation = new Rotation(["a", "b", "c"]);
   const first = rotation.next(dice);
@@ -33,7 +33,7 @@ test("round-robin picker: every item is returned once per round, unless the call
   assert.equal(round[2], first);
 });
 
-test("rotation: an item that is never usable does not block the others", () => {
+test("round-robin picker: when the caller keeps putting one item back, the other items still get equal turns", () => {
   const dice = new Dice("1");
   const rotation = new Rotation(["a", "b", "impossible"]);
   const used: string[] = [];
@@ -59,7 +59,7 @@ test("workload: hot keys are replaced over time, so that each key's history stay
   assert.ok(!later.includes(chain), `${chain} goes on beyond ${CHAIN_LENGTH_MAX}`);
 });
 
-test("history recording: start times are rounded down and end times up, but one client's operations never overlap", () => {
+test("history recording: rounding timestamps to microseconds never makes one client's consecutive operations overlap", () => {
   const clock = new OperationClock();
   assert.deepEqual(clock.record({ callMs: 1.0005, returnMs: 1.0102 }), {
     call: 1000,
@@ -72,7 +72,7 @@ test("history recording: start times are rounded down and end times up, but one 
   assert.deepEqual(clock.record({ callMs: 1.5009, returnMs: 2 }), { call: 1500, return: 2000 });
 });
 
-test("availability: measures the longest gap between writes, and the time until a new write succeeds", async () => {
+test("availability tracker: measures the longest gap between acknowledged writes, and the time until a newly sent write succeeds", async () => {
   const availability = new Availability(0);
   assert.equal(availability.longestGapMs(500), 500);
   availability.acknowledged(10, 100);

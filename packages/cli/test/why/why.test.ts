@@ -113,7 +113,7 @@ test("'quorate why no-leader' suggests all the needed repair commands, and lists
   );
 });
 
-test("doctor: gives advice for exactly the timing checks that fail", () => {
+test("'quorate doctor': gives advice for each failed timing check, such as slow links or clock skew, and none for checks that pass", () => {
   const well: NodeTiming = {
     status: statusOf("n1", IDS),
     syncP50Ms: 1,

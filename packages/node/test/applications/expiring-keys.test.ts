@@ -99,7 +99,7 @@ test("ttlMs: a put gets a new lease if the shared lease was revoked or the machi
   assert.notEqual(c?.lease, d?.lease);
 });
 
-test("put with a TTL: when one put times out waiting for a shared lease, that put is not applied, but the others succeed", async (scene) => {
+test("when several puts with a TTL wait for the same lease grant, a timeout of one put does not fail the others", async (scene) => {
   const { cluster, client, keys } = await setUp(scene);
   await scene.until(client.put("a", "", { ttlMs: 36_000_000 }));
   cluster.servers[0]?.stallDisk(500);

@@ -49,7 +49,7 @@ test("revert: a time in the future is refused", async (scene) => {
   await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
 });
 
-test("auth: when requiring TLS would lock out plaintext clients, the change causes a warning, or is refused with force: false", async (scene) => {
+test("auth: requiring TLS while plaintext clients are connected gives a warning by default, and is refused with force: false", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   scene.streams.certify(
     "admin",

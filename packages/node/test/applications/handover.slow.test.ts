@@ -16,7 +16,7 @@ async function newestKey(scene: Scene, client: QuorateClient): Promise<Uint8Arra
   return kvs[0].key;
 }
 
-test("lock: a waiter needs only the leader's watch event to acquire the lock, and sends no further request", async (scene) => {
+test("lock: a waiter acquires a released lock as soon as the leader's watch event arrives, without another round trip", async (scene) => {
   const cluster = await scene.cluster();
   const [holder, waiter] = [connect(scene, cluster, "holder"), connect(scene, cluster, "waiter")];
   for (let round = 0; round < 3; round++) {
@@ -56,7 +56,7 @@ for (const order of ["before", "after"] as const) {
   });
 }
 
-test("lock: a waiter near the front of the queue watches its own key only after acquiring the lock", async (scene) => {
+test("lock: the next waiter sends nothing while waiting, but after acquiring the lock notices if its lock key is deleted", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = connect(scene, cluster, "holder");
   const lock = await scene.until(holder.lock("m"));

@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("client: while an initial member has yet to start, the member list keeps the client from switching to a same-named cluster", async (scene) => {
+test("a client does not fail over to another cluster with the same name, even if one of its own cluster's members has never started", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -101,7 +101,7 @@ test("cluster identity: with the clusterId option, a client uses only the cluste
   assert.equal(successor.lineage.revision, 0);
 });
 
-test("client: when another cluster's node answers at one member's address, the client's cluster is not treated as re-created", async (scene) => {
+test("client: when another cluster's node takes over a member's address, writes skip that node and go to the remaining members", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
   await scene.until(client.put("k", "1"));
@@ -197,7 +197,7 @@ test("a client does not mistake restarts and failovers for a restored or re-crea
   }
 });
 
-test("client: when the only node contacted so far has never had a leader, the client may still switch to another cluster", async (scene) => {
+test("a client is not pinned to the first cluster that it contacts if that cluster has never elected a leader", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });

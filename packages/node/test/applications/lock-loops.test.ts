@@ -56,7 +56,7 @@ test("lock: once the application has read lock.key, the next acquisition uses a 
   assert.equal(keys.size, 4);
 });
 
-test("lock: when the lease was reused from an earlier acquisition and the release fails, the lock is freed after the TTL", async (scene) => {
+test("lock: when a release fails, the lock still expires after the TTL, even if the client reuses one lease across acquisitions", async (scene) => {
   const { client, other } = await setUpLoop(scene);
   const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
   await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));

@@ -88,7 +88,7 @@ test("watch: moves away from a partitioned member even before any change is miss
   assert.equal(connects, 2);
 });
 
-test("client-side cache: when the first load is slow, onStateChange is not called until the cache has been returned to the caller", async (scene) => {
+test("client-side cache: onStateChange is first called after the cache has finished opening, even if the initial load is slow", async (scene) => {
   const { app, writer } = await setUp(scene);
   await scene.until(writer.put("services/web/a", "1"));
   const json = (value: unknown) => app.sleep(7000).then(() => value);

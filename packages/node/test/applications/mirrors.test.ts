@@ -122,7 +122,7 @@ test("client-side cache: after a short disconnection, its state returns to 'curr
   assert.deepEqual(seen, ["disconnected 1", "current 2"]);
 });
 
-test("client-side cache: if missed revisions were compacted, reports the net difference", async (scene) => {
+test("client-side cache: when the revisions missed during a disconnection were compacted, changes() reports each key's net change", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   await scene.until(writer.put("c/same", "0"));
   const mirror = await scene.until(client.mirror(CONFIG));

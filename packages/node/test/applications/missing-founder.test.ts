@@ -24,8 +24,8 @@ async function setUp(scene: Scene) {
 }
 
 for (const hasOrigin of [false, true]) {
-  const rebuilt = hasOrigin ? "with all founders" : "without another founder";
-  test(`client: when an initial member never started, a re-created cluster is detected even on first contact with a node (${rebuilt})`, async (scene) => {
+  const rebuilt = hasOrigin ? "all members now start" : "a different member is now missing";
+  test(`client: detects a re-created cluster through a node it has not used before, even if one original member never started (${rebuilt})`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.cut("app", [met]);
     const joinFirst = scene.cut("app", ["n1"]);
@@ -47,7 +47,7 @@ test("client: when an initial member never started, failing over to an unfamilia
   assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
 });
 
-test("client: when only two of three initial members start, both are usable, even if first contacted before they formed a quorum", async (scene) => {
+test("client: when only two of three members ever start, reads work through either, even if the client connected before the election", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   const joinPeers = scene.cut("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();

@@ -42,7 +42,7 @@ test("until all initial members have started, a client distinguishes clusters wi
   await assert.rejects(scene.until(client.get("k")), MIXED);
 });
 
-test("endpoints: when they belong to different clusters, the clusterId option selects one cluster and the client warns", async (scene) => {
+test("client: when the endpoints span two clusters, uses the cluster given by the clusterId option and warns about the other", async (scene) => {
   const { main, endpoints } = await twoClusters(scene, "other");
   const { client, warnings } = scene.program("app", { endpoints, clusterId: "main" });
   await scene.until(client.put("k", "1"));
@@ -65,7 +65,7 @@ test("endpoints: when an unresponsive endpoint later turns out to belong to anot
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 
-test("endpoints: when only one node replies and does not list the other endpoints as members, the client warns", async (scene) => {
+test("client: warns when only one endpoint replies and the other endpoints are not members of that node's cluster", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
   scene.cut(right.name, main.hosts.slice(1));
@@ -119,7 +119,7 @@ for (const at of [0, 1, 2]) {
   });
 }
 
-test("endpoints: when two clusters both list the address of one cluster's last live node, a put fails with a 'mixedClusters' error", async (scene) => {
+test("client: when the endpoints span two clusters, a put fails with a 'mixedClusters' error even if the member lists share an address", async (scene) => {
   const other = await scene.cluster({ name: "other", hosts: ["other", "second", "n3"] });
   other.servers[2]?.crash(true);
   const main = await scene.cluster();

@@ -40,7 +40,7 @@ for (const kind of OUTAGE_KINDS) {
   });
 }
 
-test("an outage shorter than the minimum lease TTL does not count against a lease", async (scene) => {
+test("a lease's TTL does not run down during a quorum loss, even one that is shorter than the minimum TTL", async (scene) => {
   const cluster = await scene.cluster();
   const { client, lease } = await abandonKey(scene, cluster, 2000);
   await scene.runFor(660);

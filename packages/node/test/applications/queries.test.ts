@@ -77,7 +77,7 @@ test("a query at any member sees the last command, and writes no entry", async (
   }
 });
 
-test("a partitioned member answers only stale queries, and refuses those that would violate maxStalenessMs or monotonic reads", async (scene) => {
+test("a partitioned member answers a query only if the client accepts stale data and the member's data is recent enough", async (scene) => {
   const { follower, isolate, connect, query, add } = await start(scene);
   isolate(follower);
   await add();

@@ -32,7 +32,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const order of ["before", "after"]) {
-  test(`client-side cache: when events of rolled-back writes arrive ${order} the cache connects to the restored cluster, they are dropped`, async (scene) => {
+  test(`a client-side cache discards rolled-back writes, even if their events arrive ${order} the client reaches the restored cluster`, async (scene) => {
     const { writer, client, rollBack, meetOther, fresh } = await setUp(scene);
     const mirror = await scene.until(client.mirror({ prefix: "flags/" }));
     const release = await rollBack(() => writer.put("flags/a", "undone"));

@@ -100,7 +100,7 @@ test("service registry: an instance's key is never deleted during a restart of t
   assert.deepEqual(states, ["registering", "registered"]);
 });
 
-test("service registry: a restarted process takes over its old registration, and keeps it when the cluster is restored from a backup", async (scene) => {
+test("service registry: a running instance registers again after the cluster is restored from a backup or rebuilt", async (scene) => {
   const { cluster, program, web, untilListed } = await setUp(scene);
   const old = program("old");
   await scene.until(old.client.register("web", "old", { id: "1", ttlMs: 60_000 }));

@@ -260,7 +260,7 @@ test("typed state machine: when a command creates an object, __proto__ and const
   }
 });
 
-test("typed state machine: when a snapshot has a field from a newer application version, the field is preserved but not hashed", () => {
+test("typed state machine: when an old application version loads and saves a newer version's snapshot, unknown fields are preserved", () => {
   const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
   next.run((state) => state.added++);
   let snapshot = next.application.save();

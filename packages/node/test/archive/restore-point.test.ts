@@ -110,7 +110,7 @@ test("archive: a point-in-time restore includes all entries proposed by that tim
   }
 });
 
-test("archive: without entry timestamps, a point-in-time restore uses segment timestamps and is marked approximate", async () => {
+test("archive: when log entries have no timestamps, a point-in-time restore still works, but its result is marked as approximate", async () => {
   const archive = new LiveStore(7).puts(5).archive();
   const { header, isApproximate } = await archive.restore({ timeMs: timeAt(5) });
   assert.deepEqual([header.index, isApproximate], [4, true]);
@@ -159,7 +159,7 @@ test("archive: restoring the same revision gives identical bytes after the archi
   }
 });
 
-test("archive: when a full backup follows a gap in the log, the gap splits the restorable range but is not reported as damage", async () => {
+test("archive: when log entries are missing, revisions before the gap and from the next full backup onwards can still be restored", async () => {
   const live = new LiveStore().puts(8);
   const gap = [5, 8] as const;
   const open = live.archive({ gap });
@@ -276,7 +276,7 @@ test("archive: a restore reads only the segments between the full backup and the
   assert.ok(reads < 70, `${reads} reads`);
 });
 
-test("archive: when it holds data of several clusters, a restore picks the cluster that replaced the others, or fails if that is unclear", async () => {
+test("when an archive holds several clusters, a restore uses the newest cluster, and fails if the choice is ambiguous", async () => {
   const archive = new LiveStore().puts(3).archive();
   const second = new LiveStore(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();

@@ -99,7 +99,7 @@ test("when client memory is exhausted, the heaviest user loses a connection so t
   assert.deepEqual([small.outcome, evicted], [null, ["a"]]);
 });
 
-test("a user with low memory use is admitted even when other users' delete requests have used up the emergency memory reserve", () => {
+test("memory budget: when deletes have used up the emergency reserve, a heavy user is evicted to make room for a light user", () => {
   const { clock, open, fill, evicted } = setUp();
   const app = open("app");
   app.charge("replies", 500 * KIB);

@@ -41,7 +41,7 @@ test("environment: every setting has an environment variable", () => {
   assert.deepEqual([Object.keys(settings), faults], [keys, []]);
 });
 
-test("environment: the variable that defers data format upgrades is QUORATE_HOLD_UPGRADES, and the prefix QUORATED_ is rejected", () => {
+test("environment: QUORATE_HOLD_UPGRADES sets the holdUpgrades option, and the misspelling QUORATED_HOLD_UPGRADES is rejected", () => {
   assert.equal(configOf({ ...VALID, QUORATE_HOLD_UPGRADES: "true" }).holdUpgrades, true);
   assert.equal(configOf(VALID).holdUpgrades, undefined);
   const { message } = errorOf({ ...VALID, QUORATED_HOLD_UPGRADES: "true" });

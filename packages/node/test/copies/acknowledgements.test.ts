@@ -43,7 +43,7 @@ test("disk rollback detection: a peer that has forgotten its vote is detected, u
   assert.match(lossAfter([requestVote("n2", 3)], {}), /its vote for n2/u);
 });
 
-test("disk rollback detection: a peer that lacks entries it acknowledged is flagged, unless they were uncommitted and its term is newer", () => {
+test("when a peer has lost entries that it acknowledged, a disk rollback is reported, unless a newer leader may have truncated them", () => {
   const replies = [10, 9].map((matchIndex) => appendReply({ term: 3, matchIndex }));
   assert.match(lossAfter(replies, { lastIndex: 9 }), /entry 10, and its log ends at 9/u);
   assert.equal(lossAfter(replies, { lastIndex: 10 }), "nothing");

@@ -50,7 +50,7 @@ test("when a node's disk is rolled back to a time when the node was the only vot
   await site.untilHealthy(others);
 });
 
-test("when both followers' disks are rolled back, only the followers report being banned, and the intact member does not", async (t) => {
+test("when both followers' disks are rolled back, the followers are banned from the cluster, but the leader is not", async (t) => {
   const site = await startSite(t, 3);
   const { leadingHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));

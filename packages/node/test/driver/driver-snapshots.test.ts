@@ -197,7 +197,7 @@ test("snapshots: three lagging followers catch up even if the write rate exceeds
   writeUntilCaughtUp(cluster, stragglers);
 });
 
-test("snapshots: when a follower receives a snapshot but no subsequent entries, the transfer to another follower is not blocked", () => {
+test("snapshots: when one follower stops catching up after its snapshot transfer, a second follower still gets a snapshot", () => {
   const { cluster, stragglers } = withStragglers(2, BUSY);
   const [first, second] = startInOrder(cluster, stragglers);
   loseEntriesTo(cluster, first);
@@ -270,7 +270,7 @@ test("snapshots: a follower that receives a corrupt snapshot file catches up fro
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: when a follower finds the leader's snapshot corrupt, the leader no longer delays its next snapshot for that transfer", () => {
+test("snapshots: when a follower reports that the snapshot it received is corrupt, the leader takes its next snapshot on schedule", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     raft: { trailingEntries: 30 },

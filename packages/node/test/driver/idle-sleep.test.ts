@@ -114,7 +114,7 @@ test("in an idle cluster, the leader wakes once per heartbeat, and the followers
   );
 });
 
-test("when an idle node processes timer ticks late, its trace still records every tick, but only on-time ticks get a timestamp", () => {
+test("a node's trace records timer ticks that were postponed while the node was idle, without giving them a wrong timestamp", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
   const trio = new Trio((...given) => {

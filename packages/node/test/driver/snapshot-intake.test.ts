@@ -100,7 +100,7 @@ test("SnapshotIntake: a chunk at the wrong offset is answered with the expected 
   assert.equal(scene.calls.length, 0, "it is not written twice");
 });
 
-test("SnapshotIntake: when a follower had stored a whole snapshot before crashing, the first resent chunk completes the transfer", () => {
+test("when a follower already has a whole snapshot file from an interrupted transfer, a new transfer completes after the first chunk", () => {
   const scene = new IntakeFixture();
   const file = scene.files.create(
     { lastIncludedIndex: 40, lastIncludedTerm: 4, snapshotId: "a" },

@@ -169,7 +169,7 @@ test("SnapshotTaker: a small state is snapshotted only when the log reaches the 
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
-test("log size limit for snapshots: an entry is not counted while the state machine still references the entry's buffer", () => {
+test("log entries that share memory with the state machine do not count toward the log size that triggers a snapshot", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -177,7 +177,7 @@ test("log size limit for snapshots: an entry is not counted while the state mach
   assert.equal(scene.takingAfter(2, 1), 2);
 });
 
-test("a snapshot is taken once the log reaches 16 times its size limit, even if the state machine still references the log's buffers", () => {
+test("when the log reaches 16 times its size limit, a snapshot is taken even if the entries share memory with the state machine", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 15_000;
   assert.equal(scene.takingAfter(1, 15_000), null);
@@ -185,7 +185,7 @@ test("a snapshot is taken once the log reaches 16 times its size limit, even if 
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("limit on the log kept for a lagging follower: an entry is not counted while the state machine references the entry's buffer", () => {
+test("a leader may keep a longer log for a lagging follower if the log's entries share memory with the state machine", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
@@ -193,7 +193,7 @@ test("limit on the log kept for a lagging follower: an entry is not counted whil
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("log size limit for snapshots: entries that enlarged the state are not counted until the state shrinks again", () => {
+test("the log size that triggers a snapshot rises as the state machine's data grows, and falls again as the data shrinks", () => {
   const scene = new TakerFixture(LIMIT);
   scene.machine.grownBytes = 2 * LIMIT;
   assert.equal(scene.takingAfter(1, 2 * LIMIT), null);
@@ -218,7 +218,7 @@ test("SnapshotTaker: an explicitly configured log limit is not extended for a gr
   }
 });
 
-test("log size limit for snapshots: when bytes are exempt from the limit for two reasons, they are subtracted only once", () => {
+test("a log entry raises the snapshot threshold only once, even if it both enlarges the store and shares memory with the store", () => {
   const scene = new TakerFixture(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
@@ -299,14 +299,14 @@ function continuesAfter(scene: TakerFixture, silenceMs: number): boolean {
   return scene.calls.length === 1;
 }
 
-test("when no entry has been applied for twice the usual interval, the node pauses writing a large snapshot", () => {
+test("when a commit takes more than twice as long as usual, the node pauses the disk writes of a large snapshot", () => {
   assert.equal(continuesAfter(underLoad(70, 5), 9), true);
   assert.equal(continuesAfter(underLoad(70, 5), 11), false);
   assert.equal(continuesAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
   assert.equal(continuesAfter(underLoad(50, 5), 11), true, "a small one is soon over");
 });
 
-test("SnapshotTaker: when snapshot writing has paused for stalled commits, it resumes with one chunk once an entry is applied", () => {
+test("when a node has paused writing a snapshot because commits stalled, it writes the next chunk as soon as commits resume", () => {
   const scene = underLoad(70, 5);
   assert.equal(continuesAfter(scene, 20), false);
   scene.apply(100, 0);

@@ -76,7 +76,7 @@ test("TickSource: after a long pause, only a bounded burst of the missed ticks i
 });
 
 // Rules: 7
-test("TickSource: when a tick would start an election, pending messages are read first, but other ticks run without waiting", () => {
+test("TickSource: a timer tick waits for pending messages to be read only if that tick would start an election", () => {
   const logs = [1, 2].map((ticksUntilElection) => {
     const bench = createBench();
     bench.source.start();
@@ -143,7 +143,7 @@ test("TickSource: when an idle node has skipped ticks, it catches up on them bef
   assert.deepEqual(bench.log, [10, "3 quiet", "heartbeat", "6 quiet", 110, 120]);
 });
 
-test("TickSource: when an idle node resumes after a stall and reads a heartbeat, only a bounded number of missed ticks is delivered", () => {
+test("TickSource: when an idle node's process resumes after a long pause, only a few of the missed timer ticks are delivered", () => {
   const bench = createIdleBench();
   run(bench, 15);
   bench.process.pause();

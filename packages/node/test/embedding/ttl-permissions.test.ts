@@ -13,7 +13,7 @@ import { startCluster } from "../../src/embedding/index.ts";
 /** Its window lasts for months, so the puts of a test share a lease. */
 const TTL = { ttlMs: 1e12 };
 
-test("a put with a TTL succeeds even if the user has lost write permission for another key on the client's shared lease", async (t) => {
+test("when a user loses permission to use the lease behind earlier puts with a TTL, new puts with a TTL still succeed", async (t) => {
   await using cluster = await startCluster({ size: 1, secure: true });
   const { endpoints } = cluster;
   const platform = steppedPlatform();

@@ -417,7 +417,7 @@ budgetTest(
 );
 
 budgetTest(
-  "when a health probe's unauthenticated connection nears the login deadline, it is closed after the next reply, not mid-request",
+  "when a health probe's keep-alive connection reaches the time limit for logging in, the node answers once more before closing it",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...ANONYMOUS, keepAlive: true });

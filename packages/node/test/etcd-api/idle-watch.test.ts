@@ -91,7 +91,7 @@ class CompactedStore extends WatchedStore {
   }
 }
 
-test("Watch: if its keys have not changed, a watch can resume from an automatically compacted revision, but not a manually compacted one", () => {
+test("a watch on unchanged keys can resume from a compacted revision, provided that the compaction was automatic rather than manual", () => {
   const store = new CompactedStore();
   store.put("config");
   store.age();
@@ -119,7 +119,7 @@ test("Watch: after loading a snapshot in a store format older than version 7, a 
   assert.deepEqual(store.resume("a", 2), ["compacted"]);
 });
 
-test("Watch: when many deletes are compacted, tracking them takes bounded memory, and watches on other prefixes are not cancelled", () => {
+test("a watch on unchanged keys can resume after a compaction, even if a very large number of other keys were deleted", () => {
   const store = new CompactedStore();
   const locks = times(3 * SPANS_MAX, (at) => `l/${(at * 7919) % 100_003}`);
   const services = ["services/eu/a/1", "services/eu/c/1"];
@@ -188,7 +188,7 @@ test("Watch: when watches on large ranges catch up during ongoing compaction, ea
   assert.ok(workOf(times(20, (at) => `k/..k0${at}`)) < 30 * alone);
 });
 
-test("Watch: when a prev_kv watch resumes after a compaction, a missed put arrives without prev_kv, and a missed delete cancels it", () => {
+test("when a watch asks for previous values that are compacted, a put is delivered without prev_kv, but a delete cancels the watch", () => {
   const store = new CompactedStore();
   for (const key of ["a", "b", "b"]) store.put(key);
   store.delete("a");
@@ -199,7 +199,7 @@ test("Watch: when a prev_kv watch resumes after a compaction, a missed put arriv
   assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
 });
 
-test("Watch: when compacted deletes are summarized as key ranges, the ranges exclude unrelated prefixes in common key layouts", () => {
+test("when compaction merges deleted keys into ranges to save memory, those ranges do not cover unrelated key prefixes", () => {
   const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
     [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
     [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],

@@ -6,7 +6,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const LONG_TIMEOUT = { timeoutMs: 120_000 };
 
-test("etcd API: after an automatic compaction, an idle watch and a Compact request may still use an older revision", async () => {
+test("etcd API: after an automatic compaction, a watch on an unchanged key can still start from a compacted revision", async () => {
   const settings = { "history-ms": "0", "history-revisions": "1" };
   await using cluster = await startEtcdCluster({ size: 1, settings });
   const [key, busy] = [Buffer.from("idle"), Buffer.from("busy")];

@@ -57,7 +57,7 @@ test("etcd Txn: a read-only transaction may return as many keys as a Range, from
   await assert.rejects(client.call("Txn", { compare: [allAreNew], success: [future] }), /future/u);
 });
 
-test("etcd Txn: when the executed branch only reads, the reply size limit for writes does not apply, even if the other branch writes", async () => {
+test("etcd Txn: a read-only branch may return a very large reply, even if the branch that is not taken contains a write", async () => {
   const write = { requestPut: pair("written") };
   const reply = await client.call("Txn", {
     compare: [noneIsNew],
@@ -74,7 +74,7 @@ test("etcd Txn: when the executed branch only reads, the reply size limit for wr
   assert.equal(await get(client, "written"), undefined);
 });
 
-test("etcd Txn: when a write is rejected as too large and the store has not changed, the node does not propose it again", async () => {
+test("etcd Txn: when a transaction is rejected because its reply would be too large, it is appended to the log only once", async () => {
   const logged = (): number => cluster.servers[0]?.status().lastLogIndex ?? 0;
   const tooLarge = { compare: [allAreNew], success: [{ requestPut: pair("written") }, list] };
   // The leader's own entries can fall in between.
@@ -120,7 +120,7 @@ test("etcd RangeStream: the concatenated messages equal the reply to Range", asy
   await assert.rejects(chunksOf({ ...ids, revision: 1e6 }), /future revision/u);
 });
 
-test("when an etcd client derives a range bound from a maximum-length key, the bound is accepted", async () => {
+test("etcd API: the start or end of a range may be one byte longer than the maximum key length", async () => {
   const longest = "long/a".padEnd(KEY_MAX_BYTES, "a");
   const [next, { rangeEnd }] = [bytes(`${longest}\0`), under("long")];
   const startRevision = revisionOf(await client.call("Put", pair(longest)));

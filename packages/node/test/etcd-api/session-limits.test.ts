@@ -89,7 +89,7 @@ test("when the number of long-lived calls changes, the HTTP/2 stream limit is ad
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
-test("per-user limit on concurrent large requests: uploads in progress count, but data buffered for queued requests does not", () => {
+test("a user's limit on concurrent uploads counts only the uploads in progress, not the requests that are still queued", () => {
   const { account } = recordingSessions().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
@@ -168,7 +168,7 @@ test("a connection's HTTP/2 stream limit grows as streams are opened, until ther
   await until("the limit", () => (session.remoteSettings.maxConcurrentStreams ?? 0) > 4096, 5);
 });
 
-test("etcd Election: the number of large Campaign calls that may wait is limited, so puts on the same connection still succeed", async () => {
+test("etcd Election: when too many large Campaign calls are waiting, the next is rejected, but puts on that connection still succeed", async () => {
   using client = new EtcdClient(endpoint);
   const [name, value] = [Buffer.from("election"), Buffer.alloc(MIB / 2)];
   const refusals: unknown[] = [];

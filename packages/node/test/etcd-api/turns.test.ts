@@ -158,7 +158,7 @@ test("when there are too many unauthenticated connections, the least active one 
   ]);
 });
 
-test("flood detection: received bytes count as overhead only beyond an allowance that grows with useful traffic and time, up to a cap", () => {
+test("flood detection: a connection's allowance for protocol overhead grows with time and with useful traffic, up to a cap", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new Overhead(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
@@ -171,7 +171,7 @@ test("flood detection: received bytes count as overhead only beyond an allowance
   assert.equal(overhead.measure(1000), 1024 * 1024);
 });
 
-test("flood detection: if a sender's connections together exceed the protocol overhead limit, the worst connection is closed", () => {
+test("flood detection: when a client sends too much protocol overhead across several connections, the offending connections are closed", () => {
   const clock = new SimClock();
   const poll = new OverheadPoll(clock, OVERHEAD.strangers);
   const closed: string[] = [];

@@ -71,7 +71,7 @@ test("StoreModel: a watch from a past revision gets the events recorded from a r
   assert.ok(faults > 0);
 });
 
-test("random operation generator: the saved seed still produces the same operations that were recorded against a real etcd", () => {
+test("given the same seed, the random workload generator reproduces the operations in the recording of a real etcd", () => {
   const asked = recorded.operations.map(({ operation }) => operation);
   const operations = randomOperations(recorded.etcd.seed, 2000);
   const first = asked.findIndex((one) => isDeepStrictEqual(one, operations[0]));

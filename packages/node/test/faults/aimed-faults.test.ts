@@ -93,7 +93,7 @@ test("injected faults: each fault expires after its own duration, reports its st
   ]);
 });
 
-test("fault injection: when a network link has both a fault rule and a one-off fault, the rule wins, and each keeps its own expiry", () => {
+test("fault injection: a fault rule on a network link overrides a one-off fault on that link until the rule expires", () => {
   const { faults, pass, links, timers } = bench();
   faults.aim(LINK, 300);
   faults.setRules([RULE], 100);
@@ -162,7 +162,7 @@ test("fault injection: when a fault that holds back messages expires, up to 16 M
   );
 });
 
-test("injected disk faults: a write is delayed on a slow disk, blocked until shutdown on a full disk, and never stored on a failing disk", () => {
+test("fault injection: a slow disk delays a write, a full disk blocks the write, and a failing disk reports a failure", () => {
   for (const [trouble, expected] of [
     ["slow", "write at 30"],
     ["full", "write at 60"],

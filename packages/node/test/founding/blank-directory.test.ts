@@ -31,7 +31,7 @@ async function openBlank(directory: string, nodeId?: string): Promise<BlankDirec
   return blank;
 }
 
-test("when a node reopens its uninitialized data directory, the record of a pending cluster bootstrap is still there", async (t) => {
+test("an uninitialized node still knows about a pending cluster bootstrap after reopening its data directory", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "lost+found"));
   const first = await openBlank(directory);

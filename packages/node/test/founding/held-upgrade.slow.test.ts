@@ -136,7 +136,7 @@ test("while a format upgrade is deferred, a request that needs the new format fa
   assert.deepEqual(isTimed, [true, false]);
 });
 
-test("when a leader upgrades its data format but the upgrade's log entry is lost, the node can rejoin and the upgrade can be retried", async (t) => {
+test("when the leader crashes before replicating a data format upgrade, it can rejoin the cluster and the upgrade can be retried", async (t) => {
   const { site } = await heldCluster(t);
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);

@@ -81,7 +81,7 @@ test("quorate init: fails if the nodes' initial-cluster settings differ", async 
 });
 
 for (const fault of ["crash", "wipe"] as const) {
-  test(`quorate init: a retry succeeds after the command is killed at any step, together with a node ${fault}`, async (t) => {
+  test(`quorate init: when the command is killed at any step and a node ${fault} happens at the same time, a retry succeeds`, async (t) => {
     // Three reservations, then three directories.
     for (let step = 1; step <= 6; step++) {
       const { site } = threeHosts(t, step);
@@ -146,7 +146,7 @@ test("quorate init: does not create an empty cluster after two of three disks ar
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
-test("quorate init: when a node once agreed to bootstrap another cluster, init fails because that cluster may have stored data", async (t) => {
+test("quorate init: fails if a node took part in an earlier bootstrap that may have produced a working cluster", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();

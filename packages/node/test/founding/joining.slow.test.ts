@@ -80,7 +80,7 @@ test("joining: a member replacement resumes after the leader crashes", async (t)
   await site.untilVoters();
 });
 
-test("joining: when a new node is down until the leader gives up promoting it, the node still becomes a voter after it restarts", async (t) => {
+test("joining: when a new node is down for so long that its promotion to voter times out, it is still promoted after it restarts", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   await killWhenAdmitted(site, n4);

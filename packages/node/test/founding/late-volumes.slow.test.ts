@@ -92,7 +92,7 @@ test("an unresponsive voter counts against the limit on how many members may be 
 });
 
 for (const way of ["promote", "force"] as const) {
-  test(`removing a member requires '${way}' if the quorum would then depend on replacement members that no operator has confirmed`, async (t) => {
+  test(`when removing a member would make the quorum depend on automatically replaced members, the operator must confirm with '${way}'`, async (t) => {
     const site = await foundedWith(t, 5);
     for (const host of site.hosts.slice(3)) {
       wipe(host);
@@ -137,7 +137,7 @@ test("an operator can confirm the replacement of a member that lost its data, ei
   assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
 });
 
-test("when a node's old volume is mounted after the node has joined under a new id, wiping that volume lets the node rejoin", async (t) => {
+test("when a node has rejoined under a new id and its outdated data volume reappears, the node can recover by having its data wiped", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.untilVoters();
@@ -177,7 +177,7 @@ test("when a node boots before its data volume is mounted, it resumes from the v
 
 for (const isConfirmed of [false, true]) {
   const successor = isConfirmed ? "a confirmed replacement member" : "a replacement member";
-  test(`${successor} is removed again if the original member's volume is mounted just as the replacement is added`, async (t) => {
+  test(`when a member's missing data volume reappears just as ${successor} is added, the replacement is undone`, async (t) => {
     const { site, n2, n3 } = await founded(t);
     if (isConfirmed) {
       wipe(n2);

@@ -252,7 +252,7 @@ test("restore: a node that is being restored does not join the old cluster when 
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
 });
 
-test("when an old state is restored from an archive that also holds newer clusters, the new cluster starts above all their revisions", async (t) => {
+test("when an old backup is restored from an archive, the new cluster starts at a revision above every revision in that archive", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_, init) => kill(site, init));
   // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.

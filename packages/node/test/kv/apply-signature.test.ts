@@ -23,7 +23,7 @@ function countArguments(second: string, body = ""): Set<number | undefined> {
   );
 }
 
-test("when the second parameter of an application's apply() defaults to a boolean, number or string, no context argument is passed", () => {
+test("an application's apply() is not passed the context if its second parameter has a default such as false, -1 or a string", () => {
   for (const value of [
     "false",
     "!0",
@@ -40,7 +40,7 @@ test("when the second parameter of an application's apply() defaults to a boolea
   }
 });
 
-test("an application's apply() gets the context as its second argument unless that parameter defaults to a boolean, number or string", () => {
+test("an application's apply() is passed the context if its second parameter has no default, or a default such as {} or null", () => {
   const defaults = [
     "{}",
     "null",

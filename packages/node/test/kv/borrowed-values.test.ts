@@ -42,7 +42,7 @@ test("KvStateMachine: referencing values in log buffers gives the same hash and 
   assert.deepEqual(readAll(borrowing.snapshot()), readAll(copying.snapshot()));
 });
 
-test("KvStateMachine: when a value is kept in a log buffer, it counts as borrowedBytes until it is freed or a snapshot starts", () => {
+test("KvStateMachine: borrowedBytes counts the values that share memory with the Raft log, and is reset by a snapshot", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(lasting(put(2, "b")));

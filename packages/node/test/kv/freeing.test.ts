@@ -19,7 +19,7 @@ test("KvStateMachine: after a compaction, isFreeing stays true until all compact
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: while a watch keeps compacted key versions in memory, snapshots do not wait for those versions to be freed", () => {
+test("KvStateMachine: when a watch blocks the cleanup of compacted history, the store reports that no cleanup is in progress", () => {
   const { machine } = compacted();
   machine.holdChanges(machine.changes.start);
   assert.equal(machine.isFreeing, false);

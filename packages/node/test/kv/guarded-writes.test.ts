@@ -30,7 +30,7 @@ test("conditional writes: the compact log encoding has a fixed byte layout, and 
   for (const at of [1, 11, 13, 15]) assert.equal(decodeCommand(data.with(at, 8)).kind, "invalid");
 });
 
-test("when a log entry's compact conditional writes are converted to general transactions, the timestamp, users and sessions are kept", () => {
+test("re-encoding a log entry's conditional writes as ordinary transactions preserves their timestamp, user and client session", () => {
   const session = { sessionId: 2, serial: 3, ackedBelow: 1 };
   const sent = { session, principal: { kind: "admin" }, proposedAtMs: 2e12 } as const;
   const changes = [

@@ -61,7 +61,7 @@ test("KvSnapshot: a snapshot taken mid-compaction keeps the applied index and re
   assert.ok(snapshots > 1);
 });
 
-test("KvSnapshot: when several client sessions were last active at the same log index, all are saved, even if they change meanwhile", () => {
+test("a snapshot saves all client sessions that wrote in the same batch, even if they are renewed while the snapshot is being written", () => {
   const store = new StoreUnderTest();
   const ids = [1, 2, 3, 4];
   for (const _ of ids) store.apply({ kind: "openSession", ttlMs: 5000 });

@@ -148,7 +148,7 @@ test("retrying a range delete of the maximum size returns the original result, a
   }
 });
 
-test("large deletes: when random long transactions are applied with a pause after every step, the results match the reference model", () => {
+test("when long random transactions with range deletes are applied incrementally, the store matches the reference model", () => {
   const keys = 400;
   for (let seed = 1; seed <= 4; seed++) {
     const random = new SeededRandom(`long ${seed}`);

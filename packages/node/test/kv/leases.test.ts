@@ -24,7 +24,7 @@ function keepAlive(store: StoreUnderTest, atMs: number): KvResult {
 }
 
 // Rules: 51
-test("an overdue lease expires only when the leader's periodic housekeeping entry is applied, not when any other entry is", () => {
+test("after a lease's TTL has elapsed, its keys are deleted by the leader's next periodic maintenance entry, not by an ordinary write", () => {
   const store = withLease();
   store.apply({ kind: "put", key: bytes("other"), value: bytes("v") }, { atMs: 2 * TTL_MS });
   assert.notEqual(store.machine.get(bytes("k")), null);

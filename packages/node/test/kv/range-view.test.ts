@@ -241,7 +241,7 @@ test("a transaction's comparison is evaluated incrementally, at the same revisio
   assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NONE).version, 1);
 });
 
-test("when range reads keep compacted key versions in memory, that memory is charged to the slowest reader, not to the store quota", () => {
+test("when slow range reads still need compacted values, the values' memory is charged to the slowest reader, not to the store quota", () => {
   const store = new Store();
   const overwrite = (prefix: string): void => {
     times(10, (at) => store.put(keyAt(prefix, at), filled(MIB)));
@@ -277,7 +277,7 @@ test("a range scan keeps compacted key versions in memory only until 8 MiB of ne
   assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
-test("when a range scan uses holdWithin(), it can read compacted key versions as long as the store quota leaves space for writes", () => {
+test("holdWithin() lets a range scan keep reading a compacted revision until the retained history nearly fills the store quota", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const selection = read(first("k", 1), { revision: store.revision });
@@ -313,7 +313,7 @@ for (const [freeMib, loss, heldMib] of [
   [1, "compacted", [0, 7]],
   [20, null, [7, 0]],
 ] as const) {
-  test(`with ${freeMib} MiB free, when a client reads the reply to a delete slowly, the store quota still leaves space for writes`, async () => {
+  test(`with ${freeMib} MiB of store quota free, keeping deleted values for a slow client's reply still leaves space for new writes`, async () => {
     const store = new Store();
     times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
     const timers: (() => void)[] = [];

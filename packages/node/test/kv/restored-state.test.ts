@@ -51,7 +51,7 @@ test("after a restore from a backup, a lease that was about to expire has its fu
   });
 });
 
-test("after a restore, each key keeps the timestamp and author of its last change, but the time-to-revision index starts empty", () => {
+test("after a restore from a backup, a key's history still shows when and by whom the key was last changed", () => {
   const firstTimed = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), { level: NEWEST_LEVEL, revision: 1, firstTimed });
   state.stampTime(2000);

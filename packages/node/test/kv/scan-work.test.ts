@@ -158,7 +158,7 @@ test("the check for duplicate keys in a transaction reads each key a constant nu
   assert.ok(reads < 5 * steps.length, `${reads}`);
 });
 
-test("scan cost: a lease's keys are listed in order without a sort, even during a partly applied write", () => {
+test("listing a lease's keys in sorted order takes a bounded amount of work per key", () => {
   const store = new Store();
   const { machine } = store;
   store.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 60_000 });

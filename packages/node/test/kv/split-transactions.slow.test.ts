@@ -106,7 +106,7 @@ function upgraded(): StorePair {
   return twins;
 }
 
-test("when random log entries are applied with a pause after every step, the results and hashes are the same as without pauses", () => {
+test("applying each log entry in small increments gives the same results and state hashes as applying the entry all at once", () => {
   let pauses = 0;
   for (let seed = 1; seed <= (IS_LONG ? 300 : 10); seed++) {
     const random = new SeededRandom(`split ${seed}`);
@@ -191,7 +191,7 @@ test("incremental apply: a sort by value stays stable while compaction moves the
   assert.ok(!twins.parts.isSweepBehind);
 });
 
-test("when a transaction is only partly applied, taking a snapshot omits its changes, and loading a snapshot discards them", () => {
+test("when a snapshot is saved and loaded in the middle of a transaction, the transaction can then be applied again from the start", () => {
   const twins = upgraded();
   const { parts } = twins;
   twins.load(times(100, (at) => put(keyAt("k", at))));

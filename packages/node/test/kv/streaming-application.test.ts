@@ -66,7 +66,7 @@ test("streaming snapshots: chunks of any size stay intact although the save buff
   assert.ok(copy.lines.join() === lines.join());
 });
 
-test("an application that streams its snapshots and one that saves a single buffer can load each other's snapshots", async () => {
+test("an application can load a snapshot whether the snapshot was saved as a stream of chunks or as a single buffer", async () => {
   let kept = bytes("");
   const { machine } = storeOf({
     apply: () => kept,
@@ -157,7 +157,7 @@ test("streaming snapshots: slow saves and loads yield to the event loop, and a s
   assert.equal(turns, 10 + 49);
 });
 
-test("concurrent borrowApplication() calls take turns with the application's state machine, and each call sees the initial state", async () => {
+test("concurrent borrowApplication() calls run one at a time, and the application's state is restored after each call", async () => {
   const application = new Lines(["initial"]);
   const work = async (): Promise<void> => {
     application.apply(bytes("own"));
@@ -171,7 +171,7 @@ test("concurrent borrowApplication() calls take turns with the application's sta
   assert.deepEqual(application.lines, ["initial"]);
 });
 
-test("streaming snapshots: if both load() and loadChunks() exist, the method that matches save() is called", async () => {
+test("when an application defines both load() and loadChunks(), the node calls loadChunks() only if save() produces chunks", async () => {
   const stream = await snapshotOf("one", "two");
   const subclass = Object.assign(new Lines(), { load: () => assert.fail("load") });
   await loadInto(new KvStateMachine(subclass), stream);

@@ -96,7 +96,7 @@ test("when a store already exceeds its quota, it still opens and serves reads, a
   assert.equal(server.status().keyCount, 6);
 });
 
-test("store quota: each key counts as at least a minimum size against the quota configured on the leader", async (t) => {
+test("the leader enforces its own store quota, and rounds each small key up to a minimum size when computing the usage", async (t) => {
   const configs = await localConfigs(t, 2);
   const small = { ...STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
   const [tight, roomy] = await Promise.all(

@@ -46,7 +46,7 @@ test("metrics: each request is counted once, labeled with its type and result co
   });
 });
 
-test("metrics: when the leader stops, the leader change is counted, and the new leader reports how far the old leader lags", async (t) => {
+test("after the leader stops, the metrics show a leader change and the stopped node's replication lag", async (t) => {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((one) => startOne(t, { ...one, httpListen: "0" })));
   await untilFirstEpoch(servers);

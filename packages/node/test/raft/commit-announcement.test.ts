@@ -19,7 +19,7 @@ function commit(server: ServerUnderTest, index?: number): string[] {
     );
 }
 
-test("a mostly idle leader announces a new commit index immediately, but is limited to one such announcement per idle tick", () => {
+test("a lightly loaded leader sends a new commit index to its followers immediately, subject to a rate limit", () => {
   const server = new ServerUnderTest().lead();
   propose(server);
   assert.deepEqual(commit(server), ["n2 2", "n3 2"]);
@@ -42,7 +42,7 @@ test("when a leader is continuously replicating entries, it sends no extra messa
   assert.deepEqual(commit(server), []);
 });
 
-test("when a burst of writes follows an idle period, the leader announces the commit index immediately only for the first four", () => {
+test("when an idle leader gets a burst of writes, it notifies its followers immediately of only the first four commits", () => {
   const server = new ServerUnderTest().lead();
   server.tick(6);
   const recipients = Array.from({ length: 5 }, () => {

@@ -128,7 +128,7 @@ test("Compaction: when the log's configuration entry is truncated, the server re
   assert.deepEqual(server.core.view().configuration.retired, ["n3"]);
 });
 
-test("Compaction: a newly joined server takes no snapshot at an index before the first configuration entry in its log", () => {
+test("Compaction: a newly joined server takes a snapshot only at an index for which it knows the cluster configuration", () => {
   const server = new ServerUnderTest({ voters: [], currentTerm: 1 });
   const adds = configurationEntry(3, 1, { voters: ["n2"], learners: ["n1"] });
   const entries = [entry(1, 1), entry(2, 1), adds];

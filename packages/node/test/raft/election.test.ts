@@ -31,7 +31,7 @@ test("Candidate: counts its own vote only once that vote is durable (Raft §5.2,
 });
 
 // Rules: 3
-test("a candidate counts its own vote only when the disk write with that vote completes, not when an earlier write does (Raft §5.2)", () => {
+test("a candidate does not treat its own vote as durable when an earlier, unrelated disk write completes (Raft §5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   // A batch of term 2 is in flight when the election starts: its end says nothing of the vote.
   server.tick(TICKS.electionTicks - 1);
@@ -137,7 +137,7 @@ test("PreVote: a pre-candidate grants pre-votes to other servers (Diss. §9.6)",
   assert.deepEqual(messages, [{ to: "n2", message: preVoteReply(true, 1, 0) }]);
 });
 
-test("PreVote: when a voter has granted a pre-vote, its delayed rejection from an earlier round does not undo the grant (Diss. §9.6)", () => {
+test("PreVote: a granted pre-vote still counts if an older rejection from the same voter arrives afterwards (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ voters: FIVE, currentTerm: 5 });
   server.startPreVote();
   server.tick(TICKS.electionTicks);

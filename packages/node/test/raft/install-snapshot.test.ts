@@ -55,7 +55,7 @@ test("InstallSnapshot: a chunk with a stale term is rejected and not stored (Fig
 });
 
 // Rules: 19
-test("CheckQuorum: when a follower rejects a snapshot chunk from an earlier term, the reply does not count as contact (Diss. §6.2)", () => {
+test("CheckQuorum: a leader steps down if the only replies it gets are rejections of snapshot chunks from an earlier term (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const { currentTerm: term } = server.core.view();
   // Sent when n1 led term 4, and long on its way.
@@ -289,7 +289,7 @@ test("Snapshot install: later entries are not applied until the state machine ha
   assert.deepEqual(server.step(() => undefined).committedEntries, [entry(6, 2)]);
 });
 
-test("when a follower receives a snapshot and later entries together, it does not apply the entries before the snapshot", () => {
+test("when a follower receives a snapshot and later entries together, it must load the snapshot before applying those entries", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   const append = appendAfter(2, [5, 2], [entry(6, 2)], { leaderCommit: 6 });
@@ -520,7 +520,7 @@ test("Leader: sends no snapshot to a removed server", () => {
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("once a follower installs a snapshot, the leader replicates to it without probing, except when replaying a release 0.3 trace", () => {
+test("after a follower installs a snapshot, the leader skips the probe state for that follower, unless emulating release 0.3", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
     loseFollowerLog(server);

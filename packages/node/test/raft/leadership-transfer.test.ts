@@ -108,7 +108,7 @@ test("Leadership transfer: when no target is specified, a voter that lacks commi
   }
 });
 
-test("Leadership transfer: when no target is specified, the leader always finds one as long as its followers answer heartbeats", () => {
+test("Leadership transfer: a request without a target is accepted at any time while the followers are answering heartbeats", () => {
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {

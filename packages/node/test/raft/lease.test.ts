@@ -30,7 +30,7 @@ test("Leader lease: a follower withholds its vote during the lease, even after s
 });
 
 // Rules: 48
-test("Leader lease: a follower denies its vote until the lease expires, even if it has already adopted the new term (Diss. §6.4.1)", () => {
+test("Leader lease: a follower that has already adopted a candidate's term still denies its vote until the lease expires (Diss. §6.4.1)", () => {
   const candidate = requestVote("n3", 2);
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads }, dice: [0, 9, 9] });
@@ -117,7 +117,7 @@ test("Leader lease: sending TimeoutNow disables lease reads for the term, even i
   assert.equal(server.core.leaseReadIndex(), null);
 });
 
-test("Leader lease: an idle leader's heartbeats double as leadership confirmations only when lease reads are enabled", () => {
+test("Leader lease: an idle leader reconfirms its leadership on every heartbeat only if lease reads are enabled", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ config: { leaseReads } }).lead();
     const { round } = server.core.view();

@@ -48,7 +48,7 @@ test("the cluster's unique id can be set only by the leader, and only if every m
   assert.equal(mint(all, "n2", originOf("any")).kind, "notLeader");
 });
 
-test("when the uncommitted entry that sets the cluster's unique id is overwritten, the id is discarded and a new leader can set another", () => {
+test("a new leader can choose a new unique id for the cluster if the old leader's choice was never committed", () => {
   const all = cluster();
   all.isolate("n1");
   assert.equal(mint(all, "n1", originOf("lost")).kind, "accepted");
@@ -67,7 +67,7 @@ test("when the uncommitted entry that sets the cluster's unique id is overwritte
 });
 
 // Rules: 38
-test("after a restart, the cluster's unique id counts as committed if the log has a membership change after the id's entry", () => {
+test("a restarted node infers that the cluster's unique id is committed if a membership change follows that id in the log", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   all.settle();

@@ -84,7 +84,7 @@ test("Group commit: entries that arrive during a disk write are batched into the
 });
 
 // Rules: 20
-test("when entries are replaced during their disk write, completing that write does not mark the replacements as durable (Raft §5.3)", () => {
+test("a completed disk write does not advance the durable index if its entries were replaced in the meantime (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   // Entry 2 of term 1 is being written when the leader of term 2 replaces it …
   server.receive("n2", append(2, 1, 1));

@@ -58,7 +58,7 @@ test("expireTimer() starts the same campaign as a natural election timeout", () 
   }
 });
 
-test("forcing an election timeout has no effect on a follower bound by a leader lease, on a leader or on a learner", () => {
+test("a forced election timeout is ignored by leaders and learners, and also by followers while a leader lease may be active", () => {
   const servers = {
     isLeader: new ServerUnderTest().lead(),
     mayNotCampaign: follower({ voters: ["n2", "n3"], learners: ["n1"] }),

@@ -209,7 +209,7 @@ test("ReadIndex: when a read stays unconfirmed, the leader resends heartbeats, e
   ]);
 });
 
-test("ReadIndex: when a follower with an outdated commit index forwards a read, the leader includes it in the heartbeat round", () => {
+test("ReadIndex: when a follower forwards a read and has an outdated commit index, the leader also sends that follower a heartbeat", () => {
   const server = afterFirstReads();
   // The first two commits use up the announcements to all followers.
   for (const text of ["x", "y", "z"]) {

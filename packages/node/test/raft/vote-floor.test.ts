@@ -29,7 +29,7 @@ test("Damaged log: the server starts, with its commit index capped at the last i
 });
 
 // Rules: 58
-test("a server with a damaged log votes only if the candidate's log is at least as up to date as its own original log (Raft §5.4.1)", () => {
+test("a server that lost entries to log damage refuses to vote for a candidate whose log is behind those entries (Raft §5.4.1)", () => {
   const server = damaged();
   for (const last of [
     [2, 1],
@@ -57,7 +57,7 @@ test("Damaged log: the server never campaigns, even on TimeoutNow", () => {
   assert.equal(server.core.view().currentTerm, 3);
 });
 
-test("when a server gets back the entries that it lost to log damage, one disk write stores them and lifts its voting restriction", () => {
+test("after log damage, a server's voting restriction is cleared in the same disk write that restores the last lost entry", () => {
   const server = damaged();
   const first = server.receive("n2", appendAfter(3, [2, 1], [entry(3, 3), entry(4, 3)]));
   assert.equal(first.persist?.clearsVoteFloor, undefined);

@@ -78,7 +78,7 @@ async function loseHalf(t: TestContext, size: number) {
 }
 
 for (const size of IS_LONG ? [2, 4] : [2]) {
-  test(`quorum recovery with ${size / 2} of ${size} nodes left keeps uncommitted entries, even if the nodes are killed after every step`, async (t) => {
+  test(`recovery from the loss of ${size / 2} of ${size} nodes keeps uncommitted entries, even if survivors are killed at each recovery step`, async (t) => {
     const { client, steps, options } = await loseHalf(t, size);
     const { leader } = await applyRecovery(options);
     assert.equal(leader.members.length, size / 2);

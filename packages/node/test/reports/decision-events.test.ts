@@ -128,7 +128,7 @@ test("events: in basic Raft election mode, each campaign reports why it started 
   ]);
 });
 
-test("events: when a leader is deposed, it emits no false 'vote denied' event that blames its successor's log", () => {
+test("events: a deposed leader does not wrongly report that it denied its successor a vote because of an outdated log", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));
@@ -156,7 +156,7 @@ test("events: a denied vote reports the reason for the denial (§5.2, §5.4.1)",
   ]);
 });
 
-test("when a leader steps down just before a higher term arrives, the step-down event still reports the original reason", () => {
+test("events: when a leader steps down on its own and then sees a higher term, the higher term is not reported as the cause", () => {
   const [silent, withdrawn] = [leader(), leader()];
   silent.timeOut();
   withdrawn.core.withdraw();
@@ -202,7 +202,7 @@ test("events: a leadership transfer is reported as successful only if the target
   assert.deepEqual(aborted, ["warning", "aborted the leadership transfer to n2", false]);
 });
 
-test("events: random inputs produce the same events whether processed in one batch or one at a time", () => {
+test("events: a Raft node reports the same events whether they are collected after each input or only at the end", () => {
   const eventsOf = (seed: number, isStepwise: boolean): EventDraft[] => {
     const random = new SeededRandom(`events ${seed}`);
     const scene = follower({ config: { plainElections: seed % 2 === 0 } });

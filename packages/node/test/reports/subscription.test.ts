@@ -108,7 +108,7 @@ test("Subscription: resumes after the requested event, unless the node has resta
   }
 });
 
-test("Subscription: starts with up to eventBacklogMax past events, unless it is resuming", () => {
+test("Subscription: a new subscriber first receives up to eventBacklogMax past events, and a resuming subscriber only those it missed", () => {
   for (const [resume, eventBacklogMax, expected] of [
     [null, 2, [9, 10]],
     [null, 0, []],

@@ -55,7 +55,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "when a user's connections to the leader reach the per-user memory limit, a follower can still forward that user's requests",
+    "a follower can still forward a user's write when that user has just reached the per-user memory limit on the leader",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });
@@ -81,7 +81,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "a request counts against the memory budget while it waits for the node to catch up",
+    "a request counts against the memory limit while its permission check waits for a follower to catch up",
     async () => {
       const { usage } = (await budgetOf(t, cluster, follower)).users;
       const client = await cluster.connect(ann, follower);

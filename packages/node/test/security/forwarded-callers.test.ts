@@ -126,7 +126,7 @@ test("followers: a request is authorized as its original caller, whichever node 
     () => forwardsForItsCaller(cluster),
   );
   await t.test(
-    "a node certificate grants no user permissions, and a forwarded client request gains no node permissions (security rule 9)",
+    "a node certificate cannot be used to read keys, and a client cannot obtain a node's privileges (security rule 9)",
     () => keepsNodeAndUserRightsApart(cluster),
   );
   await t.test(

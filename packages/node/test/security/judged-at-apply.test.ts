@@ -103,7 +103,7 @@ test("when a user retries a command, the original result is returned even if the
   );
 });
 
-test("each write in a batched entry is authorized for its own user, and each user is encoded once (security rule 7)", () => {
+test("when several users' writes share a log entry, each write is checked against its sender's permissions (security rule 7)", () => {
   const store = new SecuredStore();
   store.addUser("ann", ["write", "a"]);
   store.addUser("bob", ["write", "b"]);
@@ -166,7 +166,7 @@ test("when authentication is enabled, anonymous sessions end, but sessions owned
   assert.deepEqual(results, ["put", "sessionExpired"]);
 });
 
-test("when a user loses access and then retries an already applied write, the reply never says 'not applied' (security rule 7)", () => {
+test("when a user retries an applied write after losing access, the reply is the original result or 'outcome unknown' (security rule 7)", () => {
   const revocations: readonly (readonly [AccessChange, string, string])[] = [
     [{ kind: "revokePermission", role: "ann", range: rangeOf("a") }, "put", "unknown"],
     [{ kind: "revokeCertificate", user: "ann", serial: "1" }, "unknown", "unknown"],

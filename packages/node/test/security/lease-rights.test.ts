@@ -128,7 +128,7 @@ test("leases: when access to a lease is checked repeatedly, keys that already pa
   assert.equal(count, 1002);
 });
 
-test("leases: a request is refused up front if its leases have too many keys to authorize", () => {
+test("leases: a transaction is refused as 'tooLarge' if it would need permission checks on too many leased keys", () => {
   const state = new KvState();
   const ids = ["1", "2", "3", "4", "5", "6"];
   for (const id of ids) {
@@ -149,7 +149,7 @@ test("leases: a request is refused up front if its leases have too many keys to 
   assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
-test("leases: permission checks on a lease's keys are cached, even while a write is only partly applied", () => {
+test("leases: while a large write is changing a lease's keys, repeated permission checks on that lease still use the cache", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
   leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);

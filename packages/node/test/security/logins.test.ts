@@ -117,7 +117,7 @@ test("a large request from a deleted user is refused as soon as its first fragme
   assert.equal(await finalReplyCode(client, { type: "Status" }), "unauthenticated");
 });
 
-test("passwords are refused without TLS, and TLS cannot be made mandatory while a member lacks it (security rule 10)", async (t) => {
+test("passwords are accepted only over TLS, and TLS can be made mandatory only once every member uses TLS (security rule 10)", async (t) => {
   const [withTls, without] = await localConfigs(t, 2);
   const servers = [await startOne(t, await withCertificate(withTls)), await startOne(t, without)];
   await leaderOf(servers);

@@ -71,7 +71,7 @@ test("a refused request has no effect, and does not reach the log (security rule
   );
 });
 
-test("a non-admin user can see only part of the node's status, and no user account but their own (security rule 1)", async (t) => {
+test("an ordinary user sees only a reduced node status and their own user account (security rule 1)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
   const backup = await cluster.connect(await cluster.addUser("copy", { roles: ["backup"] }));

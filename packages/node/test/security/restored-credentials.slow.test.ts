@@ -137,7 +137,7 @@ test("restore: certificates issued after the backup work on the native and etcd 
 
 for (const isCompacted of [false, true]) {
   const source = isCompacted ? "snapshot" : "log";
-  test(`quorum-loss recovery: a certificate not recorded in the surviving node's ${source} still works, but a revoked one does not`, async (t) => {
+  test(`after quorum-loss recovery from a stale ${source}, certificates issued later still work, and revoked certificates stay revoked`, async (t) => {
     const { folder, credentials, settings } = secureFolder(t);
     const ports = await freePorts(3);
     const members = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
@@ -175,7 +175,7 @@ for (const isCompacted of [false, true]) {
   });
 }
 
-test("quorum-loss recovery: the reported time of a node's latest snapshot comes from a complete snapshot file, not a partial one", async (t) => {
+test("quorum-loss recovery: partial snapshot files are ignored when determining the time of a node's latest snapshot", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "snapshots"));
   for (const [at, name] of ["1-1.snap", "2-1.snap.0a.part"].entries()) {
@@ -200,7 +200,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: when a certificate from release 0.2 is missing from the backup, it is valid only if issued between backup and restore", () => {
+test("restore: a certificate from release 0.2 that the backup does not list is valid only if issued between the backup and the restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -210,7 +210,7 @@ test("restore: when a certificate from release 0.2 is missing from the backup, i
   assert.deepEqual(times.map(isValid), [false, true, false]);
 });
 
-test("restore: when a restore brings back a user, that user's already open connection is authorized until the user is deleted", () => {
+test("restore: when a restore brings back a user, that user's open connection is authorized without reconnecting", () => {
   const store = { access: new AccessState() };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
   assert.equal(store.access.rightsOf(caller.principal), null);
@@ -220,7 +220,7 @@ test("restore: when a restore brings back a user, that user's already open conne
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
 });
 
-test("restore: until a new leader applies an entry from its own term, a certificate newer than the backup gets a 'notReady' error", () => {
+test("restore: a client whose certificate is newer than the backup gets a 'notReady' error until the leader applies an entry of its term", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
@@ -249,7 +249,7 @@ test("restore: when certificates newer than the backup are revoked, their holder
   assert.equal(await finalReplyCode(client, putOf("key")), "unauthenticated");
 });
 
-test("restore: when a user already has the maximum number of certificates, restoring a backup adds no certificate record", () => {
+test("restore: restoring a backup never pushes a user over the maximum number of certificates", () => {
   const certificates = Array.from(
     { length: LIMITS.userCertificates.value },
     (_, at): AccessChange => {

@@ -15,7 +15,7 @@ import { startNode } from "../../src/embedding/index.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { adminOf, connectWith, KEY, restarted, withCertificate } from "./secure-servers.ts";
 
-test("TLS only: a member rejoins by snapshot and forwards requests while idle sockets flood its peers' ports", async (t) => {
+test("in a TLS-only cluster, a restarted member catches up from a snapshot even while idle sockets flood its peers' ports", async (t) => {
   const small = { snapshotLogBytes: 4096, trailingEntries: 1 };
   const configs = await Promise.all(
     (await localConfigs(t, 3)).map((config) => withCertificate({ ...config, ...small }, true)),

@@ -45,7 +45,7 @@ function leaderWith(address: string, answers: (address: string, nowMs: number) =
   return { keeper, state, proposed, runForAMinute };
 }
 
-test("addresses: the leader updates a member's address only if the old one keeps failing, not after a brief outage or pause", async () => {
+test("addresses: the leader switches a member to its advertised address only if the configured address stays unreachable", async () => {
   let isForwarded = true;
   const { proposed, runForAMinute } = leaderWith("proxy:1", (address, nowMs) => {
     const isPaused = nowMs > 5000 && nowMs < 30_000;
@@ -58,7 +58,7 @@ test("addresses: the leader updates a member's address only if the old one keeps
   assert.deepEqual(proposed, [MOVE]);
 });
 
-test("addresses: when a member is assigned an address that it does not use yet, the leader keeps that address until the member restarts", async () => {
+test("addresses: when a member's address is changed ahead of a move, the leader reverts the change only if the member restarts unmoved", async () => {
   const { keeper, state, proposed, runForAMinute } = leaderWith(
     "future:1",
     (address) => address !== "future:1",

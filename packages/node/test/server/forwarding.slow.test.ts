@@ -123,7 +123,7 @@ test("forwarding: every leader-only request gets the same reply type from a foll
   assert.deepEqual(await outcomes("follower"), await outcomes("leader"));
 });
 
-test("forwarding: a follower sends the cluster's history ids to the client before relaying the first reply from the leader", async (t) => {
+test("forwarding: a follower sends the client a HistoryUpdate message before relaying the leader's first reply", async (t) => {
   const { follower } = await startCluster(t);
   const received: WireMessage["type"][] = [];
   const connection = await dial({

@@ -162,7 +162,7 @@ test("handshakes: a peer whose cluster history has diverged is refused, but not 
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: when two nodes' histories have diverged, a node shuts down only if it lacks a quorum and the other node has a leader", async () => {
+test("handshakes: a node whose history has diverged from a peer's shuts down only if the node lacks a quorum and the peer has a leader", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
@@ -219,7 +219,7 @@ test("handshakes: when a member on an older release is cloned and the clone is r
   assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
 });
 
-test("handshakes: a diverged history is still detected when the oldest history ids are dropped to fit the message size limit", async () => {
+test("handshakes: a node with a very long cluster history trims its handshake to the size limit, and still detects diverged peers", async () => {
   const long = (start: string): string => start.padEnd(64, "x");
   const [nodeId, peerId, clusterId, host] = [long("n1"), long("n2"), long("c"), "h".repeat(253)];
   const big = 2 ** 40;

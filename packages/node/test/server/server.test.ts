@@ -452,7 +452,7 @@ test("server: configuration fields inherited from a prototype take effect", asyn
   assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);
 });
 
-test("server: when a node auto-joins without a node id, security settings on the config object's prototype still apply", async (t) => {
+test("server: an auto-joining node honors security settings that its config object inherits from a prototype", async (t) => {
   const [parsed] = await localConfigs(t, 1);
   const source = { kind: "clusterKey", path: `${parsed.dataDirectory}.missing`, names: [] };
   const config = { ...parsed, nodeId: "", autoJoin: true, bootstrap: false };

@@ -96,7 +96,7 @@ test("when several watches receive the same event, mutating one watch's record d
   assert.equal(JSON.stringify(frozen), JSON.stringify(listed));
 });
 
-test("watches on the same key each get their own copy of the value, for later events as well as the first", async (t) => {
+test("watches on the same key each get their own copy of the value in every event", async (t) => {
   const [, client] = await startWithClient(t);
   const watches = [client.watch("k"), client.watch("k"), client.watch("k")] as const;
   await Promise.all(watches.map(({ opened }) => opened));

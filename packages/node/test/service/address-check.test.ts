@@ -28,7 +28,7 @@ function checkResult(
   return verdict.kind === "fine" ? ["fine", ...verdict.steps].join(": ") : verdict.code;
 }
 
-test("checkAddress: accepts an address if the member replies there, unless the member's data directory is wiped or a copy", () => {
+test("checkAddress: a member's address is accepted only if the node there runs on that member's original data directory", () => {
   assert.equal(checkResult({}, {}), "fine");
   assert.equal(checkResult({}, { bootNumber: 4, bootId: "b4" }), "fine");
   for (const force of [false, true]) {

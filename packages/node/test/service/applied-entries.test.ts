@@ -58,7 +58,7 @@ test("ReadEntries stops adding entries to a reply once the reply reaches its siz
   assert.deepEqual(read({}, Buffer.alloc(1_000_000)).indexes, [13, 14, 15, 16, 17]);
 });
 
-test("ReadEntries: when the requested position is compacted, the reply says 'compacted', not 'diverged', even for an unknown history id", () => {
+test("ReadEntries: a request for compacted log entries gets a 'compacted' reply, and is never mistaken for a diverged history", () => {
   for (const after of [{ index: 9 }, { index: 9, epochNumber: 4, epochId: 44 }]) {
     const { isCompacted, isForked, indexes } = read(after);
     assert.deepEqual([isCompacted, isForked, indexes], [true, false, []]);
@@ -80,7 +80,7 @@ test("ReadEntries detects that the caller's history has diverged, even if the lo
   }
 });
 
-test("ReadEntries: the read barrier is skipped only if the requested position is valid and more entries follow than fit in one reply", () => {
+test("ReadEntries: the node skips ReadIndex only if the caller's log position is valid and more than one full reply behind", () => {
   assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
     assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));

@@ -172,7 +172,7 @@ test("when a node reaches its memory limit, it aborts a running backup to free m
   assert.ok(node.frees());
 });
 
-test("when a running backup retains more old revisions than the storage quota allows, both the backup and writes continue", () => {
+test("old revisions that are kept only for a running backup do not count against the storage quota", () => {
   const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
   const node = new Node(limits);
   const quota = new StoreQuota(node.store.machine, limits, node.backups);

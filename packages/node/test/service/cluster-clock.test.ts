@@ -89,7 +89,7 @@ test("ClusterClock: after the log's tail is overwritten, elapsed time is measure
 });
 
 // Rules: 49
-test("ClusterClock: a new timestamp lags the last applied timestamp by at most the maximum lease grace period", () => {
+test("ClusterClock: when the lease clock is set back to give leases extra time, it goes at most 10 s behind the last applied timestamp", () => {
   const member = new Member();
   member.lead();
   member.store.clusterTimeMs = 90_000;
@@ -123,7 +123,7 @@ test("ClusterClock: a second outage restarts the leases' grace period instead of
   }
 });
 
-test("ClusterClock: if no leases exist, the clock resumes after an outage where it stopped, with no grace period", () => {
+test("ClusterClock: if no leases exist, cluster time is the same after an outage as before the outage", () => {
   const member = new Member();
   member.store.leaseCount = 0;
   member.step({ leaderId: null });
@@ -155,7 +155,7 @@ test("ClusterClock: the total grace time that leases get for outages stays cappe
   }
 });
 
-test("ClusterClock: when repeated leader stalls have used up the lease grace period, each further stall advances the clock by 750 ms", () => {
+test("ClusterClock: leases cannot be extended forever by repeated leader stalls; eventually each stall counts as 750 ms", () => {
   const member = new Member();
   member.lead();
   const stamps = Array.from({ length: 5 }, () => {

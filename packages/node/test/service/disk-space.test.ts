@@ -53,7 +53,7 @@ test("DiskSpace: when disk space is low, deleting a large value helps only after
   assert.equal(space.isShort, false);
 });
 
-test("DiskSpace: while another program is filling the disk, the node holds on to its reserved space, and releases it afterwards", () => {
+test("DiskSpace: when another program fills the disk, the node releases its reserved space only once free space stops shrinking", () => {
   const { leader, seen, disk } = spaceOf(100);
   for (const freeMib of [15, 10, 5, 0]) {
     disk.freeMib = freeMib;
@@ -64,7 +64,7 @@ test("DiskSpace: while another program is filling the disk, the node holds on to
   assert.equal(seen.isReserveHeld, false);
 });
 
-test("DiskSpace: between two free-space checks, the node accepts no more data than the first check found room for", () => {
+test("DiskSpace: a burst of writes is limited by the most recently measured free disk space", () => {
   const { space } = spaceOf(30);
   const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
   assert.equal(admitted.length, 11);

@@ -83,7 +83,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   assert.equal(read?.type, "GetReply");
 });
 
-test("RequestRouter: a write gets 'overloaded' from a leader with a stalled disk, but 'notLeader' from a follower with a full disk", () => {
+test("RequestRouter: a leader with a stalled disk refuses writes as 'overloaded'; a follower with a full disk still redirects them", () => {
   const [stalled] = answersOf("leader", "stalled")(PUT);
   assert.ok(stalled?.type === "ErrorReply");
   assert.deepEqual([stalled.code, stalled.outcome], ["overloaded", "notApplied"]);

@@ -24,7 +24,7 @@ test("Housekeeper: upgrades the store to the newest format that all members supp
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: after a format upgrade, the store is assigned a history id before the next write is applied", () => {
+test("Housekeeper: after a format upgrade, the store gets the id used to detect diverged histories before any write is applied", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -45,7 +45,7 @@ test("Housekeeper: upgrades the store one format version at a time, and each upg
   }
 });
 
-test("Housekeeper: when format upgrades are paused, an empty store is still upgraded, but only after the leader applies its whole log", () => {
+test("Housekeeper: an empty store gets format upgrades even while upgrades are paused, once the leader has applied its whole log", () => {
   const leader = new Leader();
   leader.hold.heldLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
@@ -98,7 +98,7 @@ function leaderForEtcd(anyServesEtcd: boolean): Leader {
   return leader;
 }
 
-test("Housekeeper: the store records whether any member serves the etcd API, and keeps the last value while the answer is unknown", () => {
+test("Housekeeper: the store's 'serves the etcd API' flag changes only when the leader knows whether any member serves that API", () => {
   assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
   const leader = leaderForEtcd(false);
   const after = (anyServesEtcd: boolean | null): [number, boolean] => {
@@ -116,7 +116,7 @@ test("Housekeeper: the store records whether any member serves the etcd API, and
   ]);
 });
 
-test("Housekeeper: if etcd's API is enabled, the last five minutes of history may exceed the history size limit, but not the quota", () => {
+test("Housekeeper: with the etcd API enabled, at least five minutes of history are kept, as far as the storage quota allows", () => {
   const leader = leaderForEtcd(true);
   const { store, clock } = leader;
   const keptSeconds = (): number => 2 * (store.revision - Math.max(1, store.compactRevision));
@@ -286,7 +286,7 @@ test("StoreMonitor: a member whose state differs from the leader's reports the d
   assert.match(told[0] ?? "", /has diverged from n1: their states differ at entry/u);
 });
 
-test("StoreMonitor: when a member's state hash differs from the leader's, an alarm names that leader until the hashes match again", () => {
+test("StoreMonitor: a member raises an alarm when its state hash differs from the leader's, and clears the alarm when they match again", () => {
   const member = new Leader();
   const told: string[] = [];
   let leaderId = "n1";
@@ -416,7 +416,7 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   assert.equal(isFull(leader), false);
 });
 
-test("Housekeeper: when state hashing is slow, the leader checks the hash once after the last write, then stops appending entries", () => {
+test("Housekeeper: even if hashing the state is slow, the leader runs one final consistency check after writes stop, then goes idle", () => {
   const empty = new Uint8Array(0);
   let hashes = 0;
   const application = {

@@ -27,7 +27,7 @@ test("LeadershipWaits: a wait ends when the node becomes leader, or immediately 
   ]);
 });
 
-test("LeadershipWaits: on a former leader, a wait for leadership ends after the requested timeout, up to a maximum", () => {
+test("LeadershipWaits: waiting for a deposed leader to lead again ends at the requested timeout, which is capped", () => {
   const { clock, waits, told, add } = waiting();
   waits.observe(true);
   waits.observe(false);

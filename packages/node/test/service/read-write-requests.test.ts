@@ -146,7 +146,7 @@ test("writes: a failed condition reports the key's current revision, and changes
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
 
-test("writes: a write in a session is refused if its sequence number is 0 or is marked as already acknowledged in the same request", () => {
+test("client sessions: a write is refused as invalid if its sequence number is 0 or it acknowledges its own reply", () => {
   const node = new Node();
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 0, ackedBelow: 0 })), "invalid");
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 1, ackedBelow: 2 })), "invalid");
@@ -217,7 +217,7 @@ test("reads: a node with unapplied entries and no leader contact returns a 'behi
   assert.equal(codeOf(node.get()[0]), "GetReply");
 });
 
-test("describeMissingWrite: finds a write in the log only if it affects the key being read and is not yet applied", () => {
+test("describeMissingWrite: reports a log entry only if the entry is still unapplied and affects the key being read", () => {
   const put = (name: number): Uint8Array =>
     encodeCommand({ kind: "put", key: Uint8Array.of(name), value: KEY });
   const log: LogEntry[] = [
@@ -242,7 +242,7 @@ test("describeMissingWrite: finds a write in the log only if it affects the key 
   assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
 });
 
-test("ReadFreshness: after a process stall, a node does not trust heartbeats to bound its staleness until a ReadIndex succeeds", () => {
+test("ReadFreshness: after a process stall, a follower's state counts as fresh only once a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));
@@ -266,7 +266,7 @@ test("ReadFreshness: after a process stall, a node does not trust heartbeats to 
   assert.ok(freshness.ageMs(follower, 5) <= 300 + 70, "as fresh as when it asked");
 });
 
-test("ReadFreshness: after a partition, a node does not trust delayed heartbeats to bound its staleness until a ReadIndex succeeds", () => {
+test("ReadFreshness: after a partition, a follower's state counts as fresh only once a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));
@@ -305,7 +305,7 @@ test("ReadFreshness: a leader's estimate of its staleness includes the time that
   assert.equal(freshness.ageMs(leader, 5), 5300);
 });
 
-test("ReadFreshness: a heartbeat refreshes a follower's staleness estimate only once the follower has applied up to leaderCommit", () => {
+test("ReadFreshness: after a heartbeat, a follower counts as fresh only once it has applied entries up to leaderCommit", () => {
   const clock = new SimClock();
   const freshness = createFreshness(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });

@@ -194,7 +194,7 @@ test("retention: when a snapshot keeps too much compacted history in memory, wri
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: even with a high history-revisions setting, history past the retention period is limited to a quarter of the quota", () => {
+test("retention: history older than the retention period may use at most a quarter of the quota, even if more revisions are configured", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);

@@ -86,7 +86,7 @@ test("at the maximum number of leases, new grants are refused until a lease ends
   assert.equal(leader.grant("fffff"), null);
 });
 
-test("when the limit on cached replies is reached, each session may still have a few writes in flight", () => {
+test("when the reply cache that deduplicates retries is full, each client session can still have a few writes in flight", () => {
   const leader = new Leader();
   const full = Math.ceil(allowancesOf(TINY).extraReplies / (WINDOW - ASSURED_REPLIES));
   const [first = 0, second = 0] = Array.from({ length: full }, () => {

@@ -242,7 +242,7 @@ test("WatchHub: a slow reader gets all events of a large transaction despite com
   );
 });
 
-test("WatchHub: after the last watcher closes, neither shutdown nor a pending dispatch reads compacted changes", () => {
+test("WatchHub: dispatch and shutdown still succeed if history is compacted after the last watcher has closed", () => {
   const watch = new WatchUnderTest();
   const watcher = watch.watch();
   assert.ok(watcher !== null);
@@ -296,7 +296,7 @@ for (const startRevision of [0, 1]) {
   });
 }
 
-test("WatchHub: when the size limit cuts an event message short, the message is not shared with a watcher that needs later revisions", () => {
+test("WatchHub: two watchers do not share a size-limited event message if sharing would make one of them skip a revision", () => {
   const watch = new WatchUnderTest();
   const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
   const torn = opened(watch);

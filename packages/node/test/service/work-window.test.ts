@@ -173,7 +173,7 @@ test("write throttling: a retry is never reported as not applied if the original
   );
 });
 
-test("write throttling: a transaction with one compare and a large range delete passes the cost limit, but one with 128 compares fails", () => {
+test("transaction cost limit: a large range delete is allowed with one compare over that range, but not with 128 compares", () => {
   const { store } = new Leader().load().node;
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
@@ -216,7 +216,7 @@ test("max-txn-ops: a refusal suggests raising the setting only if that would hel
   assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
 });
 
-test("max-txn-ops: when successive leaders have different limits, a retried write is reported as not applied only if it never applies", () => {
+test("max-txn-ops: when one leader refuses a transaction and a leader with a higher limit commits it, the reported outcome stays correct", () => {
   const strict = new Leader();
   const commitFromLenientLeader = (session: SessionOperation): void => {
     const { node } = strict;

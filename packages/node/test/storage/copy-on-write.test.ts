@@ -22,7 +22,7 @@ function appendEntries(count: number): StorageWrite[] {
   ];
 }
 
-test("copy-on-write disk: when erasing rolled-back WAL frames fails with ENOSPC, commits fail until all those frames are erased", async (t) => {
+test("on a full copy-on-write disk, commits fail until there is space to erase the WAL frames of a rolled-back transaction", async (t) => {
   const directory = bootstrapped(t);
   const walPath = join(directory, "raft.db-wal");
   const { database } = openLogDatabase(

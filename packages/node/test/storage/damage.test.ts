@@ -72,7 +72,7 @@ async function assertRepaired(
 }
 
 // Rules: 58
-test("openStorage: when the log is truncated at a corrupt entry, the former last index and term are kept for deciding votes", async (t) => {
+test("openStorage: after truncating a corrupt log, the node still compares candidates' logs with its original last index and term", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
   await assertRepaired(
@@ -127,7 +127,7 @@ test("openStorage: repairs corrupt entries both before and after the snapshot in
   await assertRepaired(directory, [5, 6], { index: 8, term: 2 }, /entry 7 does not match/u);
 });
 
-test("openStorage: truncates the log at an entry whose term decreases, and restricts the node's votes accordingly", async (t) => {
+test("openStorage: an entry with a lower term than the previous entry counts as corrupt, and the log is truncated there", async (t) => {
   const directory = await withLog(t);
   change(
     directory,

@@ -76,7 +76,7 @@ test("lost files: deleting a partial snapshot discards that snapshot without fai
   await storage.close();
 });
 
-test("lost files: a lost snapshot file is repaired by a new one at the same index", async (t) => {
+test("lost files: storage recovers from a deleted or altered snapshot file once a new snapshot is taken at the same index", async (t) => {
   const file = "snapshots/1-1.snap";
   // File times are coarse, and the file has only just been written.
   const touch = `touch -t 200101010000 ${file}`;
@@ -109,7 +109,7 @@ test("lost files: a snapshot file with only a changed timestamp is not reported 
   await storage.close();
 });
 
-test("lost files: when storage reclaims disk space, it closes the snapshot file only if that file has been deleted", async (t) => {
+test("lost files: to reclaim disk space, storage closes a deleted snapshot file, but keeps an intact snapshot file open", async (t) => {
   const { directory, storage, point } = await change(t, "true");
   const isOpen = (): boolean => {
     storage.volume.reclaim();
@@ -127,7 +127,7 @@ test("lost files: when storage reclaims disk space, it closes the snapshot file 
   await storage.close();
 });
 
-test("lost files: when the snapshot folder is a dangling symlink, re-creating a lost snapshot waits until the link's target exists", async (t) => {
+test("lost files: if the snapshot folder becomes a dangling symlink, the next snapshot waits until the link's target exists", async (t) => {
   const { directory, storage, point } = await change(t, "rm -r snapshots; ln -s target snapshots");
   storage.whenLost((loss) => assert.fail(loss));
   const reported = new Promise((done) => storage.whenSnapshotLost(done));

@@ -59,7 +59,7 @@ test("an obsolete snapshot file is not truncated while a backup has a hard link 
   assert.deepEqual(await shrink(), steps);
 });
 
-test("an obsolete snapshot file is not truncated gradually if the disk lacks space for two more snapshots", async (t) => {
+test("an obsolete snapshot file is truncated gradually only if the disk has space for two more snapshots", async (t) => {
   const { handle, shrink, diskBytes } = await createFile(t);
   await handle.truncate(diskBytes);
   assert.deepEqual(await shrink(), []);

@@ -84,7 +84,7 @@ function interruptAt(step: number, interrupt: () => void, body: () => void): boo
   return left < 0;
 }
 
-test("thread channel: a batch is received however its sending interleaves with the receiver's atomic operations", async (t) => {
+test("thread channel: a batch is delivered under every interleaving of the sending and receiving threads", async (t) => {
   for (let step = 0, wasReached = true; wasReached; step++) {
     const { port1, port2 } = new MessageChannel();
     t.after(() => port1.close());

@@ -98,7 +98,7 @@ test("a node's recorded trace is bounded in size, and replaying it detects an al
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
 });
 
-test("node trace: when the log at the start of the trace is too long, new readers are refused, but existing readers can continue", () => {
+test("a node refuses new downloads of its debug trace if the trace includes too many log entries, but lets started downloads continue", () => {
   const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
   const traceOf = (entries: number): NodeTrace => {
     const trace = new NodeTrace(options);

@@ -112,7 +112,7 @@ test("DNS: new connections use an updated DNS record, or cached addresses while 
   assert.match(await scene.dial(1000), /^unresolved: db.test:1: .*ENOTFOUND/u);
 });
 
-test("DNS: when a name has several addresses, a dial skips dead or wrong ones, and the next dial starts with the one that worked", async () => {
+test("DNS: when a hostname has several addresses, the dialer finds the working address and tries that address first next time", async () => {
   const scene = new DnsNetwork();
   scene.record = [A, B, C];
   scene.streams.down(A, false);
@@ -123,7 +123,7 @@ test("DNS: when a name has several addresses, a dial skips dead or wrong ones, a
   assert.deepEqual(scene.hellos, [B, C, C]);
 });
 
-test("DNS: a high-latency node with two addresses receives only one handshake", async () => {
+test("DNS: when a hostname resolves to two slow addresses, the dialer sends its handshake to only one of them", async () => {
   const scene = new DnsNetwork();
   scene.record = [A, B];
   scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 150_000 };

@@ -175,7 +175,7 @@ test("admission: once an empty node has joined a cluster, it refuses peers from 
   assert.equal(await again.codeOf(shows("ours")), null);
 });
 
-test("admission: during bootstrap, a peer is refused if it knows a different node under the same member name", async () => {
+test("admission: during bootstrap, a node refuses a peer if the two disagree on a member's data directory id", async () => {
   const memory = new AdmittingNode();
   let news = 0;
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
@@ -207,7 +207,7 @@ test("admission: if a node at another address uses a member's name, the error do
   assert.match(await remedyAt("staging:7001"), /^check whether .* another cluster/u);
 });
 
-test("admission: when a wiped member is refused during bootstrap, the error suggests `member replace` only if the address is unchanged", async () => {
+test("admission: during bootstrap, the error for a wiped member suggests `member replace` only if that member has kept its address", async () => {
   const memory = new AdmittingNode();
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const remedyOf = async (incarnation: string, advertiseAddress: string) => {

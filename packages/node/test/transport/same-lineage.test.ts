@@ -74,7 +74,7 @@ test("cluster identity: once a new node has joined a cluster, it refuses peers f
 });
 
 // Rules: 38
-test("cluster identity: when a peer sends no unique cluster id, it is admitted only as a known member or an unwiped initial member", () => {
+test("a peer that omits the cluster's unique id is admitted only if it is a previously seen or initial member with its original data", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n2")), null);
   assert.equal(codeOf(WITH_ORIGIN, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(WITH_ORIGIN, peer("n4"), true), null);
@@ -90,7 +90,7 @@ test("cluster identity: a peer too old to support the identity check is refused 
   assert.equal(codeOf(WITH_ORIGIN, peer("n7", old)), "wrongCluster");
 });
 
-test("cluster identity: when a cluster has no unique id yet, an unknown peer with data is admitted unless there is only one voter", () => {
+test("until a cluster has a unique id, an unknown peer with existing data is admitted only if the cluster has several voters", () => {
   assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
   assert.equal(
     codeOf(WITHOUT_ORIGIN, peer("n7")),

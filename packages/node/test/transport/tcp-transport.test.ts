@@ -350,7 +350,7 @@ test("TcpTransport: a peer that advertises an unreachable address is still reach
   await n1.untilAt("n2", port);
 });
 
-test("TcpTransport: a peer that connects but cannot be dialed is reported once per inbound connection", async (t) => {
+test("TcpTransport: each time a peer connects but cannot be dialed back, the transport reports the unreachable address once", async (t) => {
   const [port1, nobody] = await freePorts(2);
   const address = `127.0.0.1:${nobody}`;
   const n1 = new TestPeer("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });

@@ -27,7 +27,7 @@ test("full disk checker: catches a leader that accepts a command on a full disk 
   });
 });
 
-test("full disk checker: accepts a new command if the disk had space, the node is a follower or the entry's term is old (rule 54)", () => {
+test("full disk checker: reports no violation for entries appended before the disk filled, by a follower or in an earlier term (rule 54)", () => {
   const disk = new FullDiskChecker("n1");
   disk.checkAfterTurn(false, coreWith({}, "noop"));
   disk.checkAfterTurn(true, coreWith({}, "noop", "command"));

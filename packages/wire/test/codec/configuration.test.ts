@@ -14,7 +14,7 @@ function assertRefused(value: unknown): void {
   assert.throws(() => decodeConfiguration(packr.pack(value)), DecodeError);
 }
 
-test("configuration: decodes to what was encoded", () => {
+test("any cluster membership configuration survives an encode and decode round trip", () => {
   fc.assert(
     fc.property(configuration, (members) => {
       assert.deepEqual(decodeConfiguration(encodeConfiguration(members)), members);
@@ -22,12 +22,12 @@ test("configuration: decodes to what was encoded", () => {
   );
 });
 
-test("configuration: when the old format is decoded, lists added since then (such as addresses and removed ids) default to empty", () => {
+test("a membership configuration in the old format decodes with its newer fields, such as addresses, left empty", () => {
   const members = decodeConfiguration(packr.pack([["n1", "n2"], [], ["n3"]]));
   assert.deepEqual(members, configurationOf({ voters: ["n1", "n2"], learners: ["n3"] }));
 });
 
-test("configuration: the 'confirmed' member list is encoded as the last field, whether or not the cluster's unique id is set", () => {
+test("a membership configuration's 'confirmed' field survives an encode and decode round trip, with or without a unique cluster id", () => {
   const members = configurationOf({ voters: ["n1.0a1b2c"], confirmed: ["n1.0a1b2c"] });
   const bytes = packr.pack([["n1.0a1b2c"], [], [], [], [], [], null, ["n1.0a1b2c"]]);
   assert.deepEqual(decodeConfiguration(bytes), members);
@@ -36,7 +36,7 @@ test("configuration: the 'confirmed' member list is encoded as the last field, w
   assert.deepEqual(decodeConfiguration(encodeConfiguration(withOrigin)), withOrigin);
 });
 
-test("configuration: fields of a newer version are ignored", () => {
+test("decoding a membership configuration ignores extra fields added by a newer version", () => {
   const fields = [
     ["n1"],
     ["n2"],

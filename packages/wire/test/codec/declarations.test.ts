@@ -45,7 +45,7 @@ test("message schemas: no two messages share a numeric code or a type name", () 
   assert.equal(new Set(codecs.map(({ type }) => type)).size, codecs.length);
 });
 
-test("a node counts as supporting a request type only if its handshake advertises the required API version and capability", () => {
+test("a node is assumed to support a request type only if the node advertises the required API version and capability", () => {
   const request = { ...CLIENT_REQUESTS.Measure, level: 2 };
   const isKnown = (requestLevel: number, capabilities = ["lab"]): boolean => {
     const frame = encodeFrame({ ...clientHello("n1", "b1", capabilities), requestLevel });

@@ -361,7 +361,7 @@ test("RangeReply: packed records are refused if they are incomplete or their len
   for (const fields of bad) assertBadField(fields, "RangeReply.packed");
 });
 
-test("error replies: the reason code is inferred from the message text only if the sender is too old to include a reason code", () => {
+test("error replies: when an older node sends no reason code, the decoder infers the code from the error text", () => {
   const decode = (code: string, text: string, ...rest: unknown[]) => {
     const reply = decodeBody(packr.pack([0x3f, 1, code, "notApplied", text, null, null, ...rest]));
     assert.ok(reply.type === "ErrorReply");

@@ -47,7 +47,7 @@ test("encodeEntries: the result occupies its whole ArrayBuffer", () => {
   assert.equal(bytes.buffer.byteLength, bytes.byteLength);
 });
 
-test("encodeFrame: changes nothing in the message", () => {
+test("encodeFrame: does not mutate the message that it encodes", () => {
   fc.assert(
     fc.property(wireMessage, (message) => {
       const before = structuredClone(message);
@@ -57,7 +57,7 @@ test("encodeFrame: changes nothing in the message", () => {
   );
 });
 
-test("encodeFrame: a frame shares no memory with the message's bytes", () => {
+test("encodeFrame: modifying a message's value after encoding does not change the encoded frame", () => {
   for (const size of [4, 255, 256, 0xffff, 0x1_0000, 70_000]) {
     const value = new Uint8Array(size).fill(1);
     const frame = encodeFrame({ ...PUT, value });

@@ -9,12 +9,12 @@ test("etcd messages: a frame consists of the gRPC length prefix followed by the 
   assert.equal(frame.toString("hex"), "00000000080a01611896012001");
 });
 
-test("etcd messages: every field of a decoded message is an own property, so spreading copies it", () => {
+test("etcd messages: copying a decoded message with object spread preserves every field", () => {
   const decoded = etcd.RangeRequest.decode(Buffer.from("0a0161", "hex"));
   assert.deepEqual({ ...decoded }, { ...etcd.RangeRequest.zero, key: Buffer.from("a") });
 });
 
-test("etcd messages: ids keep all 64 bits, and other numbers are clamped", () => {
+test("etcd messages: lease ids are decoded with all 64 bits, but other integers are capped at Number.MAX_SAFE_INTEGER", () => {
   for (const id of [null, "1", "ffffffff", "100000000", "7fffffffffffffff", "fffffffffffffffe"]) {
     const frame = etcd.LeaseGrantRequest.frame({ id, ttl: -1 });
     assert.deepEqual({ ...etcd.LeaseGrantRequest.decode(bodyOf(frame)) }, { id, ttl: -1 });

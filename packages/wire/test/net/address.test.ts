@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 
-test("parseAddress: reads names, IPv4 and bracketed IPv6, and formatAddress writes them", () => {
+test("hostnames, IPv4 addresses and bracketed IPv6 addresses survive a round trip through parseAddress and formatAddress", () => {
   const cases = [
     ["127.0.0.1:7001", { host: "127.0.0.1", port: 7001 }],
     ["node-1.example.org:1", { host: "node-1.example.org", port: 1 }],

@@ -413,7 +413,7 @@ test("Connection: onDrain is called once when a backed-up send queue has emptied
   assert.equal(recorder.drainCount, 1);
 });
 
-test("Connection: reading resumes after a send backlog, even if sending never stops", async (t) => {
+test("Connection: when a send backlog has paused reading, reading resumes even if small messages keep being sent", async (t) => {
   const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
   const { connection: sending, recorder } = server.first();

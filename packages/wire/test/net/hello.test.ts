@@ -218,7 +218,7 @@ test("listen: at the connection limit, new connections get a 'tooManyConnections
   await connectTo(t, server.address);
 });
 
-test("dial: isAccepted reports an accepted TCP connection even after the dial has timed out", async (t) => {
+test("dial: when TCP connects but the handshake times out, isAccepted() still returns true", async (t) => {
   const { address } = await rawServer(t, () => undefined);
   const dialing = dial({
     address,

@@ -51,7 +51,7 @@ test("KeepAlive: a peer that sends but never reads times out, but a slow reader 
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 
-test("KeepAlive: while sends are backed up, the timeout restarts whenever the peer reads data or a new backlog begins", () => {
+test("KeepAlive: the timeout for a blocked send queue restarts whenever the peer reads data or the queue becomes blocked again", () => {
   const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   scene.pass(3000, () => scene.keepAlive.drained());
@@ -81,7 +81,7 @@ test("KeepAlive: a Pong delayed by an outage does not update the round-trip time
   assert.equal(scene.replyAfter(50), 50);
 });
 
-test("KeepAlive: a much higher round-trip time is reported only after a second measurement", () => {
+test("KeepAlive: a sudden jump in round-trip time is reported only once a second measurement confirms the jump", () => {
   const scene = new KeepAliveFixture();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(500), 0);

@@ -80,7 +80,7 @@ test("unauthenticated sockets: at the per-address limit, the oldest silent socke
 });
 
 test(
-  "unauthenticated sockets: non-member hosts share one socket limit, and their stalled handshakes do not delay a member",
+  "unauthenticated sockets: a member can connect even when stalled handshakes from non-members have used up the socket limit",
   MANY_ADDRESSES,
   async (t) => {
     const limits = { totalMax: 64, perAddressMax: 32 };
@@ -135,7 +135,7 @@ test("unauthenticated sockets: once a client logs in, it no longer counts toward
   assert.equal(user.connection.isOpen, true);
 });
 
-test("unauthenticated sockets: at the socket limit, a client that is logging in is evicted last, and only in favor of another host", () => {
+test("at the limit on unauthenticated sockets, a client that is logging in is evicted only as a last resort, to admit another host", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },
@@ -200,7 +200,7 @@ function manualQueue(): {
   };
 }
 
-test("TLS handshakes: two are started per event loop iteration, with members served first and others round-robin by address", () => {
+test("queued TLS handshakes start two per event loop iteration: cluster members go first, then other hosts take turns", () => {
   const queue = manualQueue();
   queue.add("a", 100);
   queue.add("b", 1);
@@ -215,7 +215,7 @@ test("TLS handshakes: two are started per event loop iteration, with members ser
   );
 });
 
-test("TLS handshakes: concurrency is limited to 16 per address and 48 for all non-members together, so members can still connect", () => {
+test("non-members are limited to 16 concurrent TLS handshakes per address and 48 in total, so that members can still connect", () => {
   const queue = manualQueue();
   const drain = (): string[] => Array.from({ length: 100 }, () => queue.turn()).flat();
   queue.add("a", 100);

@@ -17,7 +17,7 @@ function assertRefused(text: string, message: RegExp): void {
   assert.throws(() => pki.parseClusterKey(text), { name: "ClusterKeyError", message });
 }
 
-test("cluster key: a file reads back as it was written, before, during and after a rotation", () => {
+test("cluster key: the key file survives a serialize and parse round trip at every stage of a key rotation", () => {
   for (const key of [first, rotated, pki.retireClusterKey(rotated)]) {
     const read = pki.parseClusterKey(pki.serializeClusterKey(key));
     assert.deepEqual([read, read.key], [key, key.key]);

@@ -67,7 +67,7 @@ test("recovery plan: with equal last terms the longer log is chosen, even if its
   assert.deepEqual(choice(node("n1", [1, 1, 1], 3), node("n2", [1, 1, 1, 1], 1)), ["n2", 0, 0]);
 });
 
-test("recovery plan: the log with the higher last term wins over a longer log, and possibly committed entries that are lost are reported", () => {
+test("recovery plan: prefers a higher last term to a longer log, and reports how many discarded entries may have been committed", () => {
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 1)), ["n2", 2, 0]);
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 3)), ["n2", 0, 0]);
 });
@@ -111,7 +111,7 @@ test("recovery plan: removed nodes and nodes from before an earlier recovery do 
   assert.deepEqual([plan.lost, ignored], [VOTERS.slice(1), ["n2", "n3"]]);
 });
 
-test("recovery plan: the plan id changes with the survivors, their logs or their disks, but not with commitIndex or recovery progress", () => {
+test("recovery plan: the plan id depends on the surviving nodes, their logs and their disks, but not on commitIndex or recovery progress", () => {
   const idOf = (...nodes: ReachedNode[]): string => planned(...nodes).plan.id;
   const id = idOf(node("n1", [1, 1], 1));
   assert.equal(idOf({ ...node("n1", [1, 1], 2), phase: "sealed" }), id);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatBytes } from "@quorate/wire/text";
 
-test("formatBytes: binary sizes have two or three digits and a unit", () => {
+test("formatBytes: sizes in binary units are rounded to a few digits, as in '10 KiB' or '1.5 GiB'", () => {
   const sizes = [0, 700, 10_240, 1000 * 1024, 1.5 * 2 ** 30, 2 ** 50];
   assert.deepEqual(
     sizes.map((size) => formatBytes(size, "binary")),

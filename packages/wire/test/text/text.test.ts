@@ -14,7 +14,7 @@ import {
 } from "@quorate/wire/text";
 import fc from "fast-check";
 
-test("textOfBytes: any bytes survive a round trip through text", () => {
+test("textOfBytes: any byte sequence can be converted to a string and back without loss", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       assert.deepEqual(Buffer.from(bytesOfText(textOfBytes(bytes)) ?? []), Buffer.from(bytes));

@@ -29,7 +29,7 @@ test("a command in help text is never line-wrapped inside single quotes", () => 
   assert.equal(wrapHelp(`${start} 'cat > a.json'`), `${start} \\\n    'cat > a.json'`);
 });
 
-test("wrapHelp: a description goes below an example command, but beside an option", () => {
+test("help text: an example's description goes on the next line, while an option's description stays on the same line", () => {
   const options = "Options:\n  -a   all\n\n";
   assert.equal(
     wrapHelp(`${options}Examples:\n  quorate ls   every key`),

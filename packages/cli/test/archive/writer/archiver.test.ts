@@ -170,7 +170,7 @@ test("archiver: starts a new archive folder after a cluster restore or a rollbac
   assert.deepEqual(folders(world), ["o0", "o1", "o1.1"]);
 });
 
-test("archiver: when all nodes' disks are rolled back, the next full backup is kept out of the pre-rollback archive folder", async () => {
+test("archiver: when the cluster is rolled back to older data, the next full backup is not stored in the old archive folder", async () => {
   for (let seed = 1; seed <= sampled(8); seed++) {
     const [world, old] = await startArchiver();
     const { cluster } = world;
@@ -236,7 +236,7 @@ test("archiver: writes within the retention period stay restorable while older w
   }
 });
 
-test("archiver: when the original cluster is still being archived after a restore, retention keeps the original's archive", async () => {
+test("archiver: after a restore, the original cluster's archive is kept for as long as another archiver still writes to that archive", async () => {
   const [world] = await startArchiver(20_000);
   const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
   world.cluster.restore();

@@ -44,7 +44,7 @@ test("archiver: when one node has compacted the needed log entries, they are rea
   });
 });
 
-test("archive source: a failed search for the leader is not repeated at once", async (t) => {
+test("archiver: after failing to find the leader, reads from a follower instead of searching again immediately", async (t) => {
   let isFirst = true;
   let hasLeader = false;
   const source = await createSource(t, () => {

@@ -69,7 +69,7 @@ test("saving and loading a snapshot preserves maximum-size values, in both an ol
   }
 });
 
-test("the random workloads of the snapshot round-trip tests produce every reply type and the state-dependent errors", () => {
+test("the random workloads used to test snapshots cover every reply type, and errors such as 'compacted' and 'leaseNotFound'", () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 12; seed++) {
     const options = { requests: 250, level: NEWEST_LEVEL };

@@ -102,7 +102,7 @@ test("membership checker: catches a server promoted to voter before it has caugh
   assertViolates("Configuration Safety", () => checkCaughtUp("n1", 5, peerOf({ matchIndex: 4 })));
 });
 
-test("ConfigurationMirror: finds the log entry that first marked a learner for promotion, unless that entry is compacted", () => {
+test("membership checker: can look up the log index at which a learner's promotion was requested, unless that entry is compacted", () => {
   const staged = { ...configurationOf({ voters: ["n1"], learners: ["n2"] }), staging: ["n2"] };
   const alone = configurationOf({ voters: ["n1"] });
   const log = [alone, staged, staged].map(encodeConfiguration);

@@ -45,7 +45,7 @@ for (const mark of [
   });
 }
 
-test("Coverage: a rare event is reported as missing only if the simulations gave it enough chances to occur", () => {
+test("simulation coverage: when a rare event never occurs, a coverage gap is reported only if the sample was large enough", () => {
   for (const [mark, { of, atLeast }] of Object.entries(RARE_MARKS)) {
     const vacuous = (chances: number): readonly string[] => {
       const happened = of === "seeds" ? EVERYTHING : { ...EVERYTHING, [of]: chances };

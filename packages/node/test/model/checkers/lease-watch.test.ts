@@ -35,7 +35,7 @@ function pausedFor(pauseMs: number): LeaseMonitor {
   return watch;
 }
 
-test("LeaseMonitor: catches a leader that stalls and then bases its read lease on heartbeats from before the stall (Diss. §6.4.1)", () => {
+test("read lease checker: catches a leader that, after a process pause, still relies on heartbeats from before the pause (Diss. §6.4.1)", () => {
   const watch = pausedFor(STALL_MS + 1);
   watch.check(viewOf({ currentTerm: 2, confirmedRound: 6 }));
   watch.check(viewOf({ currentTerm: 3, confirmedRound: 1 }));
@@ -69,7 +69,7 @@ test("read lease checker: catches a read index that is not yet applied, or is ol
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 8));
 });
 
-test("timestamp checker: detects a new timestamp that lags the last applied one by more than the lease grace period (Diss. §6.3)", () => {
+test("timestamp checker: catches log timestamps that go backwards by more than the grace period for leases (Diss. §6.3)", () => {
   checkTimestamp("n1", 7, 7 + GRACE_MAX_MS);
   assertViolates("Monotone Progress", () => checkTimestamp("n1", 6, 7 + GRACE_MAX_MS));
 });

@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("reply checker: when an optional reply and a required reply are identical, sending one message is enough (Figure 2)", () => {
+test("reply checker: a single vote reply satisfies two identical expectations if one of the two is optional (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
@@ -60,7 +60,7 @@ test("reply checker: catches an unexpected, wrong or missing reply (Figure 2)", 
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("reply checker: reports a violation if the Raft core emits a vote's disk write in one step and the reply in a later step", () => {
+test("reply checker: the Raft core must output a vote reply together with the disk write for that vote, not in a later output", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
@@ -69,7 +69,7 @@ test("reply checker: reports a violation if the Raft core emits a vote's disk wr
   });
 });
 
-test("reply checker: when a follower truncates entries, it may still acknowledge them only if it had begun to persist them (Figure 2)", () => {
+test("reply checker: catches a follower that acknowledges entries that were truncated before their disk write began (Figure 2)", () => {
   const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
@@ -281,7 +281,7 @@ test("snapshot checker: detects a follower that stores an unexpected chunk or di
   assertViolates("Rules Of A Step", () => checkReceivedStep(stepOf(before, drops, 1), SNAPSHOT));
 });
 
-test("snapshot checker: an immediate reply is expected only for a chunk with a stale term or of an unneeded snapshot (Figure 13, step 1)", () => {
+test("snapshot checker: a server must answer a chunk at once if the term is stale or the server already has the data (Figure 13, step 1)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isRequired: true };
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
