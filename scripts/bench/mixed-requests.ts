@@ -112,9 +112,9 @@ function createLatencies(): Record<keyof MixedLatencies, Latencies> {
 
 function summarize(latencies: Latencies): Quantiles {
   return {
-    p50Ms: latencies.at(0.5),
-    p99Ms: latencies.at(0.99),
-    p999Ms: latencies.at(0.999),
-    maxMs: latencies.at(1),
+    p50Ms: latencies.quantile(0.5),
+    p99Ms: latencies.quantile(0.99),
+    p999Ms: latencies.quantile(0.999),
+    maxMs: latencies.quantile(1),
   };
 }

@@ -80,9 +80,9 @@ async function load(total: number, limitMs: number): Promise<LoadFigures> {
   const { user, system } = process.cpuUsage(before);
   return {
     perSecond: (total - failed) / seconds,
-    p50Ms: latencies.at(0.5),
-    p99Ms: latencies.at(0.99),
-    maxMs: latencies.at(1),
+    p50Ms: latencies.quantile(0.5),
+    p99Ms: latencies.quantile(0.99),
+    maxMs: latencies.quantile(1),
     failed,
     clientUs: (user + system) / total,
     ...(workload.operation === "mixed" ? { mixed: operations.mixed.takeLatencies() } : {}),

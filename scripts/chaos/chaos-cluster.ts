@@ -22,7 +22,7 @@ export interface ChaosClusterOptions {
   /** Whether a minority of the nodes get a small tmpfs disk, which a fault can fill. */
   readonly hasSmallDisks: boolean;
   /** Called once for each process that exits unexpectedly. */
-  readonly onUnexpectedEnd: (id: string, end: DaemonExit, lastLine: string) => void;
+  readonly onUnexpectedExit: (id: string, end: DaemonExit, lastLine: string) => void;
 }
 
 const SMALL_DISK_MIB = 48;
@@ -62,7 +62,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
 
   /** The node stays claimed until it is a member. */
   protected async createNode(id: string): Promise<ChaosNode> {
-    const { tools, movesClocks, hasSmallDisks, onUnexpectedEnd } = this.#options;
+    const { tools, movesClocks, hasSmallDisks, onUnexpectedExit } = this.#options;
     const attachment = await this.network.attach(id);
     const directory = join(this.#options.directory, id);
     const smallDisks = this.nodes.filter(({ hasSmallDisk }) => hasSmallDisk).length;
@@ -81,7 +81,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
       directory,
       disk,
       clock,
-      onUnexpectedEnd: (end) => onUnexpectedEnd(id, end, JSON.stringify(node.log.at(-1) ?? null)),
+      onUnexpectedExit: (end) => onUnexpectedExit(id, end, JSON.stringify(node.log.at(-1) ?? null)),
     });
     this.claim([node]);
     return node;
@@ -161,7 +161,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   /** For a node that may refuse to start. Returns how it exited, or null once it replies. */
   async waitForReplyOrExit(node: ChaosNode): Promise<DaemonExit | null> {
     const end = await eventually(`${node.id} to answer or to end`, async () => {
-      if (!node.isRunning) return { how: node.lastEnd };
+      if (!node.isRunning) return { how: node.lastExit };
       const status = await this.status(node).catch(() => null);
       return status === null ? null : { how: null };
     });

@@ -30,7 +30,7 @@ export interface ChaosNodeOptions extends NetworkAttachment {
   readonly disk: string;
   readonly clock: WallClock | null;
   /** Called if the process exits unexpectedly. */
-  readonly onUnexpectedEnd: (end: DaemonExit) => void;
+  readonly onUnexpectedExit: (end: DaemonExit) => void;
 }
 
 /** A daemon with its own disk and wall clock, which faults can manipulate. */

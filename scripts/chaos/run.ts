@@ -74,7 +74,7 @@ async function createSetup({
     tools,
     movesClocks: includesKind("clock"),
     hasSmallDisks: includesKind("disk-full"),
-    onUnexpectedEnd: (id, end, lastLine) => {
+    onUnexpectedExit: (id, end, lastLine) => {
       unexpected.push(`${id} exited unexpectedly with ${end}; its last log line: ${lastLine}`);
       log.note("UNEXPECTED END", { id, end, lastLine });
     },

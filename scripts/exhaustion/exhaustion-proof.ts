@@ -72,7 +72,7 @@ export async function proveExhaustion(
 }
 
 async function checkNode({ daemon, http }: LimitedNode, mustExhaustBudget: boolean): Promise<void> {
-  assert.ok(daemon.isRunning, `${daemon.id} ended with ${daemon.lastEnd}\n${daemon.outputTail}`);
+  assert.ok(daemon.isRunning, `${daemon.id} ended with ${daemon.lastExit}\n${daemon.outputTail}`);
   const samples = await eventually(`${daemon.id} to get its budget back`, async () => {
     const all = await scrape(http);
     return sumMetric(all, "memory_budget_used_bytes") < MIB ? all : null;

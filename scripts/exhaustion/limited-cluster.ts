@@ -76,7 +76,9 @@ export class LimitedCluster {
       export QUORATE_CREDENTIALS=cluster.key QUORATE_TIMEOUT=1m
       export QUORATE_ENDPOINTS=${this.nodes.map(({ native }) => native).join(",")}`);
     for (const { daemon } of this.nodes) {
-      daemon.members = this.nodes.map((node) => `${node.daemon.id}=${node.native}`).join(",");
+      daemon.initialCluster = this.nodes
+        .map((node) => `${node.daemon.id}=${node.native}`)
+        .join(",");
       daemon.launch({ flags: ["--bootstrap"] });
     }
     await this.#terminal.type("quorate status --wait healthy");

@@ -67,7 +67,7 @@ export async function measureSizing(
     return new Daemon({ ...files, id, address, flags, commandPrefix });
   });
   for (const node of nodes) {
-    node.members = nodes.map(({ id, address }) => `${id}=${address}`).join();
+    node.initialCluster = nodes.map(({ id, address }) => `${id}=${address}`).join();
     node.launch({ flags: ["--bootstrap"] });
   }
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });

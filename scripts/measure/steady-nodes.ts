@@ -33,11 +33,11 @@ export class SteadyNodes {
           logFile: join(this.#folder, `${id}.log`),
           flags: FLAGS,
           commandPrefix: LAUNCHER_PREFIX,
-          onUnexpectedEnd: () => void process.stderr.write(`${this.#nodes[at]?.outputTail}\n`),
+          onUnexpectedExit: () => void process.stderr.write(`${this.#nodes[at]?.outputTail}\n`),
         }),
     );
     for (const node of this.#nodes) {
-      node.members = this.#nodes.map(({ id, address }) => `${id}=${address}`).join();
+      node.initialCluster = this.#nodes.map(({ id, address }) => `${id}=${address}`).join();
       node.launch({ flags: ["--bootstrap"] });
     }
     this.#removeExitHook = onProcessExit(() => this.#removeFolder());

@@ -11,7 +11,7 @@ const DOCUMENT = `# Rules
    - Tests: [gone](../../packages/node/test/gone.test.ts),
      [gone, too](../../packages/node/test/gone-too.test.ts)
 2. Terms rise.
-   - Kept by [\`rise\`](../../src/terms.ts).
+   - Kept by [\`rise\`](../../src/operation-table.ts).
    - Not yet: a test.
 
 ## Rows

@@ -16,7 +16,7 @@ export async function commandProgram(): Promise<Command> {
     environment: {},
     commandPrefix: "quorate",
     script: "quorate",
-    interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
+    interrupts: { claim: () => new AbortController().signal, removeHandlers: () => undefined },
   };
   await runCommandLine(["--version"], context, async (line) => {
     await addAllCommands(line);

@@ -52,10 +52,10 @@ class Check {
   readonly #budget: CheckBudget;
   readonly #decidedBy: Partial<Record<Tier, number>> = {};
   /**
-   * Where replaying a partition (group of keys) in its recorded order failed. Maps the partition's
-   * first row in the operation table to the row that failed.
+   * Where replaying a partition (group of keys) in its recorded order failed. Maps the ID of the
+   * partition's first operation to the ID of the operation that failed.
    */
-  readonly #replayFailureRows = new Map<number, number>();
+  readonly #replayFailureOps = new Map<number, number>();
 
   constructor(history: History, compiled: CompiledHistory, options: CheckOptions) {
     this.#history = history;
@@ -103,7 +103,12 @@ class Check {
     if (phantom === -1) return null;
     const dirtyStart = findDirtyStart(compiled, partition, phantom);
     if (dirtyStart !== null) return dirtyStart;
-    const window = { rows: [phantom], culprit: phantom, best: [], startsAnywhere: false };
+    const window = {
+      opIds: [phantom],
+      culprit: phantom,
+      longestOrder: [],
+      isInitialStateUnknown: false,
+    };
     return windowViolation(compiled, partition, window, "zones");
   }
 
@@ -126,10 +131,10 @@ class Check {
     const zones = checkZones(compiled, partition);
     if (zones.kind === "order") return this.#recordDecision("zones");
     if (zones.kind === "none") {
-      const window = smallestWindow(compiled, partition, { rows: zones.rows });
+      const window = smallestWindow(compiled, partition, { opIds: zones.opIds });
       if (window !== null) return windowViolation(compiled, partition, window, "zones");
     }
-    if (suspect !== -1) this.#replayFailureRows.set(partition.firstRow, suspect);
+    if (suspect !== -1) this.#replayFailureOps.set(partition.firstOpId, suspect);
     const window = suspect === -1 ? null : smallestWindow(compiled, partition, { suspect });
     return window === null ? null : windowViolation(compiled, partition, window, "witness");
   }
@@ -148,7 +153,7 @@ class Check {
       return null;
     }
     const { problem, explanation, keys, operations } = fault;
-    const base = { tier: "watch" as const, problem, explanation, rows: [], culprit: null };
+    const base = { tier: "watch" as const, problem, explanation, opIds: [], culprit: null };
     const violation = createViolation(this.#compiled, base);
     const culprit = operations.at(-1) ?? null;
     return { ...violation, keys, window: operations, culprit };
@@ -168,8 +173,8 @@ class Check {
 
   #unknown(why: UnknownWhy, undecided: readonly Partition[]): Unknown {
     const { keys, counts } = this.#compiled;
-    const undecidedKeys = undecided.flatMap(({ firstCell, endCell }) =>
-      keys.slice(firstCell, endCell),
+    const undecidedKeys = undecided.flatMap(({ firstKeyIndex, endKeyIndex }) =>
+      keys.slice(firstKeyIndex, endKeyIndex),
     );
     const reasons: Readonly<Record<UnknownWhy, string>> = {
       time: "the time limit was reached",
@@ -190,9 +195,9 @@ class Check {
   /** Names the operation at which the recorded order failed, as a hint for an `unknown` verdict. */
   #describeSuspect(undecided: readonly Partition[]): string {
     const { operations, table } = this.#compiled;
-    for (const { firstRow } of undecided) {
-      const suspect = this.#replayFailureRows.get(firstRow);
-      const operation = operations[table.source[suspect ?? -1] ?? -1];
+    for (const { firstOpId } of undecided) {
+      const suspect = this.#replayFailureOps.get(firstOpId);
+      const operation = operations[table.historyIndex[suspect ?? -1] ?? -1];
       if (operation === undefined) continue;
       const what = `${operation.client}'s "${describeOperation(operation)}" at ${operation.call}`;
       return ` The order given by the recorded positions first fails at ${what}.`;
@@ -226,10 +231,10 @@ function searchRoundRobin(
   const decidedBy: Partial<Record<Tier, number>> = {};
   const stuck: PartitionSearch[] = [];
   let slice = FIRST_SLICE_STEPS;
-  while (active.length > 0 && budget.exhausted() === null) {
+  while (active.length > 0 && budget.reachedLimit() === null) {
     const next: PartitionSearch[] = [];
     for (const search of active) {
-      const isExhausted = budget.exhausted() !== null;
+      const isExhausted = budget.reachedLimit() !== null;
       const tier = isExhausted ? null : search.advance(slice, budget);
       if (search.violation !== null) {
         return { violation: search.violation, decidedBy, undecided: [], why: "steps" };
@@ -244,7 +249,7 @@ function searchRoundRobin(
     slice = Math.min(SLICE_STEPS_MAX, slice * 2);
   }
   const undecided = [...stuck, ...active].map(({ partition }) => partition);
-  const why = active.length > 0 ? budget.exhausted() : stuck[0]?.stopReason;
+  const why = active.length > 0 ? budget.reachedLimit() : stuck[0]?.stopReason;
   return { violation: null, decidedBy, undecided, why: why ?? "steps" };
 }
 
@@ -266,32 +271,38 @@ class PartitionSearch {
   /** Why neither search can continue, or null if one can. */
   stopReason: UnknownWhy | null = null;
   readonly #compiled: CompiledHistory;
-  readonly #slots: number;
-  #search: OrderSearch | null = null;
+  readonly #memoSlots: number;
+  #depthFirst: OrderSearch | null = null;
   #justInTime: JustInTimeSearch | null = null;
-  readonly #hasMemory = { search: true, justInTime: true };
+  readonly #isWithinMemoryLimit = { search: true, justInTime: true };
 
   constructor(compiled: CompiledHistory, partition: Partition, slots: number) {
     this.#compiled = compiled;
     this.partition = partition;
-    this.#slots = slots;
+    this.#memoSlots = slots;
   }
 
   /** Continues the searches. Returns the tier that found an order, or null. */
   advance(slice: number, budget: CheckBudget): Tier | null {
-    if (this.#hasMemory.search) {
-      this.#search ??= new OrderSearch(this.#problem, { memo: this.#slots });
-      const outcome = this.#run(this.#search, slice, budget);
+    if (this.#isWithinMemoryLimit.search) {
+      this.#depthFirst ??= new OrderSearch(this.#problem, { memo: this.#memoSlots });
+      const outcome = this.#run(this.#depthFirst, slice, budget);
       if (outcome === "order") return "search";
-      this.#handleOutcome(outcome, this.#search, "search");
+      this.#handleOutcome(outcome, this.#depthFirst, "search");
     }
-    if (this.#hasMemory.justInTime && this.violation === null && this.stopReason === null) {
+    if (
+      this.#isWithinMemoryLimit.justInTime &&
+      this.violation === null &&
+      this.stopReason === null
+    ) {
       this.#justInTime ??= new JustInTimeSearch(this.#problem);
       const outcome = this.#run(this.#justInTime, slice, budget);
       if (outcome === "order") return "justInTime";
       this.#handleOutcome(outcome, this.#justInTime, "justInTime");
     }
-    if (!this.#hasMemory.search && !this.#hasMemory.justInTime) this.stopReason ??= "memory";
+    if (!this.#isWithinMemoryLimit.search && !this.#isWithinMemoryLimit.justInTime) {
+      this.stopReason ??= "memory";
+    }
     return null;
   }
 
@@ -300,25 +311,25 @@ class PartitionSearch {
     search: OrderSearch | JustInTimeSearch,
     tier: "search" | "justInTime",
   ): void {
-    if (outcome === "none") this.#confirm(search, tier);
+    if (outcome === "none") this.#confirmViolation(search, tier);
     if (outcome !== "noRoom") return;
-    this.#hasMemory[tier] = false;
-    if (tier === "search") this.#search = null;
+    this.#isWithinMemoryLimit[tier] = false;
+    if (tier === "search") this.#depthFirst = null;
     else this.#justInTime = null;
   }
 
   get #problem(): PlacementProblem {
-    const existingProblem = this.#search?.problem ?? this.#justInTime?.problem;
+    const existingProblem = this.#depthFirst?.problem ?? this.#justInTime?.problem;
     return existingProblem ?? partitionProblem(this.#compiled, this.partition);
   }
 
   #run(search: OrderSearch | JustInTimeSearch, slice: number, budget: CheckBudget): SearchOutcome {
     // Run in short slices, to check the time limit often enough.
-    for (let left = slice; left > 0; left -= FIRST_SLICE_STEPS) {
+    for (let stepsLeft = slice; stepsLeft > 0; stepsLeft -= FIRST_SLICE_STEPS) {
       const before = search.steps;
-      const outcome = search.run(budget.allow(Math.min(left, FIRST_SLICE_STEPS)));
+      const outcome = search.run(budget.capSteps(Math.min(stepsLeft, FIRST_SLICE_STEPS)));
       budget.spend(search.steps - before);
-      if (outcome !== "more" || budget.exhausted() !== null) return outcome;
+      if (outcome !== "more" || budget.reachedLimit() !== null) return outcome;
     }
     return "more";
   }
@@ -327,12 +338,12 @@ class PartitionSearch {
    * A search that finds no order may be wrong because of a hash collision. So a violation is
    * reported only after an exact search has confirmed it on a smaller set of operations.
    */
-  #confirm(search: OrderSearch | JustInTimeSearch, tier: Tier): void {
+  #confirmViolation(search: OrderSearch | JustInTimeSearch, tier: Tier): void {
     const { table } = this.#compiled;
-    const { events, rows } = search.problem;
-    const stuckRowIndex = ~(events[search.furthest] ?? -1);
-    const furthest = table.end[rows[stuckRowIndex] ?? 0] ?? -Infinity;
-    const window = smallestWindow(this.#compiled, this.partition, { furthest });
+    const { events, opIds } = search.problem;
+    const stuckOpIndex = ~(events[search.furthestEvent] ?? -1);
+    const validUntil = table.endTime[opIds[stuckOpIndex] ?? 0] ?? -Infinity;
+    const window = smallestWindow(this.#compiled, this.partition, { validUntil });
     if (window === null) this.stopReason = "unconfirmed";
     else this.violation = windowViolation(this.#compiled, this.partition, window, tier);
   }
@@ -359,13 +370,13 @@ class CheckBudget {
   }
 
   /** Caps `steps` at the remaining budget, but allows at least one. */
-  allow(steps: number): number {
+  capSteps(steps: number): number {
     const { stepsMax = Infinity } = this.#options;
     return Math.max(1, Math.min(steps, stepsMax - this.steps));
   }
 
   /** The limit that was reached, or null. */
-  exhausted(): UnknownWhy | null {
+  reachedLimit(): UnknownWhy | null {
     const { stepsMax = Infinity, budgetMs = Infinity } = this.#options;
     if (this.steps >= stepsMax) return "steps";
     if (budgetMs !== Infinity && this.#now() - this.#startMs >= budgetMs) return "time";

@@ -132,8 +132,8 @@ export class QuorateClient extends KeySpace {
     platform: ClientPlatform = systemPlatform,
   ) {
     const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_RULES);
-    const security = resolveCredentials(passed, platform);
-    const credentials = security?.();
+    const getCredentials = resolveCredentials(passed, platform);
+    const credentials = getCredentials?.();
     const credentialEndpoints = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
     const endpoints = endpointsArgument(passed.get("endpoints") ?? credentialEndpoints ?? null);
     const clientName = passed.get("clientName") ?? "";
@@ -148,7 +148,7 @@ export class QuorateClient extends KeySpace {
       platform,
       link: {
         hello: clientHello(clientName, platform.newBootId(), CAPABILITIES),
-        dialer: new ClientDialer(platform.stack, security, clusterId),
+        dialer: new ClientDialer(platform.stack, getCredentials, clusterId),
         connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
         keepAlive: KEEP_ALIVE,
         stack: platform.stack,
@@ -251,7 +251,7 @@ export class QuorateClient extends KeySpace {
         verb: "status",
         fields: () => fields,
         read: ({ status }) => {
-          if (member === null) this.#nodes.learn(pinnedTo, status);
+          if (member === null) this.#nodes.updateFromStatus(pinnedTo, status);
           return status;
         },
       });
@@ -407,7 +407,7 @@ export class QuorateClient extends KeySpace {
    * {@link lead} are stopped first, and get up to a second to resign.
    */
   async close(): Promise<void> {
-    const finishing = this.#calls.finishParts();
+    const finishing = this.#calls.finishResources();
     if (finishing !== null) await awaitDisposal(this.#calls.context, finishing);
     this.#calls.close();
     this.#nodes.close();

@@ -17,7 +17,7 @@ import { type LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
 import { checkConfig } from "./inspection/check-config.ts";
 import {
-  exitAsReplaced,
+  exitAsSuperseded,
   abortOnDiskFailure,
   exitOnUnhandled,
   EXIT,
@@ -133,7 +133,7 @@ async function serve(
       ...(daemonState.application === undefined ? {} : { application: daemonState.application }),
       log,
       onFailure: (error) => abortOnDiskFailure(log, error),
-      onReplaced: (error) => void exitAsReplaced(log, error, starting),
+      onReplaced: (error) => void exitAsSuperseded(log, error, starting),
       onSealed: () => void serve(config, log, signals, daemonState),
       signal: waitController.signal,
       onWaiting: (address) => {

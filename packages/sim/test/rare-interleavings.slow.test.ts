@@ -28,10 +28,10 @@ const RARE_CASES: readonly {
     mark: "snapshotsOverChanges",
     overrides: { fabric: "messages", storage: "model" },
     runs: 4,
-    provokes: ({ hasSnapshotConflict, snapshots, changeGapMeanUs, configuration }) =>
+    provokes: ({ hasSnapshotConflict, snapshots, membershipChangeGapMeanUs, configuration }) =>
       hasSnapshotConflict &&
       snapshots.logBytes < Number.MAX_SAFE_INTEGER &&
-      changeGapMeanUs !== null &&
+      membershipChangeGapMeanUs !== null &&
       configuration.voters.length > 2,
   },
   {
@@ -39,7 +39,7 @@ const RARE_CASES: readonly {
     mark: "leaseReads",
     overrides: { fabric: "messages", storage: "model" },
     runs: 4,
-    provokes: ({ raft, turnMeanUs }) => raft.leaseReads && turnMeanUs > 0,
+    provokes: ({ raft, loopIterationMeanUs }) => raft.leaseReads && loopIterationMeanUs > 0,
   },
   {
     claim: "a follower gets a read immediately after a write (Diss. §6.4)",
@@ -47,7 +47,7 @@ const RARE_CASES: readonly {
     overrides: { fabric: "streams", storage: "model", ...QUIET },
     // A read that joins an earlier round is seen in about one run of four.
     runs: 24,
-    provokes: ({ promptReadShare }) => promptReadShare > 0.1,
+    provokes: ({ readBackShare }) => readBackShare > 0.1,
   },
   {
     claim: "a server with a real database restarts",

@@ -25,7 +25,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
     while (this.nodes.length < size) await this.#createNext();
     try {
       for (const node of this.nodes) {
-        node.members = formatInitialCluster(this.nodes);
+        node.initialCluster = formatInitialCluster(this.nodes);
         node.launch({ flags: ["--bootstrap"] });
       }
       await this.leader();
@@ -41,7 +41,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
    */
   async launchJoining(): Promise<Node> {
     const node = await this.#createNext();
-    node.members = formatInitialCluster(this.nodes);
+    node.initialCluster = formatInitialCluster(this.nodes);
     node.launch({ flags: ["--join"] });
     await this.waitForStatus(node);
     return node;

@@ -31,7 +31,7 @@ export interface DaemonOptions {
   readonly program?: string | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** Called when the process exits unexpectedly. */
-  readonly onUnexpectedEnd?: (end: DaemonExit) => void;
+  readonly onUnexpectedExit?: (end: DaemonExit) => void;
 }
 
 export interface LaunchOptions {
@@ -39,7 +39,7 @@ export interface LaunchOptions {
   /** Overrides the daemon's program for this launch. */
   readonly program?: string;
   /** The process may exit by itself, until {@link Daemon.expectNoExit} is called. */
-  readonly mayEnd?: boolean;
+  readonly mayExit?: boolean;
 }
 
 /** One real `quorated`, which can be started and stopped repeatedly. */
@@ -51,10 +51,10 @@ export class Daemon extends ChildDaemon {
    * The value of `--initial-cluster`. Initially it lists only this node; a `DaemonCluster`
    * overwrites it.
    */
-  members: string;
+  initialCluster: string;
   readonly #options: DaemonOptions;
-  #lastEnd: DaemonExit | null = null;
-  #launchOffset = 0;
+  #lastExit: DaemonExit | null = null;
+  #logOffsetAtLaunch = 0;
 
   constructor(options: DaemonOptions) {
     super(options.id);
@@ -62,21 +62,21 @@ export class Daemon extends ChildDaemon {
     this.address = options.address;
     this.port = Number(options.address.split(":").at(-1));
     this.dataDirectory = options.dataDirectory;
-    this.members = `${options.id}=${options.address}`;
+    this.initialCluster = `${options.id}=${options.address}`;
   }
 
   /** How its last process exited, or null if none has exited yet. */
-  get lastEnd(): DaemonExit | null {
-    return this.#lastEnd;
+  get lastExit(): DaemonExit | null {
+    return this.#lastExit;
   }
 
   /**
    * Starts the daemon in its own session, so that Ctrl-C does not reach it, and returns
    * immediately. The daemon is killed when this process exits.
    */
-  launch({ flags = [], program, mayEnd = false }: LaunchOptions = {}): void {
+  launch({ flags = [], program, mayExit = false }: LaunchOptions = {}): void {
     if (this.isRunning) throw new Error(`${this.id} runs already`);
-    this.#launchOffset = this.logLength();
+    this.#logOffsetAtLaunch = this.logLength();
     const log = openSync(this.#options.logFile, "a");
     const command = [
       ...(this.#options.commandPrefix ?? []),
@@ -84,7 +84,7 @@ export class Daemon extends ChildDaemon {
       program ?? this.#options.program ?? QUORATED,
       `--name=${this.id}`,
       `--data-dir=${this.dataDirectory}`,
-      `--initial-cluster=${this.members}`,
+      `--initial-cluster=${this.initialCluster}`,
       ...this.#options.flags,
       ...flags,
     ];
@@ -93,35 +93,35 @@ export class Daemon extends ChildDaemon {
       stdio: ["ignore", log, log],
       env: { ...process.env, NODE_CHANNEL_FD: undefined, ...this.#options.environment },
       onEnd: (end, isExpected) => {
-        this.#lastEnd = end;
-        if (!isExpected) this.#options.onUnexpectedEnd?.(end);
+        this.#lastExit = end;
+        if (!isExpected) this.#options.onUnexpectedExit?.(end);
       },
     });
     closeSync(log);
     killOnExit(child);
-    if (!mayEnd) this.expectNoExit();
+    if (!mayExit) this.expectNoExit();
   }
 
   /** Marks the exit as expected, and waits for it. Returns null on timeout. */
-  async awaitEnd(timeoutMs?: number): Promise<DaemonExit | null> {
+  async waitForExit(timeoutMs?: number): Promise<DaemonExit | null> {
     this.allowExit();
     if (timeoutMs === undefined) return await this.ended;
     return await Promise.race([this.ended, sleep(timeoutMs, null, { ref: false })]);
   }
 
   /** All output since the last launch, including lines that are not log records. */
-  get printed(): string {
-    return this.#printedSince(this.#launchOffset);
+  get output(): string {
+    return this.#outputSince(this.#logOffsetAtLaunch);
   }
 
   /** The log records since the last launch. */
   get log(): LogLine[] {
-    return this.loggedSince(this.#launchOffset);
+    return this.loggedSince(this.#logOffsetAtLaunch);
   }
 
   /** The last lines of output, for a failure report. */
   get outputTail(): string {
-    return `${this.id}: …\n${this.printed.trimEnd().split("\n").slice(-LAST_LINES).join("\n")}`;
+    return `${this.id}: …\n${this.output.trimEnd().split("\n").slice(-LAST_LINES).join("\n")}`;
   }
 
   /** Waits for a line of {@link Daemon.log}. */
@@ -137,12 +137,12 @@ export class Daemon extends ChildDaemon {
 
   /** The current length of the log file, which is the offset of the next output. */
   logLength(): number {
-    return this.#printedSince(0).length;
+    return this.#outputSince(0).length;
   }
 
   /** The log records written since {@link logLength} returned `length`. */
   loggedSince(length: number): LogLine[] {
-    return this.#printedSince(length)
+    return this.#outputSince(length)
       .split("\n")
       .flatMap((line) => {
         try {
@@ -155,7 +155,7 @@ export class Daemon extends ChildDaemon {
       });
   }
 
-  #printedSince(length: number): string {
+  #outputSince(length: number): string {
     try {
       return readFileSync(this.#options.logFile, "latin1").slice(length);
     } catch {

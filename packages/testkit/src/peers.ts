@@ -65,7 +65,7 @@ export class Recorder implements ConnectionHandlers {
     this.#resolveClosed(error);
   }
 
-  async received(count: number): Promise<WireMessage[]> {
+  async waitForMessages(count: number): Promise<WireMessage[]> {
     if (this.messages.length < count) {
       await new Promise<void>((resolve) => this.#waiting.push({ count, resolve }));
     }
@@ -79,7 +79,7 @@ export interface Host {
   readonly address: string;
   readonly accepted: { connection: Connection; recorder: Recorder }[];
   /** Waits until the listener has rejected `count` sockets. */
-  rejected(count: number): Promise<ConnectionError[]>;
+  waitForRejections(count: number): Promise<ConnectionError[]>;
   /** The connection that was accepted first. */
   first(): { connection: Connection; recorder: Recorder };
   nextAccepted(): Promise<{ connection: Connection; recorder: Recorder }>;
@@ -121,7 +121,7 @@ export async function startHost(
       if (entry === undefined) throw new Error("nothing was accepted");
       return entry;
     },
-    rejected: async (count) => {
+    waitForRejections: async (count) => {
       while (rejected.length < count) await once(rejections, "rejected");
       return rejected;
     },

@@ -51,7 +51,7 @@ async function corrupt(context: FaultContext, fileKind: FileKind): Promise<Fault
     cluster.markDamaged(node);
     const bits = flipBits(range, random);
     context.recordOnset([node.id], `${bits} bits flipped in ${basename(range.path)} of ${node.id}`);
-    node.launch({ mayEnd: true });
+    node.launch({ mayExit: true });
     const end = await cluster.waitForReplyOrExit(node);
     const warning = node.warningSince(logLength, /damage|checksum/iu);
     if (end !== null) {

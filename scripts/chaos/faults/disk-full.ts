@@ -67,7 +67,7 @@ async function watchWhileFull(context: FaultContext, node: ChaosNode): Promise<s
 async function restartOnFullDisk(context: FaultContext, node: ChaosNode): Promise<string | null> {
   await node.end("SIGKILL");
   const logLength = node.logLength();
-  node.launch({ mayEnd: true });
+  node.launch({ mayExit: true });
   const end = await context.cluster.waitForReplyOrExit(node);
   if (end === null) return await watchWhileFull(context, node);
   const reason = node.warningSince(logLength, /"code":"full"/u);

@@ -79,13 +79,13 @@ async function failDisk(context: FaultContext, call: string): Promise<FaultOutco
     const logLength = node.logLength();
     node.allowExit();
     const tracer = await attach(node, `${call}:error=EIO:when=${callNumber}`);
-    let end = await node.awaitEnd(FAILURE_WAIT_MS);
+    let end = await node.waitForExit(FAILURE_WAIT_MS);
     const injected = await tracer.detach();
     if (injected === 0 && node.isRunning) {
       node.expectNoExit();
       return { kind: "idle", why: `${node.id} made no ${call} number ${callNumber}` };
     }
-    end ??= await node.awaitEnd(FAILURE_WAIT_MS);
+    end ??= await node.waitForExit(FAILURE_WAIT_MS);
     if (end === null) throw new ChaosProblem(`${node.id} goes on after a failed ${call}`);
     const reason = node.warningSince(logLength, /failed disk/u);
     if (reason === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);

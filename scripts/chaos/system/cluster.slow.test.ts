@@ -20,7 +20,7 @@ function start(directory: string, network: ChaosNetwork): Promise<ChaosCluster> 
     tools: NO_TOOLS,
     movesClocks: false,
     hasSmallDisks: false,
-    onUnexpectedEnd: () => undefined,
+    onUnexpectedExit: () => undefined,
   });
 }
 

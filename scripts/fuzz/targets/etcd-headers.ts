@@ -75,7 +75,7 @@ export function firstRequestTarget(): Target {
 /** Passes the input through the filter, and returns the bytes that node:http2 would read. */
 function applyFilter(input: Uint8Array, size: () => number): Uint8Array {
   const filter = new AuthorityFilter();
-  filter.isAckDue = true;
+  filter.dropsNextSettingsAck = true;
   const bytes = Buffer.from(input);
   const passed: Buffer[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -83,7 +83,7 @@ function applyFilter(input: Uint8Array, size: () => number): Uint8Array {
     at += chunk.length;
     passed.push(filter.process(chunk));
   }
-  return Buffer.concat([...passed, filter.rest()]);
+  return Buffer.concat([...passed, filter.unforwardedBytes()]);
 }
 
 /** A token, and after a newline the CA that the node trusts. That makes a finding reproducible. */

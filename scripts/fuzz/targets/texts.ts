@@ -193,7 +193,7 @@ export function commandLineTarget(): Target {
           environment: { XDG_STATE_HOME: "/nowhere" },
           interrupts: {
             claim: () => new AbortController().signal,
-            leaveToCommand: () => undefined,
+            removeHandlers: () => undefined,
           },
         },
         (line) => addCommandsFor({ ...line, runAction: () => Promise.resolve() }, args),

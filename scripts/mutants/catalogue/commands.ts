@@ -17,7 +17,7 @@ export const COMMAND_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "query-skips-the-read-index",
     file: "packages/node/src/service/reads/query-requests.ts",
-    find: "this.#reads.whenFresh(done, serve);",
+    find: "this.#reads.whenUpToDate(done, serve);",
     replace: "serve();",
     test: "packages/node/test/applications/queries.test.ts",
   },

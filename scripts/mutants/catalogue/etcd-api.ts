@@ -22,7 +22,7 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     ...FAILOVER,
     name: "etcd-write-in-doubt-moves-to-a-new-session",
     file: `${API}/sending/retries.ts`,
-    find: 'if (code === "sessionExpired") return !this.#isInDoubt;',
+    find: 'if (code === "sessionExpired") return !this.#mayHaveApplied;',
     replace: 'if (code === "sessionExpired") return true;',
   },
   {
@@ -57,14 +57,14 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     ...IDLE,
     name: "idle-watch-misses-a-freed-delete",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);",
+    find: "if (this.isDeletion(version)) this.summarizeDeletion(version, this.compactedDeletes);",
     replace: "",
   },
   {
     ...IDLE,
     name: "idle-watch-misses-a-delete-after-a-snapshot",
     file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
-    find: "if (this.#deletes !== null) versions.summarize(at, this.#deletes);",
+    find: "if (this.#compactedDeletes !== null) versions.summarizeDeletion(at, this.#compactedDeletes);",
     replace: "",
   },
   {

@@ -27,7 +27,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 31,
     name: "half-of-a-joint-commitment",
     file: "packages/node/src/raft/quorum.ts",
-    find: "majorityReached(configuration.votersOutgoing, reached)",
+    find: "majorityValue(configuration.votersOutgoing, valueFor)",
     replace: "current",
   },
   {

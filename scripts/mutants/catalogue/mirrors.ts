@@ -44,7 +44,7 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     file: `${RECIPES}/mirror.ts`,
     find: "this.#table.apply(update);",
     replace:
-      "this.#table.apply(update); this.#age.loaded(calls.context.nodes.lineage, readClock(calls.context.platform));",
+      "this.#table.apply(update); this.#age.recordLoad(calls.context.nodes.lineage, readClock(calls.context.platform));",
   },
   {
     ...AGE,
@@ -71,7 +71,7 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     ...SERVICE,
     name: "registration-fights-its-successor",
     file: `${RECIPES}/registration.ts`,
-    find: "return this.#isSuperseded || this.#lineage === lineage;",
+    find: "return this.#isSuperseded || this.#lastOwnedLineage === lineage;",
     replace: "return false;",
   },
   {

@@ -107,7 +107,7 @@ export const PERMISSION_MUTANTS: readonly Mutant[] = [
     ...LEASES,
     name: "new-key-of-a-lease-is-not-checked",
     file: `${KV}/state/lease-table.ts`,
-    find: "if (keys !== undefined) this.#checks.get(keys)?.onKeyAttached(slot);",
+    find: "if (keys !== undefined) this.#permissionCaches.get(keys)?.onKeyAttached(slot);",
     replace: "",
   },
   {

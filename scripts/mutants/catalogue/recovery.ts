@@ -11,14 +11,15 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     name: "recovery-drops-the-uncommitted-tail",
     file: "packages/node/src/recovery/copy-writer.ts",
     find: "store.apply(entry);",
-    replace: "if (entry.index <= this.#options.kept.seal.log.commitIndex) store.apply(entry);",
+    replace:
+      "if (entry.index <= this.#options.sealedData.seal.log.commitIndex) store.apply(entry);",
     test: RUNS,
   },
   {
     rule: "store",
     name: "recovery-prefers-a-later-term-to-a-committed-entry",
     file: "packages/wire/src/recovery/best-log.ts",
-    find: "holdsCommitted(log, highestCommitLog))",
+    find: "containsCommittedEntry(log, highestCommitLog))",
     replace: "true)",
     test: PLAN,
   },

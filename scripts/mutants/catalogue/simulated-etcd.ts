@@ -12,7 +12,7 @@ export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
     ...RUNS,
     name: "etcd-write-in-doubt-gets-a-definite-error",
     file: `${SENDING}/retries.ts`,
-    find: "this.#isInDoubt && !isDecided ?",
+    find: "this.#mayHaveApplied && !isDefinitelyRejected ?",
     replace: "false ?",
   },
   {
@@ -33,7 +33,7 @@ export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
     ...RUNS,
     name: "etcd-session-serves-one-write",
     file: `${SENDING}/session-pool.ts`,
-    find: "if (isAnswered) session.activeMs = this.#clock.nowMs();",
+    find: "if (isAnswered) session.renewedAtMs = this.#clock.nowMs();",
     replace: "this.forget(session);",
   },
   {

@@ -41,8 +41,8 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 44,
     name: "snapshot-of-no-moment",
     file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
-    find: "this.#moment = { revision, sub: Infinity };",
-    replace: "this.#moment = { revision: Infinity, sub: Infinity };",
+    find: "this.#snapshotPoint = { revision, sub: Infinity };",
+    replace: "this.#snapshotPoint = { revision: Infinity, sub: Infinity };",
   },
   {
     rule: 45,
@@ -69,8 +69,8 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 48,
     name: "lease-across-a-stall",
     file: "packages/node/src/driver/leader-lease.ts",
-    find: "> this.#stallMs) this.#drop()",
-    replace: "> Infinity) this.#drop()",
+    find: "> this.#stallThresholdMs) this.#reset()",
+    replace: "> Infinity) this.#reset()",
   },
   {
     rule: 49,
@@ -83,7 +83,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 50,
     name: "repeats-take-effect",
     file: "packages/node/src/kv/client-commands.ts",
-    find: "sessions.storeResponse(sessionId, serial, kept);",
+    find: "sessions.storeResponse(sessionId, serial, storedResult);",
     replace: "",
   },
   {

@@ -51,7 +51,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: "lease-ends-before-the-log-says-so",
     file: "packages/node/src/kv/kv-state-machine.ts",
     find: "state.sessions.expire(state.clusterTimeMs);",
-    replace: "for (const { id } of state.leases.dueAt(state.clusterTimeMs)) state.endLease(id);",
+    replace:
+      "for (const { id } of state.leases.expiredAt(state.clusterTimeMs)) state.endLease(id);",
     test: LEASES,
   },
   {
@@ -146,8 +147,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "snapshot-loses-sessions-of-a-shared-entry",
     file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
-    find: "lastActiveIndex < this.#sessionsDoneBelow || this.#writtenSessionIds.has(id)",
-    replace: "lastActiveIndex <= this.#sessionsDoneBelow",
+    find: "lastActiveIndex < this.#sessionsWrittenBeforeIndex || this.#writtenSessionIds.has(id)",
+    replace: "lastActiveIndex <= this.#sessionsWrittenBeforeIndex",
     test: "packages/node/test/kv/kv-snapshot.test.ts",
   },
   {

@@ -141,7 +141,7 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "reads-wait-for-no-majority",
     file: "packages/node/src/raft/read-index.ts",
-    find: "quorumReached(",
+    find: "quorumValue(",
     replace: "(() => Infinity)(",
   },
   {
@@ -153,7 +153,7 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "watches-hear-nothing",
     file: "packages/node/src/server/node-assembly.ts",
-    find: "if (this.watches.applied()) this.#replyScheduler.schedule();",
+    find: "if (this.watches.onApplied()) this.#replyScheduler.schedule();",
     replace: "",
   },
   {

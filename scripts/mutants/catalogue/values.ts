@@ -28,8 +28,8 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "transaction-has-no-snapshot",
     file: `${CLIENT}/recipes/tx-reads.ts`,
-    find: "this.#readParts(range, limit, revision)",
-    replace: "this.#readParts(range, limit, null)",
+    find: "this.#readPages(range, limit, revision)",
+    replace: "this.#readPages(range, limit, null)",
     test: `${TESTS}/transact.test.ts`,
   },
   {

@@ -1,6 +1,6 @@
 import type { CompiledHistory } from "../model/compiled-history.ts";
 import { describeOperation } from "../report/describe-operation.ts";
-import { NO_REVISION } from "../model/terms.ts";
+import { NO_REVISION } from "../model/operation-table.ts";
 import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
 import { createViolation } from "./violations.ts";
 import type { PositionOf } from "./witness.ts";
@@ -11,16 +11,16 @@ import { logPosition, orderByPosition } from "./witness.ts";
  * after one that began only after it had ended. Returns null if none is.
  */
 export function checkPositionOrder(compiled: CompiledHistory): Violation | null {
-  const rows: number[] = [];
+  const opIds: number[] = [];
   const { table } = compiled;
-  for (let row = 0; row < table.rows; row++) {
-    if ((table.position[row] ?? -1) !== -1) rows.push(row);
+  for (let opId = 0; opId < table.operationCount; opId++) {
+    if ((table.position[opId] ?? -1) !== -1) opIds.push(opId);
   }
-  return checkRealTimeOrder(compiled, rows, {
+  return checkRealTimeOrder(compiled, opIds, {
     positionOf: logPosition(table),
     problem: "positionAgainstTime",
     tier: "witness",
-    noun: "log position",
+    positionLabel: "log position",
   });
 }
 
@@ -29,17 +29,17 @@ export function checkPositionOrder(compiled: CompiledHistory): Violation | null 
  * one that began only after it had ended. Returns null if none has.
  */
 export function checkRevisionOrder(compiled: CompiledHistory): Violation | null {
-  const rows: number[] = [];
+  const opIds: number[] = [];
   const { table } = compiled;
-  for (let row = 0; row < table.rows; row++) {
-    const isWrite = table.readOnly[row] === 0 && table.required[row] === 1;
-    if (isWrite && table.revision[row] !== NO_REVISION) rows.push(row);
+  for (let opId = 0; opId < table.operationCount; opId++) {
+    const isWrite = table.readOnly[opId] === 0 && table.required[opId] === 1;
+    if (isWrite && table.revision[opId] !== NO_REVISION) opIds.push(opId);
   }
-  return checkRealTimeOrder(compiled, rows, {
-    positionOf: (row) => table.revision[row] ?? NO_REVISION,
+  return checkRealTimeOrder(compiled, opIds, {
+    positionOf: (opId) => table.revision[opId] ?? NO_REVISION,
     problem: "revisionAgainstTime",
     tier: "witness",
-    noun: "revision",
+    positionLabel: "revision",
   });
 }
 
@@ -47,59 +47,62 @@ interface OrderCheck {
   readonly positionOf: PositionOf;
   readonly problem: ViolationProblem;
   readonly tier: Tier;
-  readonly noun: string;
+  readonly positionLabel: string;
 }
 
 function checkRealTimeOrder(
   compiled: CompiledHistory,
-  rows: readonly number[],
-  { positionOf, problem, tier, noun }: OrderCheck,
+  opIds: readonly number[],
+  { positionOf, problem, tier, positionLabel }: OrderCheck,
 ): Violation | null {
   const { table, operations } = compiled;
-  let latestCalledRow = -1;
+  let latestCalledOp = -1;
   let latestCall = -Infinity;
-  for (const row of orderByPosition(table, sortByCall(compiled, rows), positionOf)) {
-    if ((table.end[row] ?? Infinity) < latestCall) {
+  for (const opId of orderByPosition(table, sortByCall(compiled, opIds), positionOf)) {
+    if ((table.endTime[opId] ?? Infinity) < latestCall) {
       const describe = (one: number): string => {
-        const operation = operations[table.source[one] ?? -1];
+        const operation = operations[table.historyIndex[one] ?? -1];
         if (operation === undefined) return "";
         return `${operation.client}'s "${describeOperation(operation)}"`;
       };
       const explanation =
-        `${describe(row)} ended at ${table.end[row]}, before ${describe(latestCalledRow)} began at` +
-        ` ${table.call[latestCalledRow]}, yet its ${noun} is ${positionOrRevision(compiled, row, noun)}, which comes after` +
-        ` ${positionOrRevision(compiled, latestCalledRow, noun)}.`;
+        `${describe(opId)} ended at ${table.endTime[opId]}, before ${describe(latestCalledOp)} began at` +
+        ` ${table.callTime[latestCalledOp]}, yet its ${positionLabel} is ${positionOrRevision(compiled, opId, positionLabel)}, which comes after` +
+        ` ${positionOrRevision(compiled, latestCalledOp, positionLabel)}.`;
       return createViolation(compiled, {
         tier,
         problem,
-        rows: [row, latestCalledRow],
-        culprit: row,
+        opIds: [opId, latestCalledOp],
+        culprit: opId,
         explanation,
       });
     }
-    if ((table.call[row] ?? 0) > latestCall) {
-      latestCall = table.call[row] ?? 0;
-      latestCalledRow = row;
+    if ((table.callTime[opId] ?? 0) > latestCall) {
+      latestCall = table.callTime[opId] ?? 0;
+      latestCalledOp = opId;
     }
   }
   return null;
 }
 
-/** Sorts the rows of all keys by call time, which later breaks ties between equal positions. */
-function sortByCall({ table }: CompiledHistory, rows: readonly number[]): readonly number[] {
-  const isSorted = rows.every(
-    (row, at) => at === 0 || (table.call[rows[at - 1] ?? 0] ?? 0) <= (table.call[row] ?? 0),
+/** Sorts the operations of all keys by call time, which later breaks ties between equal positions. */
+function sortByCall({ table }: CompiledHistory, opIds: readonly number[]): readonly number[] {
+  const isSorted = opIds.every(
+    (opId, at) =>
+      at === 0 || (table.callTime[opIds[at - 1] ?? 0] ?? 0) <= (table.callTime[opId] ?? 0),
   );
-  return isSorted ? rows : rows.toSorted((a, b) => (table.call[a] ?? 0) - (table.call[b] ?? 0));
+  return isSorted
+    ? opIds
+    : opIds.toSorted((a, b) => (table.callTime[a] ?? 0) - (table.callTime[b] ?? 0));
 }
 
 function positionOrRevision(
   { table, operations }: CompiledHistory,
-  row: number,
-  noun: string,
+  opId: number,
+  positionLabel: string,
 ): number {
-  if (noun === "log position") return table.position[row] ?? 0;
-  const operation = operations[table.source[row] ?? -1];
+  if (positionLabel === "log position") return table.position[opId] ?? 0;
+  const operation = operations[table.historyIndex[opId] ?? -1];
   const result = operation?.outcome === "ok" ? operation.result : {};
   return "revision" in result ? (result.revision ?? 0) : 0;
 }

@@ -6,39 +6,41 @@ import {
   ABSENT,
   ANYTHING,
   aboveRevision,
-  TERM_EFFECT,
-  TERM_GUARD,
-  TERM_UNLESS,
-} from "../model/terms.ts";
+  ACCESS_WRITE,
+  ACCESS_MATCH,
+  ACCESS_MISMATCH,
+} from "../model/operation-table.ts";
 import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
 import { findFailedWriter } from "./void-history.ts";
 
-/** Builds a violation from the operations involved, given as rows of the operation table. */
+/** Builds a violation from the operations involved, given by their IDs in the operation table. */
 export function createViolation(
   compiled: CompiledHistory,
   details: {
     readonly tier: Tier;
     readonly problem: ViolationProblem;
-    readonly rows: readonly number[];
+    readonly opIds: readonly number[];
     readonly culprit: number | null;
     readonly explanation: string;
   },
 ): Violation {
-  const { tier, problem, rows, culprit, explanation } = details;
+  const { tier, problem, opIds, culprit, explanation } = details;
   const { table, operations, counts } = compiled;
-  const operationOf = (row: number): Operation[] => {
-    const operation = operations[table.source[row] ?? -1];
+  const operationOf = (opId: number): Operation[] => {
+    const operation = operations[table.historyIndex[opId] ?? -1];
     return operation === undefined ? [] : [operation];
   };
-  const cells = new Set(rows.flatMap((row) => cellsOf(compiled, row)));
-  const keys = [...cells].sort((a, b) => a - b).map((cell) => compiled.keys[cell] ?? "");
+  const keyIndexes = new Set(opIds.flatMap((opId) => keyIndexesOf(compiled, opId)));
+  const keys = [...keyIndexes]
+    .sort((a, b) => a - b)
+    .map((keyIndex) => compiled.keys[keyIndex] ?? "");
   return {
     kind: "violation",
     tier,
     problem,
     keys,
-    window: rows.flatMap(operationOf),
-    writers: findWriters(compiled, rows).flatMap(operationOf),
+    window: opIds.flatMap(operationOf),
+    writers: findWriters(compiled, opIds).flatMap(operationOf),
     culprit: culprit === null ? null : (operationOf(culprit)[0] ?? null),
     explanation,
     counts,
@@ -52,67 +54,73 @@ export function windowViolation(
   window: Window,
   tier: Tier,
 ): Violation {
-  const { rows, culprit } = window;
+  const { opIds, culprit } = window;
   return createViolation(compiled, {
     tier,
     problem: "notLinearizable",
-    rows,
+    opIds: opIds,
     culprit,
     explanation: explainWindow(compiled, partition, window),
   });
 }
 
-/** The keys that a row reads or writes, as cells (indexes into the history's key list). */
-function cellsOf({ table }: CompiledHistory, row: number): number[] {
-  const kinds = [TERM_GUARD, TERM_UNLESS, TERM_EFFECT];
-  return kinds.flatMap((kind) => table.termsOf(row, kind)).map((term) => table.termCell[term] ?? 0);
+/** The keys that an operation reads or writes, as indexes into the history's key list. */
+function keyIndexesOf({ table }: CompiledHistory, opId: number): number[] {
+  const kinds = [ACCESS_MATCH, ACCESS_MISMATCH, ACCESS_WRITE];
+  return kinds
+    .flatMap((kind) => table.accessesOf(opId, kind))
+    .map((access) => table.accessKeyIndex[access] ?? 0);
 }
 
 /**
- * The rows that are not in `rows` but wrote a value that one of `rows` observed, sorted by call
- * time.
+ * The operations that are not in `opIds` but wrote a value that one of `opIds` observed, sorted by
+ * call time.
  */
-function findWriters(compiled: CompiledHistory, rows: readonly number[]): number[] {
+function findWriters(compiled: CompiledHistory, opIds: readonly number[]): number[] {
   const { table, partitions } = compiled;
-  const valueOf = (term: number): number => table.termValue[term] ?? ABSENT;
-  const guards = rows.flatMap((row) => table.termsOf(row, TERM_GUARD));
+  const valueOf = (access: number): number => table.accessValue[access] ?? ABSENT;
+  const guards = opIds.flatMap((opId) => table.accessesOf(opId, ACCESS_MATCH));
   const observedValues = new Set(guards.map(valueOf).filter((value) => value >= 0));
-  const givenRows = new Set(rows);
-  const first = rows[0] ?? 0;
-  const partition = partitions.find(({ firstRow, endRow }) => first >= firstRow && first < endRow);
-  const writerRows: number[] = [];
-  for (let row = partition?.firstRow ?? 0; row < (partition?.endRow ?? 0); row++) {
-    if (givenRows.has(row) || table.readOnly[row] === 1) continue;
-    if (table.termsOf(row, TERM_EFFECT).some((term) => observedValues.has(valueOf(term)))) {
-      writerRows.push(row);
+  const givenOps = new Set(opIds);
+  const first = opIds[0] ?? 0;
+  const partition = partitions.find(
+    ({ firstOpId, endOpId }) => first >= firstOpId && first < endOpId,
+  );
+  const writerOps: number[] = [];
+  for (let opId = partition?.firstOpId ?? 0; opId < (partition?.endOpId ?? 0); opId++) {
+    if (givenOps.has(opId) || table.readOnly[opId] === 1) continue;
+    if (
+      table.accessesOf(opId, ACCESS_WRITE).some((access) => observedValues.has(valueOf(access)))
+    ) {
+      writerOps.push(opId);
     }
   }
-  return writerRows;
+  return writerOps;
 }
 
-function describeRow({ operations, table }: CompiledHistory, row: number): string {
-  const operation = operations[table.source[row] ?? -1];
+function describeOpById({ operations, table }: CompiledHistory, opId: number): string {
+  const operation = operations[table.historyIndex[opId] ?? -1];
   return operation === undefined ? "" : describeOperation(operation);
 }
 
 function explainWindow(compiled: CompiledHistory, partition: Partition, window: Window): string {
   const { operations, table } = compiled;
-  const { culprit, rows, best } = window;
-  const operation = operations[table.source[culprit] ?? -1];
+  const { culprit, opIds, longestOrder } = window;
+  const operation = operations[table.historyIndex[culprit] ?? -1];
   const clientName = operation?.client ?? "";
-  const culpritText = describeRow(compiled, culprit);
-  if (rows.length === 1) {
+  const culpritText = describeOpById(compiled, culprit);
+  if (opIds.length === 1) {
     return `${clientName}'s ${culpritText} is impossible on its own: ${explainSingleOperation(compiled, partition, culprit)}.`;
   }
-  const inWindow = best.filter((row) => rows.includes(row));
-  const order = inWindow.map((row) => describeRow(compiled, row));
+  const inWindow = longestOrder.filter((opId) => opIds.includes(opId));
+  const order = inWindow.map((opId) => describeOpById(compiled, opId));
   const orderText =
     order.length === 0
       ? "None of them can come first"
       : `The longest valid order is: ${order.join("; ")}`;
   const finalState = describeFinalState(compiled, partition, window);
   return [
-    `No order of these ${rows.length} operations respects real time and explains every result.`,
+    `No order of these ${opIds.length} operations respects real time and explains every result.`,
     `${orderText}.${finalState === "" ? "" : ` At that point ${finalState}.`}`,
     `${clientName}'s ${culpritText} cannot be ordered.`,
   ].join(" ");
@@ -128,19 +136,21 @@ function describeFinalState(
   window: Window,
 ): string {
   const { table, keys } = compiled;
-  const { firstCell, endCell } = partition;
-  const values = window.startsAnywhere
-    ? new Int32Array(endCell - firstCell).fill(ANYTHING)
-    : compiled.initialValues.slice(firstCell, endCell);
-  const revisions = window.startsAnywhere
-    ? new Int32Array(endCell - firstCell).fill(aboveRevision(0))
-    : compiled.initialRevisions.slice(firstCell, endCell);
-  for (const row of window.best) if (!table.apply(row, values, revisions, firstCell)) return "";
-  const cells = [...new Set(cellsOf(compiled, window.culprit))].slice(0, 3);
-  const descriptions = cells.flatMap((cell) => {
-    const value = values[cell - firstCell] ?? ANYTHING;
+  const { firstKeyIndex, endKeyIndex } = partition;
+  const values = window.isInitialStateUnknown
+    ? new Int32Array(endKeyIndex - firstKeyIndex).fill(ANYTHING)
+    : compiled.initialValues.slice(firstKeyIndex, endKeyIndex);
+  const revisions = window.isInitialStateUnknown
+    ? new Int32Array(endKeyIndex - firstKeyIndex).fill(aboveRevision(0))
+    : compiled.initialRevisions.slice(firstKeyIndex, endKeyIndex);
+  for (const opId of window.longestOrder) {
+    if (!table.apply(opId, values, revisions, firstKeyIndex)) return "";
+  }
+  const keyIndexes = [...new Set(keyIndexesOf(compiled, window.culprit))].slice(0, 3);
+  const descriptions = keyIndexes.flatMap((keyIndex) => {
+    const value = values[keyIndex - firstKeyIndex] ?? ANYTHING;
     if (value === ANYTHING) return [];
-    return `${describeBytes(keys[cell] ?? "")} holds ${describeValue(compiled, partition, value)}`;
+    return `${describeBytes(keys[keyIndex] ?? "")} holds ${describeValue(compiled, partition, value)}`;
   });
   return descriptions.join(", ");
 }
@@ -148,14 +158,14 @@ function describeFinalState(
 /** Describes a value, using an operation that wrote it. */
 function describeValue(
   { table, operations }: CompiledHistory,
-  { firstRow, endRow }: Partition,
+  { firstOpId, endOpId }: Partition,
   value: number,
 ): string {
   if (value === ABSENT) return "nothing";
-  for (let row = firstRow; row < endRow; row++) {
-    const effects = table.termsOf(row, TERM_EFFECT);
-    const operation = operations[table.source[row] ?? -1];
-    if (operation === undefined || !effects.some((term) => table.termValue[term] === value)) {
+  for (let opId = firstOpId; opId < endOpId; opId++) {
+    const effects = table.accessesOf(opId, ACCESS_WRITE);
+    const operation = operations[table.historyIndex[opId] ?? -1];
+    if (operation === undefined || !effects.some((access) => table.accessValue[access] === value)) {
       continue;
     }
     const { op } = operation;
@@ -168,25 +178,27 @@ function describeValue(
 function explainSingleOperation(
   compiled: CompiledHistory,
   partition: Partition,
-  row: number,
+  opId: number,
 ): string {
   const { table, operations } = compiled;
-  const operation = operations[table.source[row] ?? -1];
+  const operation = operations[table.historyIndex[opId] ?? -1];
   const isRead = operation?.op.kind === "get" && operation.outcome === "ok";
   if (!isRead) return "no state of its keys gives this result";
   const failed = findFailedWriter(compiled, operation);
   if (failed !== null) {
     return `only ${failed.client} wrote that value, and was told that it had no effect`;
   }
-  if (!isWritten(compiled, partition, row)) return "no operation wrote that value";
+  if (!isWritten(compiled, partition, opId)) return "no operation wrote that value";
   return "it ended before that value could have been written, or its revision is impossible";
 }
 
-function isWritten({ table }: CompiledHistory, partition: Partition, row: number): boolean {
-  const value = table.termValue[table.firstTerm[row] ?? 0] ?? ABSENT;
-  const end = table.firstTerm[partition.endRow] ?? 0;
-  for (let term = table.firstTerm[partition.firstRow] ?? 0; term < end; term++) {
-    if (table.termKind[term] === TERM_EFFECT && table.termValue[term] === value) return true;
+function isWritten({ table }: CompiledHistory, partition: Partition, opId: number): boolean {
+  const value = table.accessValue[table.firstAccess[opId] ?? 0] ?? ABSENT;
+  const end = table.firstAccess[partition.endOpId] ?? 0;
+  for (let access = table.firstAccess[partition.firstOpId] ?? 0; access < end; access++) {
+    if (table.accessKind[access] === ACCESS_WRITE && table.accessValue[access] === value) {
+      return true;
+    }
   }
   return false;
 }

@@ -1,7 +1,7 @@
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import { describeOperation } from "../report/describe-operation.ts";
 import type { Operation } from "../format/operation.ts";
-import { NO_REVISION, TERM_EFFECT, TERM_GUARD } from "../model/terms.ts";
+import { NO_REVISION, ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
 import type { Void, VoidReason } from "../format/verdict.ts";
 
 /** Returns why a history is unusable, or null if it can be checked. */
@@ -29,8 +29,8 @@ function voidVerdict(
  */
 function findOverlap(compiled: CompiledHistory): Void | null {
   const lastByClient = new Map<string, Operation>();
-  for (const source of compiled.byCall) {
-    const operation = compiled.operations[source];
+  for (const historyIndex of compiled.indexesByCallTime) {
+    const operation = compiled.operations[historyIndex];
     if (operation === undefined || operation.op.kind === "watch") continue;
     const previous = lastByClient.get(operation.client);
     if (previous?.outcome !== undefined && previous.outcome !== "info") {
@@ -56,22 +56,22 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
   const writers = new Map<number, number>();
   /** For each log position that several writes share: the revisions of those writes. */
   const revisionsByPosition = new Map<number, Set<number>>();
-  if (table.rows > 2 ** 23) return null;
-  for (let row = 0; row < table.rows; row++) {
-    const position = table.position[row] ?? -1;
-    if (position === -1 || table.readOnly[row] === 1) continue;
+  if (table.operationCount > 2 ** 23) return null;
+  for (let opId = 0; opId < table.operationCount; opId++) {
+    const position = table.position[opId] ?? -1;
+    if (position === -1 || table.readOnly[opId] === 1) continue;
     const otherWriter = writers.get(position);
-    writers.set(position, row);
+    writers.set(position, opId);
     if (otherWriter === undefined) continue;
-    const revision = table.revision[row] ?? NO_REVISION;
+    const revision = table.revision[opId] ?? NO_REVISION;
     const revisions =
       revisionsByPosition.get(position) ?? new Set([table.revision[otherWriter] ?? NO_REVISION]);
     if (revision !== NO_REVISION && !revisions.has(NO_REVISION) && !revisions.has(revision)) {
       revisionsByPosition.set(position, revisions.add(revision));
       continue;
     }
-    const conflictingWrites = [otherWriter, row].flatMap(
-      (one) => operations[table.source[one] ?? -1] ?? [],
+    const conflictingWrites = [otherWriter, opId].flatMap(
+      (one) => operations[table.historyIndex[one] ?? -1] ?? [],
     );
     const writesText = conflictingWrites
       .map((one) => `${one.client}'s "${describeOperation(one)}"`)
@@ -83,21 +83,21 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
 }
 
 /**
- * The row of the earliest phantom read (a read of a value that was never written), or -1. A search
- * would also detect this, but only after trying every order.
+ * The operation of the earliest phantom read (a read of a value that was never written), or -1. A
+ * search would also detect this, but only after trying every order.
  */
 export function findPhantom(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;
-  const { firstRow, endRow, firstValue } = partition;
+  const { firstOpId, endOpId, firstValue } = partition;
   const isWritten = writtenValues(compiled, partition);
-  const endTerm = table.firstTerm[endRow] ?? 0;
-  let row = firstRow;
-  for (let term = table.firstTerm[firstRow] ?? 0; term < endTerm; term++) {
-    const value = table.termValue[term] ?? -1;
-    if (table.termKind[term] !== TERM_GUARD || value < 0) continue;
+  const endAccess = table.firstAccess[endOpId] ?? 0;
+  let opId = firstOpId;
+  for (let access = table.firstAccess[firstOpId] ?? 0; access < endAccess; access++) {
+    const value = table.accessValue[access] ?? -1;
+    if (table.accessKind[access] !== ACCESS_MATCH || value < 0) continue;
     if (isWritten[value - firstValue] === 1) continue;
-    while ((table.firstTerm[row + 1] ?? 0) <= term) row++;
-    if (operations[table.source[row] ?? -1]?.outcome === "ok") return row;
+    while ((table.firstAccess[opId + 1] ?? 0) <= access) opId++;
+    if (operations[table.historyIndex[opId] ?? -1]?.outcome === "ok") return opId;
   }
   return -1;
 }
@@ -108,15 +108,15 @@ export function findPhantom(compiled: CompiledHistory, partition: Partition): nu
  */
 function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Array {
   const { table, initialValues } = compiled;
-  const { firstRow, endRow, firstCell, endCell, firstValue, endValue } = partition;
+  const { firstOpId, endOpId, firstKeyIndex, endKeyIndex, firstValue, endValue } = partition;
   const isWritten = new Uint8Array(endValue - firstValue);
-  for (const value of initialValues.subarray(firstCell, endCell)) {
+  for (const value of initialValues.subarray(firstKeyIndex, endKeyIndex)) {
     if (value >= 0) isWritten[value - firstValue] = 1;
   }
-  const endTerm = table.firstTerm[endRow] ?? 0;
-  for (let term = table.firstTerm[firstRow] ?? 0; term < endTerm; term++) {
-    const value = table.termValue[term] ?? -1;
-    if (table.termKind[term] === TERM_EFFECT && value >= 0) isWritten[value - firstValue] = 1;
+  const endAccess = table.firstAccess[endOpId] ?? 0;
+  for (let access = table.firstAccess[firstOpId] ?? 0; access < endAccess; access++) {
+    const value = table.accessValue[access] ?? -1;
+    if (table.accessKind[access] === ACCESS_WRITE && value >= 0) isWritten[value - firstValue] = 1;
   }
   return isWritten;
 }
@@ -131,13 +131,13 @@ export function findDirtyStart(
   phantom: number,
 ): Void | null {
   const { table, operations } = compiled;
-  const operation = operations[table.source[phantom] ?? -1];
+  const operation = operations[table.historyIndex[phantom] ?? -1];
   if (operation === undefined || operation.op.kind !== "get") return null;
-  const cell = table.termCell[table.firstTerm[phantom] ?? 0];
-  for (let row = partition.firstRow; row < partition.endRow; row++) {
-    if ((table.end[row] ?? Infinity) >= (table.call[phantom] ?? 0)) continue;
-    const effects = table.termsOf(row, TERM_EFFECT);
-    if (effects.some((term) => table.termCell[term] === cell)) return null;
+  const keyIndex = table.accessKeyIndex[table.firstAccess[phantom] ?? 0];
+  for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
+    if ((table.endTime[opId] ?? Infinity) >= (table.callTime[phantom] ?? 0)) continue;
+    const effects = table.accessesOf(opId, ACCESS_WRITE);
+    if (effects.some((access) => table.accessKeyIndex[access] === keyIndex)) return null;
   }
   if (findFailedWriter(compiled, operation) !== null) return null;
   const explanation =

@@ -1,33 +1,33 @@
 import { countWhile } from "../model/binary-search.ts";
 import { isLeftOut } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
-import type { OperationTable } from "../model/terms.ts";
-import { ABSENT, NO_REVISION, TERM_EFFECT, TERM_GUARD } from "../model/terms.ts";
+import type { OperationTable } from "../model/operation-table.ts";
+import { ABSENT, NO_REVISION, ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
 
 /**
  * - `order`: a valid order of the operations provably exists.
- * - `none`: no valid order exists, and the operations in `rows` are enough to show it.
+ * - `none`: no valid order exists, and the operations in `opIds` are enough to show it.
  * - `notApplicable`: this check cannot decide.
  */
 export type ZonesOutcome =
   | { readonly kind: "order" }
-  | { readonly kind: "none"; readonly rows: readonly number[] }
+  | { readonly kind: "none"; readonly opIds: readonly number[] }
   | { readonly kind: "notApplicable" };
 
 /** The interval spanned by one value's write and reads. */
 interface Zone {
   /** The earliest end time among the value's write and reads. */
   firstEnd: number;
-  firstEndRow: number;
+  firstEndOpId: number;
   /** The latest call time among the value's write and reads. */
   lastCall: number;
-  lastCallRow: number;
+  lastCallOpId: number;
   writer: number;
 }
 
 /** The `writer` of the key's initial value. */
 const INITIAL_WRITER = -2;
-const NO_ROW = -1;
+const NO_OP_ID = -1;
 
 /**
  * Decides a key that has only reads and unconditional puts of unique values (Gibbons & Korach,
@@ -40,20 +40,20 @@ export function checkZones(compiled: CompiledHistory, partition: Partition): Zon
   const zones = buildZones(compiled, partition);
   if (zones === null) return { kind: "notApplicable" };
   const { table } = compiled;
-  for (const { writer, firstEnd, firstEndRow, lastCallRow } of zones) {
-    if (writer === NO_ROW) return { kind: "none", rows: [lastCallRow] };
-    if (writer === INITIAL_WRITER || firstEnd >= (table.call[writer] ?? 0)) continue;
-    return { kind: "none", rows: [writer, firstEndRow] };
+  for (const { writer, firstEnd, firstEndOpId, lastCallOpId } of zones) {
+    if (writer === NO_OP_ID) return { kind: "none", opIds: [lastCallOpId] };
+    if (writer === INITIAL_WRITER || firstEnd >= (table.callTime[writer] ?? 0)) continue;
+    return { kind: "none", opIds: [writer, firstEndOpId] };
   }
   const conflict = findConflict(zones);
   if (conflict === null) {
     return { kind: hasRevisions(table, partition) ? "notApplicable" : "order" };
   }
-  return { kind: "none", rows: conflict.flatMap((zone) => rowsOf(zone)) };
+  return { kind: "none", opIds: conflict.flatMap((zone) => definingOps(zone)) };
 }
 
-function rowsOf({ writer, firstEndRow, lastCallRow }: Zone): number[] {
-  return [writer, firstEndRow, lastCallRow].filter((row) => row >= 0);
+function definingOps({ writer, firstEndOpId, lastCallOpId }: Zone): number[] {
+  return [writer, firstEndOpId, lastCallOpId].filter((opId) => opId >= 0);
 }
 
 /** Finds two values, each of which would have to precede the other. */
@@ -81,49 +81,49 @@ function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
 /** Returns null if the key has anything other than reads and puts of unique values. */
 function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | null {
   const { table, initialValues } = compiled;
-  const { firstRow, endRow, firstValue, endValue, firstCell, endCell } = partition;
-  if (endCell - firstCell !== 1) return null;
+  const { firstOpId, endOpId, firstValue, endValue, firstKeyIndex, endKeyIndex } = partition;
+  if (endKeyIndex - firstKeyIndex !== 1) return null;
   const zones: (Zone | undefined)[] = [];
   const absentZoneIndex = endValue - firstValue;
-  const initial = initialValues[firstCell] ?? ABSENT;
+  const initial = initialValues[firstKeyIndex] ?? ABSENT;
   zones[initial === ABSENT ? absentZoneIndex : initial - firstValue] = {
     ...newZone(),
     firstEnd: -Infinity,
     writer: INITIAL_WRITER,
   };
-  for (let row = firstRow; row < endRow; row++) {
-    if (isLeftOut(table, row)) continue;
-    if (!isSimpleReadOrWrite(table, row)) return null;
-    const value = table.termValue[table.firstTerm[row] ?? 0] ?? 0;
+  for (let opId = firstOpId; opId < endOpId; opId++) {
+    if (isLeftOut(table, opId)) continue;
+    if (!isSimpleReadOrWrite(table, opId)) return null;
+    const value = table.accessValue[table.firstAccess[opId] ?? 0] ?? 0;
     const zone = (zones[value === ABSENT ? absentZoneIndex : value - firstValue] ??= newZone());
-    if (!extend(zone, table, row)) return null;
+    if (!extend(zone, table, opId)) return null;
   }
   return zones.filter((zone) => zone !== undefined);
 }
 
 function newZone(): Zone {
-  const rows = { firstEndRow: NO_ROW, lastCallRow: NO_ROW, writer: NO_ROW };
-  return { firstEnd: Infinity, lastCall: -Infinity, ...rows };
+  const opIds = { firstEndOpId: NO_OP_ID, lastCallOpId: NO_OP_ID, writer: NO_OP_ID };
+  return { firstEnd: Infinity, lastCall: -Infinity, ...opIds };
 }
 
-/** Adds a row to a zone. Returns false for a second writer of the value, or a delete. */
-function extend(zone: Zone, table: OperationTable, row: number): boolean {
-  const term = table.firstTerm[row] ?? 0;
-  if (table.termKind[term] === TERM_EFFECT) {
-    if (zone.writer !== NO_ROW || (table.termValue[term] ?? 0) < 0) return false;
-    zone.writer = row;
+/** Adds an operation to a zone. Returns false for a second writer of the value, or a delete. */
+function extend(zone: Zone, table: OperationTable, opId: number): boolean {
+  const access = table.firstAccess[opId] ?? 0;
+  if (table.accessKind[access] === ACCESS_WRITE) {
+    if (zone.writer !== NO_OP_ID || (table.accessValue[access] ?? 0) < 0) return false;
+    zone.writer = opId;
   }
-  const end = table.end[row] ?? 0;
-  const call = table.call[row] ?? 0;
+  const end = table.endTime[opId] ?? 0;
+  const call = table.callTime[opId] ?? 0;
   // On a tie, prefer the read. A write with an unknown outcome has no end time of its own: it was
   // given the end time of the read that observed it.
-  if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[row] === 1)) {
+  if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[opId] === 1)) {
     zone.firstEnd = end;
-    zone.firstEndRow = row;
+    zone.firstEndOpId = opId;
   }
   if (call > zone.lastCall) {
     zone.lastCall = call;
-    zone.lastCallRow = row;
+    zone.lastCallOpId = opId;
   }
   return true;
 }
@@ -132,19 +132,21 @@ function extend(zone: Zone, table: OperationTable, row: number): boolean {
  * Whether the partition records any revisions. Zones ignore revisions, so for such a partition they
  * can prove a violation, but not linearizability.
  */
-function hasRevisions(table: OperationTable, { firstRow, endRow }: Partition): boolean {
-  const end = table.firstTerm[endRow] ?? 0;
-  for (let term = table.firstTerm[firstRow] ?? 0; term < end; term++) {
-    if (table.termRevision[term] !== NO_REVISION) return true;
+function hasRevisions(table: OperationTable, { firstOpId, endOpId }: Partition): boolean {
+  const end = table.firstAccess[endOpId] ?? 0;
+  for (let access = table.firstAccess[firstOpId] ?? 0; access < end; access++) {
+    if (table.accessRevision[access] !== NO_REVISION) return true;
   }
   return false;
 }
 
-/** Whether the row is known to have taken effect, and is a single read or write of one value. */
-function isSimpleReadOrWrite(table: OperationTable, row: number): boolean {
-  const term = table.firstTerm[row] ?? 0;
-  if ((table.firstTerm[row + 1] ?? 0) !== term + 1 || table.required[row] !== 1) return false;
-  if (table.rangeFrom[row] !== -1) return false;
-  const kind = table.termKind[term];
-  return (kind === TERM_GUARD || kind === TERM_EFFECT) && (table.termValue[term] ?? 0) >= ABSENT;
+/** Whether the operation is known to have taken effect, and is a single read or write of one value. */
+function isSimpleReadOrWrite(table: OperationTable, opId: number): boolean {
+  const access = table.firstAccess[opId] ?? 0;
+  if ((table.firstAccess[opId + 1] ?? 0) !== access + 1 || table.required[opId] !== 1) return false;
+  if (table.rangeFrom[opId] !== -1) return false;
+  const kind = table.accessKind[access];
+  return (
+    (kind === ACCESS_MATCH || kind === ACCESS_WRITE) && (table.accessValue[access] ?? 0) >= ABSENT
+  );
 }

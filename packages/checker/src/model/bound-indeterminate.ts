@@ -1,20 +1,20 @@
 import type { CompiledHistory, Partition } from "./compiled-history.ts";
-import type { OperationTable } from "./terms.ts";
-import { ABSENT, PRESENT, TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
+import type { OperationTable } from "./operation-table.ts";
+import { ABSENT, PRESENT, ACCESS_WRITE, ACCESS_MATCH, ACCESS_MISMATCH } from "./operation-table.ts";
 
-/** How the rows (operations) of a partition (group of keys) write and observe its values. */
-interface ValueUse {
-  /** For each value, the number of rows that write it, plus one if it is an initial value. */
-  readonly writers: Int32Array;
-  /** For each value, the earliest end time of a completed row that observed it, or Infinity. */
+/** How the operations of a partition (group of keys) write and observe its values. */
+interface ValueUsage {
+  /** For each value, the number of operations that write it, plus one if it is an initial value. */
+  readonly writerCounts: Int32Array;
+  /** For each value, the earliest end time of a completed operation that observed it, or Infinity. */
   readonly firstReadEnd: Float64Array;
   /**
-   * For each cell (key), whether any write to the key could explain some result. That is so if a
-   * result requires only that the key exists, or that it does not have a given value.
+   * For each key, whether any write to the key could explain some result. That is so if a result
+   * requires only that the key exists, or that it does not have a given value.
    */
-  readonly isWriteSensitive: Uint8Array;
-  /** For each cell, whether a completed row saw that the key is absent. */
-  readonly isSeenAbsent: Uint8Array;
+  readonly anyWriteMatters: Uint8Array;
+  /** For each key, whether a completed operation saw that the key is absent. */
+  readonly isReadAsAbsent: Uint8Array;
 }
 
 /**
@@ -28,94 +28,99 @@ interface ValueUse {
 export function boundIndeterminate(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
   const indeterminate: number[] = [];
-  for (let row = partition.firstRow; row < partition.endRow; row++) {
-    if (table.required[row] === 0) indeterminate.push(row);
+  for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
+    if (table.required[opId] === 0) indeterminate.push(opId);
   }
   if (indeterminate.length === 0) return;
   const use = collectValueUse(compiled, partition);
-  for (const row of indeterminate) {
-    const end = latestEffectTime(table, row, partition, use);
-    if (end === Infinity || !isOnlyBranch(table, row, partition, use)) continue;
-    table.required[row] = 1;
-    table.end[row] = Math.max(end, table.call[row] ?? 0);
+  for (const opId of indeterminate) {
+    const end = latestEffectTime(table, opId, partition, use);
+    if (end === Infinity || !isOtherBranchUnobserved(table, opId, partition, use)) continue;
+    table.required[opId] = 1;
+    table.endTime[opId] = Math.max(end, table.callTime[opId] ?? 0);
   }
-  for (const row of indeterminate) {
-    const otherBranch = table.otherBranch[row] ?? -1;
+  for (const opId of indeterminate) {
+    const otherBranch = table.otherBranch[opId] ?? -1;
     const tookOtherBranch = otherBranch !== -1 && table.required[otherBranch] === 1;
     if (
-      table.required[row] === 0 &&
-      (tookOtherBranch || isUnobserved(table, row, partition, use))
+      table.required[opId] === 0 &&
+      (tookOtherBranch || isUnobserved(table, opId, partition, use))
     ) {
-      // An end before the call marks the row as left out of every search.
-      table.end[row] = -Infinity;
+      // An end before the call marks the operation as left out of every search.
+      table.endTime[opId] = -Infinity;
     }
   }
 }
 
-/** Whether the row is left out of every search. */
-export function isLeftOut(table: OperationTable, row: number): boolean {
-  return table.end[row] === -Infinity;
+/** Whether the operation is left out of every search. */
+export function isLeftOut(table: OperationTable, opId: number): boolean {
+  return table.endTime[opId] === -Infinity;
 }
 
 function collectValueUse(
   { table, initialValues }: CompiledHistory,
   partition: Partition,
-): ValueUse {
-  const { firstValue, endValue, firstCell, endCell } = partition;
-  const use: ValueUse = {
-    writers: new Int32Array(endValue - firstValue),
+): ValueUsage {
+  const { firstValue, endValue, firstKeyIndex, endKeyIndex } = partition;
+  const use: ValueUsage = {
+    writerCounts: new Int32Array(endValue - firstValue),
     firstReadEnd: new Float64Array(endValue - firstValue).fill(Infinity),
-    isWriteSensitive: new Uint8Array(endCell - firstCell),
-    isSeenAbsent: new Uint8Array(endCell - firstCell),
+    anyWriteMatters: new Uint8Array(endKeyIndex - firstKeyIndex),
+    isReadAsAbsent: new Uint8Array(endKeyIndex - firstKeyIndex),
   };
-  for (let cell = firstCell; cell < endCell; cell++) {
-    const value = initialValues[cell] ?? ABSENT;
-    if (value >= 0) use.writers[value - firstValue] = 1;
+  for (let keyIndex = firstKeyIndex; keyIndex < endKeyIndex; keyIndex++) {
+    const value = initialValues[keyIndex] ?? ABSENT;
+    if (value >= 0) use.writerCounts[value - firstValue] = 1;
   }
-  for (let row = partition.firstRow; row < partition.endRow; row++) {
-    recordRange(table, row, use, firstCell);
-    const end = table.firstTerm[row + 1] ?? 0;
-    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      recordTerm(table, row, term, { use, partition });
+  for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
+    recordRange(table, opId, use, firstKeyIndex);
+    const end = table.firstAccess[opId + 1] ?? 0;
+    for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+      recordAccess(table, opId, access, { use, partition });
     }
   }
   return use;
 }
 
-function recordRange(table: OperationTable, row: number, use: ValueUse, firstCell: number): void {
-  const from = table.rangeFrom[row] ?? -1;
+function recordRange(
+  table: OperationTable,
+  opId: number,
+  use: ValueUsage,
+  firstKeyIndex: number,
+): void {
+  const from = table.rangeFrom[opId] ?? -1;
   if (from === -1) return;
-  for (let cell = from; cell < (table.rangeTo[row] ?? 0); cell++) {
-    use.isSeenAbsent[cell - firstCell] = 1;
+  for (let keyIndex = from; keyIndex < (table.rangeTo[opId] ?? 0); keyIndex++) {
+    use.isReadAsAbsent[keyIndex - firstKeyIndex] = 1;
   }
 }
 
-function recordTerm(
+function recordAccess(
   table: OperationTable,
-  row: number,
-  term: number,
-  { use, partition }: { readonly use: ValueUse; readonly partition: Partition },
+  opId: number,
+  access: number,
+  { use, partition }: { readonly use: ValueUsage; readonly partition: Partition },
 ): void {
-  const cell = (table.termCell[term] ?? 0) - partition.firstCell;
-  const value = table.termValue[term] ?? 0;
+  const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
+  const value = table.accessValue[access] ?? 0;
   const at = value - partition.firstValue;
-  switch (table.termKind[term]) {
-    case TERM_EFFECT:
-      if (value >= 0) use.writers[at] = (use.writers[at] ?? 0) + 1;
+  switch (table.accessKind[access]) {
+    case ACCESS_WRITE:
+      if (value >= 0) use.writerCounts[at] = (use.writerCounts[at] ?? 0) + 1;
       break;
-    case TERM_UNLESS:
-      use.isWriteSensitive[cell] = 1;
+    case ACCESS_MISMATCH:
+      use.anyWriteMatters[keyIndex] = 1;
       break;
-    case TERM_GUARD:
-      if (value === PRESENT) use.isWriteSensitive[cell] = 1;
-      if (value === ABSENT) use.isSeenAbsent[cell] = 1;
+    case ACCESS_MATCH:
+      if (value === PRESENT) use.anyWriteMatters[keyIndex] = 1;
+      if (value === ABSENT) use.isReadAsAbsent[keyIndex] = 1;
       // An indeterminate operation may or may not have observed this value. So it gives the value's
       // writer no end time, but writes to the key must be kept.
-      if (value >= 0 && table.required[row] === 0) use.isWriteSensitive[cell] = 1;
-      if (value >= 0 && table.required[row] === 1) {
+      if (value >= 0 && table.required[opId] === 0) use.anyWriteMatters[keyIndex] = 1;
+      if (value >= 0 && table.required[opId] === 1) {
         use.firstReadEnd[at] = Math.min(
           use.firstReadEnd[at] ?? Infinity,
-          table.end[row] ?? Infinity,
+          table.endTime[opId] ?? Infinity,
         );
       }
       break;
@@ -124,51 +129,56 @@ function recordTerm(
   }
 }
 
-/** The time by which the row certainly took effect, or Infinity if it may not have. */
+/** The time by which the operation certainly took effect, or Infinity if it may not have. */
 function latestEffectTime(
   table: OperationTable,
-  row: number,
+  opId: number,
   partition: Partition,
-  use: ValueUse,
+  use: ValueUsage,
 ): number {
   let latestTime = Infinity;
-  const end = table.firstTerm[row + 1] ?? 0;
-  for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-    const value = table.termValue[term] ?? 0;
+  const end = table.firstAccess[opId + 1] ?? 0;
+  for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+    const value = table.accessValue[access] ?? 0;
     const at = value - partition.firstValue;
-    if (table.termKind[term] !== TERM_EFFECT || value < 0 || use.writers[at] !== 1) continue;
+    if (table.accessKind[access] !== ACCESS_WRITE || value < 0 || use.writerCounts[at] !== 1) {
+      continue;
+    }
     latestTime = Math.min(latestTime, use.firstReadEnd[at] ?? Infinity);
   }
   return latestTime;
 }
 
-/** False if the row is one branch of a transaction, and a read shows that the other branch ran. */
-function isOnlyBranch(
+/**
+ * False if the operation is one branch of a transaction, and a read shows that the other branch
+ * ran.
+ */
+function isOtherBranchUnobserved(
   table: OperationTable,
-  row: number,
+  opId: number,
   partition: Partition,
-  use: ValueUse,
+  use: ValueUsage,
 ): boolean {
-  const otherBranch = table.otherBranch[row] ?? -1;
+  const otherBranch = table.otherBranch[opId] ?? -1;
   return otherBranch === -1 || latestEffectTime(table, otherBranch, partition, use) === Infinity;
 }
 
 function isUnobserved(
   table: OperationTable,
-  row: number,
+  opId: number,
   partition: Partition,
-  use: ValueUse,
+  use: ValueUsage,
 ): boolean {
-  const end = table.firstTerm[row + 1] ?? 0;
-  for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-    if (table.termKind[term] !== TERM_EFFECT) continue;
-    const value = table.termValue[term] ?? 0;
+  const end = table.firstAccess[opId + 1] ?? 0;
+  for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+    if (table.accessKind[access] !== ACCESS_WRITE) continue;
+    const value = table.accessValue[access] ?? 0;
     const at = value - partition.firstValue;
-    const cell = (table.termCell[term] ?? 0) - partition.firstCell;
-    if (use.isWriteSensitive[cell] === 1) return false;
-    const isSeen =
-      value === ABSENT ? use.isSeenAbsent[cell] === 1 : use.firstReadEnd[at] !== Infinity;
-    if (isSeen) return false;
+    const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
+    if (use.anyWriteMatters[keyIndex] === 1) return false;
+    const isValueRead =
+      value === ABSENT ? use.isReadAsAbsent[keyIndex] === 1 : use.firstReadEnd[at] !== Infinity;
+    if (isValueRead) return false;
   }
   return true;
 }

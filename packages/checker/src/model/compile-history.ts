@@ -3,8 +3,8 @@ import { boundIndeterminate } from "./bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { KeyGroups } from "./key-groups.ts";
 import type { GetAnswer, History, Operation, WriteAnswer } from "../format/operation.ts";
-import { RowBuilder } from "./row-builder.ts";
-import { ABSENT, aboveRevision, OperationTable } from "./terms.ts";
+import { TableBuilder } from "./table-builder.ts";
+import { ABSENT, aboveRevision, OperationTable } from "./operation-table.ts";
 import type { HistoryCounts } from "../format/verdict.ts";
 
 /**
@@ -18,37 +18,41 @@ function needsOrdering(operation: Operation): boolean {
 }
 
 export function compileHistory({ header, operations }: History): CompiledHistory {
-  const byCall = orderByCall(operations);
+  const indexesByCallTime = orderByCall(operations);
   const groups = new KeyGroups();
   const initial = header.initial ?? [];
   for (const { key } of initial) groups.addKey(key);
   for (const operation of operations) if (needsOrdering(operation)) groups.add(operation);
-  groups.assignCells();
+  groups.assignKeyIndexes();
   const rankOf = rankRevisions(operations, initial);
   const table = new OperationTable();
-  const builder = new RowBuilder(table, groups, rankOf);
+  const builder = new TableBuilder(table, groups, rankOf);
   const initialValues = new Int32Array(groups.keys.length).fill(ABSENT);
   const initialRevisions = new Int32Array(groups.keys.length).fill(aboveRevision(0));
-  const initialOfCell = new Map(initial.map((entry) => [groups.cellOf(entry.key), entry]));
+  const initialByKeyIndex = new Map(initial.map((entry) => [groups.keyIndexOf(entry.key), entry]));
   const partitions: Partition[] = [];
-  const buckets = groupOperations(operations, byCall, groups);
+  const buckets = groupOperations(operations, indexesByCallTime, groups);
   buckets.forEach((bucket, group) => {
-    const firstRow = table.rows;
+    const firstOpId = table.operationCount;
     const firstValue = builder.values;
-    const firstCell = groups.firstCell[group] ?? 0;
-    const endCell = groups.firstCell[group + 1] ?? 0;
-    for (let cell = firstCell; cell < endCell && initialOfCell.size > 0; cell++) {
-      const entry = initialOfCell.get(cell);
+    const firstKeyIndex = groups.firstKeyIndex[group] ?? 0;
+    const endKeyIndex = groups.firstKeyIndex[group + 1] ?? 0;
+    for (
+      let keyIndex = firstKeyIndex;
+      keyIndex < endKeyIndex && initialByKeyIndex.size > 0;
+      keyIndex++
+    ) {
+      const entry = initialByKeyIndex.get(keyIndex);
       if (entry === undefined) continue;
-      initialValues[cell] = builder.internValue(cell, entry.value);
-      if (entry.revision !== undefined) initialRevisions[cell] = rankOf(entry.revision);
+      initialValues[keyIndex] = builder.internValue(keyIndex, entry.value);
+      if (entry.revision !== undefined) initialRevisions[keyIndex] = rankOf(entry.revision);
     }
-    for (const operationIndex of bucket) {
-      const operation = operations[operationIndex];
-      if (operation !== undefined) builder.add(operation, operationIndex);
+    for (const historyIndex of bucket) {
+      const operation = operations[historyIndex];
+      if (operation !== undefined) builder.add(operation, historyIndex);
     }
-    const ends = { endRow: table.rows, endCell, endValue: builder.values };
-    partitions.push({ firstRow, firstCell, firstValue, ...ends });
+    const ends = { endOpId: table.operationCount, endKeyIndex, endValue: builder.values };
+    partitions.push({ firstOpId, firstKeyIndex, firstValue, ...ends });
   });
   const compiled: CompiledHistory = {
     operations,
@@ -58,7 +62,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
     initialValues,
     initialRevisions,
     values: builder.values,
-    byCall,
+    indexesByCallTime,
     counts: countOperations(operations, groups, partitions),
     rankOf,
   };
@@ -67,7 +71,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
 }
 
 function orderByCall(operations: readonly Operation[]): number[] {
-  const order = operations.map((_, operationIndex) => operationIndex);
+  const order = operations.map((_, historyIndex) => historyIndex);
   let isSorted = true;
   let last = -Infinity;
   for (const { call } of operations) {
@@ -83,40 +87,40 @@ function orderByCall(operations: readonly Operation[]): number[] {
 /** The operations of each group of keys, in the order of their calls. */
 function groupOperations(
   operations: readonly Operation[],
-  byCall: readonly number[],
+  indexesByCallTime: readonly number[],
   groups: KeyGroups,
 ): number[][] {
-  const buckets: number[][] = groups.firstCell.slice(1).map(() => []);
-  for (const operationIndex of byCall) {
-    const operation = operations[operationIndex];
+  const buckets: number[][] = groups.firstKeyIndex.slice(1).map(() => []);
+  for (const historyIndex of indexesByCallTime) {
+    const operation = operations[historyIndex];
     if (operation === undefined || !needsOrdering(operation)) continue;
-    const cell = cellOfOperation(operation, groups);
-    if (cell !== -1) buckets[groups.groupOfCell[cell] ?? 0]?.push(operationIndex);
+    const keyIndex = keyIndexOfOperation(operation, groups);
+    if (keyIndex !== -1) buckets[groups.groupByKeyIndex[keyIndex] ?? 0]?.push(historyIndex);
   }
   return buckets;
 }
 
 /**
- * Picks one key that the operation touches, and returns its cell (its index in the model's state).
- * Returns -1 if the operation touches no key.
+ * Picks one key that the operation touches, and returns its index in the model's state. Returns -1
+ * if the operation touches no key.
  */
-function cellOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number {
+function keyIndexOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number {
   switch (op.kind) {
     case "get":
     case "put":
     case "delete":
     case "cas":
-      return groups.cellOf(op.key);
+      return groups.keyIndexOf(op.key);
     case "txn": {
       const [first] = [...op.compares, ...op.success, ...op.failure];
-      return first === undefined ? -1 : groups.cellOf(first.key);
+      return first === undefined ? -1 : groups.keyIndexOf(first.key);
     }
     case "range": {
-      const cells = groups.cellsOf(op.from, op.to);
-      if (cells !== null) return cells.from;
+      const keyIndexes = groups.keyIndexRange(op.from, op.to);
+      if (keyIndexes !== null) return keyIndexes.from;
       const entries = rest.outcome === "ok" && "entries" in rest.result ? rest.result.entries : [];
       const [entry] = entries;
-      return entry === undefined ? -1 : groups.cellOf(entry.key);
+      return entry === undefined ? -1 : groups.keyIndexOf(entry.key);
     }
     case "watch":
       return -1;

@@ -9,7 +9,7 @@ interface Range {
    * The ID of the first key that the range read returned, or -1 if it returned none. A faulty store
    * may return a key outside the range.
    */
-  readonly first: number;
+  readonly firstKeyId: number;
 }
 
 /**
@@ -18,21 +18,21 @@ interface Range {
  */
 export class KeyGroups {
   /**
-   * Maps a key's ID to its cell, the key's index in the model's state. A group's cells are
-   * contiguous. If the history has range reads, they are also sorted bytewise by key.
+   * Maps a key's ID to its index in the model's state. A group's indexes are contiguous. If the
+   * history has range reads, they are also sorted bytewise by key.
    */
-  cellOfKey: Int32Array = new Int32Array(0);
-  /** The key of each cell. */
+  keyIndexById: Int32Array = new Int32Array(0);
+  /** All keys, by key index. */
   keys: HistoryBytes[] = [];
-  /** The first cell of each group, followed by the end of the last group. */
-  firstCell: number[] = [0];
-  groupOfCell: Int32Array = new Int32Array(0);
+  /** The first key index of each group, followed by the end of the last group. */
+  firstKeyIndex: number[] = [0];
+  groupByKeyIndex: Int32Array = new Int32Array(0);
   readonly #keyIds = new StringInterner();
   readonly #keysById: HistoryBytes[] = [];
   readonly #parent: number[] = [];
   readonly #ranges: Range[] = [];
   /** Key IDs, sorted bytewise by key. Computed only if the history has range reads. */
-  #sorted: number[] | null = null;
+  #sortedKeyIds: number[] | null = null;
 
   /** Registers an operation's keys, and joins them into one group. */
   add(operation: Operation): void {
@@ -62,7 +62,7 @@ export class KeyGroups {
     const keyIds = entries.map((entry) => this.addKey(entry.key));
     const [first = -1] = keyIds;
     for (const keyId of keyIds) this.#join(keyId, first);
-    this.#ranges.push({ from, to, first });
+    this.#ranges.push({ from, to, firstKeyId: first });
   }
 
   addKey(key: HistoryBytes): number {
@@ -74,10 +74,10 @@ export class KeyGroups {
     return keyId;
   }
 
-  /** Assigns every key its cell. Call after all keys have been added. */
-  assignCells(): void {
+  /** Assigns every key its index. Call after all keys have been added. */
+  assignKeyIndexes(): void {
     if (this.#ranges.length > 0) this.#joinRanges();
-    const order = this.#sorted ?? this.#keysById.map((_, keyId) => keyId);
+    const order = this.#sortedKeyIds ?? this.#keysById.map((_, keyId) => keyId);
     const members = new Map<number, number[]>();
     for (const keyId of order) {
       const root = this.#root(keyId);
@@ -85,33 +85,35 @@ export class KeyGroups {
       if (group === undefined) members.set(root, [keyId]);
       else group.push(keyId);
     }
-    this.cellOfKey = new Int32Array(this.#keysById.length);
-    this.groupOfCell = new Int32Array(this.#keysById.length);
+    this.keyIndexById = new Int32Array(this.#keysById.length);
+    this.groupByKeyIndex = new Int32Array(this.#keysById.length);
     for (const group of members.values()) {
       for (const keyId of group) {
-        this.cellOfKey[keyId] = this.keys.length;
-        this.groupOfCell[this.keys.length] = this.firstCell.length - 1;
+        this.keyIndexById[keyId] = this.keys.length;
+        this.groupByKeyIndex[this.keys.length] = this.firstKeyIndex.length - 1;
         this.keys.push(this.#keysById[keyId] ?? "");
       }
-      this.firstCell.push(this.keys.length);
+      this.firstKeyIndex.push(this.keys.length);
     }
   }
 
-  cellOf(key: HistoryBytes): number {
-    return this.cellOfKey[this.#keyIds.find(bytesIdentity(key))] ?? -1;
+  keyIndexOf(key: HistoryBytes): number {
+    return this.keyIndexById[this.#keyIds.find(bytesIdentity(key))] ?? -1;
   }
 
-  /** The contiguous cells of a range, or null if it contains no key of the history. */
-  cellsOf(from: HistoryBytes, to: HistoryBytes | null): { from: number; to: number } | null {
+  /** The key indexes that a range covers, or null if it contains no key of the history. */
+  keyIndexRange(from: HistoryBytes, to: HistoryBytes | null): { from: number; to: number } | null {
     const [begin, end] = this.#span(from, to);
     if (begin >= end) return null;
-    const cell = (at: number): number => this.cellOfKey[this.#sorted?.[at] ?? 0] ?? 0;
-    return { from: cell(begin), to: cell(end - 1) + 1 };
+    const keyIndex = (at: number): number => this.keyIndexById[this.#sortedKeyIds?.[at] ?? 0] ?? 0;
+    return { from: keyIndex(begin), to: keyIndex(end - 1) + 1 };
   }
 
   #joinRanges(): void {
-    this.#sorted = this.#keysById.map((_, keyId) => keyId);
-    this.#sorted.sort((a, b) => compareBytes(this.#keysById[a] ?? "", this.#keysById[b] ?? ""));
+    this.#sortedKeyIds = this.#keysById.map((_, keyId) => keyId);
+    this.#sortedKeyIds.sort((a, b) =>
+      compareBytes(this.#keysById[a] ?? "", this.#keysById[b] ?? ""),
+    );
     const seen = new Set<string>();
     for (const range of this.#ranges) {
       const [begin, end] = this.#span(range.from, range.to);
@@ -119,23 +121,28 @@ export class KeyGroups {
       if (seen.has(span)) continue;
       seen.add(span);
       for (let at = begin + 1; at < end; at++) {
-        this.#join(this.#sorted[at - 1] ?? 0, this.#sorted[at] ?? 0);
+        this.#join(this.#sortedKeyIds[at - 1] ?? 0, this.#sortedKeyIds[at] ?? 0);
       }
     }
-    for (const { from, to, first } of this.#ranges) {
+    for (const { from, to, firstKeyId } of this.#ranges) {
       const [begin, end] = this.#span(from, to);
-      if (first !== -1 && begin < end) this.#join(first, this.#sorted[begin] ?? first);
+      if (firstKeyId !== -1 && begin < end) {
+        this.#join(firstKeyId, this.#sortedKeyIds[begin] ?? firstKeyId);
+      }
     }
   }
 
   /** Where a range begins and ends among the sorted keys. */
   #span(from: HistoryBytes, to: HistoryBytes | null): readonly [begin: number, end: number] {
-    const { length } = this.#sorted ?? [];
+    const { length } = this.#sortedKeyIds ?? [];
     return [this.#lowerBound(from), to === null ? length : this.#lowerBound(to)];
   }
 
   #lowerBound(key: HistoryBytes): number {
-    return countWhile(this.#sorted ?? [], (at) => compareBytes(this.#keysById[at] ?? "", key) < 0);
+    return countWhile(
+      this.#sortedKeyIds ?? [],
+      (at) => compareBytes(this.#keysById[at] ?? "", key) < 0,
+    );
   }
 
   #join(left: number, right: number): void {

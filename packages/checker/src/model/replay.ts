@@ -1,147 +1,149 @@
 import type { CompiledHistory, Partition } from "./compiled-history.ts";
-import type { OperationTable } from "./terms.ts";
-import { TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
+import type { OperationTable } from "./operation-table.ts";
+import { ACCESS_WRITE, ACCESS_MATCH, ACCESS_MISMATCH } from "./operation-table.ts";
 
-export interface ReplayRows {
-  /** The rows (operations) that have a recorded log position or revision, sorted by that position. */
-  readonly placed: readonly number[];
+export interface ReplayOperations {
+  /** The operations that have a recorded log position or revision, sorted by that position. */
+  readonly positioned: readonly number[];
   /** Reads without a position, sorted by call time. */
-  readonly reads: readonly number[];
+  readonly unpositionedReads: readonly number[];
   /** Writes without a position, sorted by call time. */
-  readonly writes: readonly number[];
+  readonly unpositionedWrites: readonly number[];
 }
 
-/** At most this many writes without a position are inserted in a chain to make one row valid. */
+/** At most this many writes without a position are inserted in a chain to make one operation valid. */
 const CHAIN_MAX = 3;
 /**
- * Limits on the search for writes to insert before a row. Up to `TRIES_MAX` candidates are tried
- * alone. If none is enough, the first `CHAIN_TRIES_MAX` are tried together with other writes.
+ * Limits on the search for writes to insert before an operation. Up to `TRIES_MAX` candidates are
+ * tried alone. If none is enough, the first `CHAIN_TRIES_MAX` are tried together with other writes.
  */
 const TRIES_MAX = 4096;
 const CHAIN_TRIES_MAX = 16;
 
-interface CellState {
+interface StoreState {
   readonly values: Int32Array;
   readonly revisions: Int32Array;
 }
 
-/** Replays an order, fitting in the rows that have no recorded position. */
+/** Replays an order, fitting in the operations that have no recorded position. */
 export class Replay {
-  /** The row at which the replay failed. */
-  stuckAt = -1;
+  /** The operation at which the replay failed. */
+  failedOpId = -1;
   readonly #table: OperationTable;
-  readonly #firstCell: number;
-  readonly #state: CellState;
-  readonly #rows: ReplayRows;
-  /** Element i is the earliest end time among the positioned rows from index i onward. */
+  readonly #firstKeyIndex: number;
+  readonly #state: StoreState;
+  readonly #operations: ReplayOperations;
+  /** Element i is the earliest end time among the positioned operations from index i onward. */
   readonly #earliestEndFrom: Float64Array;
   /**
-   * The latest call time among the rows replayed so far. A row that ended before this time can no
-   * longer be appended.
+   * The latest call time among the operations replayed so far. An operation that ended before this
+   * time can no longer be appended.
    */
   #latestCall = -Infinity;
   #nextRead = 0;
   #waitingReads: number[] = [];
-  /**
-   * For each cell (key): the writes without a position that are not placed yet, sorted by call
-   * time.
-   */
+  /** For each key: the writes without a position that are not placed yet, sorted by call time. */
   readonly #unplacedWrites = new Map<number, number[]>();
   readonly #insertedWrites = new Set<number>();
 
-  constructor(compiled: CompiledHistory, partition: Partition, rows: ReplayRows) {
+  constructor(compiled: CompiledHistory, partition: Partition, opIds: ReplayOperations) {
     const { table } = compiled;
-    const { firstCell, endCell } = partition;
+    const { firstKeyIndex, endKeyIndex } = partition;
     this.#table = table;
-    this.#firstCell = firstCell;
+    this.#firstKeyIndex = firstKeyIndex;
     this.#state = {
-      values: compiled.initialValues.slice(firstCell, endCell),
-      revisions: compiled.initialRevisions.slice(firstCell, endCell),
+      values: compiled.initialValues.slice(firstKeyIndex, endKeyIndex),
+      revisions: compiled.initialRevisions.slice(firstKeyIndex, endKeyIndex),
     };
-    this.#rows = rows;
-    const { placed, writes } = rows;
-    this.#earliestEndFrom = new Float64Array(placed.length + 1).fill(Infinity);
-    for (let at = placed.length - 1; at >= 0; at--) {
-      const end = table.end[placed[at] ?? 0] ?? Infinity;
+    this.#operations = opIds;
+    const { positioned, unpositionedWrites } = opIds;
+    this.#earliestEndFrom = new Float64Array(positioned.length + 1).fill(Infinity);
+    for (let at = positioned.length - 1; at >= 0; at--) {
+      const end = table.endTime[positioned[at] ?? 0] ?? Infinity;
       this.#earliestEndFrom[at] = Math.min(end, this.#earliestEndFrom[at + 1] ?? Infinity);
     }
-    for (const row of writes) {
-      for (const cell of this.#cellsOf(row, TERM_EFFECT)) {
-        const list = this.#unplacedWrites.get(cell);
-        if (list === undefined) this.#unplacedWrites.set(cell, [row]);
-        else list.push(row);
+    for (const opId of unpositionedWrites) {
+      for (const keyIndex of this.#keyIndexesOf(opId, ACCESS_WRITE)) {
+        const list = this.#unplacedWrites.get(keyIndex);
+        if (list === undefined) this.#unplacedWrites.set(keyIndex, [opId]);
+        else list.push(opId);
       }
     }
   }
 
-  /** Returns whether every row that is known to have taken effect could be replayed. */
+  /** Returns whether every operation that is known to have taken effect could be replayed. */
   run(): boolean {
     const table = this.#table;
-    const { placed, reads, writes } = this.#rows;
-    for (let at = 0; at < placed.length; at++) {
-      const row = placed[at] ?? 0;
-      this.stuckAt = row;
-      if (!this.#placeReads(at, table.call[row] ?? 0)) return false;
-      if (!this.#place(row, at)) return false;
+    const { positioned, unpositionedReads, unpositionedWrites } = this.#operations;
+    for (let at = 0; at < positioned.length; at++) {
+      const opId = positioned[at] ?? 0;
+      this.failedOpId = opId;
+      if (!this.#placeReads(at, table.callTime[opId] ?? 0)) return false;
+      if (!this.#place(opId, at)) return false;
     }
-    if (!this.#placeReads(placed.length, Infinity)) return false;
-    const isDone = this.#waitingReads.length === 0 && this.#nextRead === reads.length;
+    if (!this.#placeReads(positioned.length, Infinity)) return false;
+    const isDone = this.#waitingReads.length === 0 && this.#nextRead === unpositionedReads.length;
     return (
-      isDone && writes.every((row) => table.required[row] === 0 || this.#insertedWrites.has(row))
+      isDone &&
+      unpositionedWrites.every(
+        (opId) => table.required[opId] === 0 || this.#insertedWrites.has(opId),
+      )
     );
   }
 
-  /** Appends a row, preceded by any writes that it needs. */
-  #place(row: number, at: number): boolean {
+  /** Appends an operation, preceded by any writes that it needs. */
+  #place(opId: number, at: number): boolean {
     const table = this.#table;
-    if ((table.end[row] ?? 0) < this.#latestCall) return false;
+    if ((table.endTime[opId] ?? 0) < this.#latestCall) return false;
     const enablingWrites =
       this.#unplacedWrites.size === 0
         ? []
-        : this.#findEnablingWrites(row, this.#state, at, CHAIN_MAX);
+        : this.#findEnablingWrites(opId, this.#state, at, CHAIN_MAX);
     if (enablingWrites === null) return false;
     for (const one of enablingWrites) if (!this.#append(one)) return false;
-    if (!this.#append(row)) return false;
+    if (!this.#append(opId)) return false;
     for (const one of enablingWrites) this.#markPlaced(one);
     return true;
   }
 
-  #append(row: number): boolean {
+  #append(opId: number): boolean {
     const table = this.#table;
-    if ((table.end[row] ?? 0) < this.#latestCall) return false;
-    this.#latestCall = Math.max(this.#latestCall, table.call[row] ?? 0);
-    return table.apply(row, this.#state.values, this.#state.revisions, this.#firstCell);
+    if ((table.endTime[opId] ?? 0) < this.#latestCall) return false;
+    this.#latestCall = Math.max(this.#latestCall, table.callTime[opId] ?? 0);
+    return table.apply(opId, this.#state.values, this.#state.revisions, this.#firstKeyIndex);
   }
 
-  #markPlaced(row: number): void {
-    this.#insertedWrites.add(row);
-    for (const cell of this.#cellsOf(row, TERM_EFFECT)) {
-      const remaining = (this.#unplacedWrites.get(cell) ?? []).filter((other) => other !== row);
-      if (remaining.length === 0) this.#unplacedWrites.delete(cell);
-      else this.#unplacedWrites.set(cell, remaining);
+  #markPlaced(opId: number): void {
+    this.#insertedWrites.add(opId);
+    for (const keyIndex of this.#keyIndexesOf(opId, ACCESS_WRITE)) {
+      const remaining = (this.#unplacedWrites.get(keyIndex) ?? []).filter(
+        (other) => other !== opId,
+      );
+      if (remaining.length === 0) this.#unplacedWrites.delete(keyIndex);
+      else this.#unplacedWrites.set(keyIndex, remaining);
     }
   }
 
-  /** The writes to insert so that the state allows `row`, or null if none help. */
+  /** The writes to insert so that the state allows `opId`, or null if none help. */
   #findEnablingWrites(
-    row: number,
-    state: CellState,
+    opId: number,
+    state: StoreState,
     at: number,
     chainMax: number,
   ): number[] | null {
-    if (this.#stateAfter(state, [row]) !== null) return [];
+    if (this.#stateAfter(state, [opId]) !== null) return [];
     if (chainMax === 0) return null;
-    const candidates = this.#candidatesFor(row, at);
+    const candidates = this.#candidatesFor(opId, at);
     for (const candidate of candidates) {
-      if (this.#stateAfter(state, [candidate, row]) !== null) return [candidate];
+      if (this.#stateAfter(state, [candidate, opId]) !== null) return [candidate];
     }
     for (const candidate of candidates.slice(0, CHAIN_TRIES_MAX)) {
       const writesBefore = this.#findEnablingWrites(candidate, state, at, chainMax - 1);
       const nextState =
         writesBefore === null ? null : this.#stateAfter(state, [...writesBefore, candidate]);
       if (writesBefore === null || nextState === null) continue;
-      if (writesBefore.length > 0 || this.#isReadBy(candidate, row)) {
-        const writesAfter = this.#findEnablingWrites(row, nextState, at, chainMax - 1);
+      if (writesBefore.length > 0 || this.#isReadBy(candidate, opId)) {
+        const writesAfter = this.#findEnablingWrites(opId, nextState, at, chainMax - 1);
         const chain = [...writesBefore, candidate, ...(writesAfter ?? [])];
         if (writesAfter !== null && new Set(chain).size === chain.length) return chain;
       }
@@ -149,64 +151,72 @@ export class Replay {
     return null;
   }
 
-  /** The state after applying `rows`, or null if they are not allowed. */
-  #stateAfter({ values, revisions }: CellState, rows: readonly number[]): CellState | null {
+  /** The state after applying `opIds`, or null if they are not allowed. */
+  #stateAfter({ values, revisions }: StoreState, opIds: readonly number[]): StoreState | null {
     const next = { values: values.slice(), revisions: revisions.slice() };
-    for (const row of rows) {
-      if (!this.#table.apply(row, next.values, next.revisions, this.#firstCell)) return null;
+    for (const opId of opIds) {
+      if (!this.#table.apply(opId, next.values, next.revisions, this.#firstKeyIndex)) return null;
     }
     return next;
   }
 
   /**
-   * Writes without a position that may precede the remaining rows and affect a cell that `row`
-   * reads.
+   * Writes without a position that may precede the remaining operations and affect a key that
+   * `opId` reads.
    */
-  #candidatesFor(row: number, at: number): number[] {
+  #candidatesFor(opId: number, at: number): number[] {
     const table = this.#table;
     const latestAllowedCall = this.#earliestEndFrom[at] ?? Infinity;
     const candidates = new Set<number>();
-    for (const cell of this.#observedCells(row)) {
-      for (const candidate of this.#unplacedWrites.get(cell) ?? []) {
-        if ((table.call[candidate] ?? 0) > latestAllowedCall) break;
-        const hasEnded = (table.end[candidate] ?? 0) < this.#latestCall;
+    for (const keyIndex of this.#observedKeys(opId)) {
+      for (const candidate of this.#unplacedWrites.get(keyIndex) ?? []) {
+        if ((table.callTime[candidate] ?? 0) > latestAllowedCall) break;
+        const hasEnded = (table.endTime[candidate] ?? 0) < this.#latestCall;
         if (hasEnded || this.#insertedWrites.has(table.otherBranch[candidate] ?? -1)) continue;
         candidates.add(candidate);
       }
     }
-    const rows = [...candidates];
-    const readByRow = rows.filter((one) => this.#isReadBy(one, row));
-    const notReadByRow = rows.filter((one) => !this.#isReadBy(one, row));
-    // Writes whose values other rows observe are tried last, because those rows will need them.
-    const optional = notReadByRow.filter((one) => table.required[one] === 0);
-    const observed = notReadByRow.filter((one) => table.required[one] === 1);
-    return [...readByRow, ...optional, ...observed].slice(0, TRIES_MAX);
+    const opIds = [...candidates];
+    const readByOp = opIds.filter((one) => this.#isReadBy(one, opId));
+    const notReadByOp = opIds.filter((one) => !this.#isReadBy(one, opId));
+    // Writes whose values other operations observe are tried last, because those operations will
+    // need them.
+    const optional = notReadByOp.filter((one) => table.required[one] === 0);
+    const observed = notReadByOp.filter((one) => table.required[one] === 1);
+    return [...readByOp, ...optional, ...observed].slice(0, TRIES_MAX);
   }
 
-  /** Whether `candidate` writes a value that `row` observes. */
-  #isReadBy(candidate: number, row: number): boolean {
+  /** Whether `candidate` writes a value that `opId` observes. */
+  #isReadBy(candidate: number, opId: number): boolean {
     const table = this.#table;
-    const guards = this.#table.termsOf(row, TERM_GUARD);
-    const seen = new Set(guards.map((term) => table.termValue[term] ?? -1));
-    const effects = this.#table.termsOf(candidate, TERM_EFFECT);
-    return effects.some((term) => seen.has(table.termValue[term] ?? -1));
+    const guards = this.#table.accessesOf(opId, ACCESS_MATCH);
+    const seen = new Set(guards.map((access) => table.accessValue[access] ?? -1));
+    const effects = this.#table.accessesOf(candidate, ACCESS_WRITE);
+    return effects.some((access) => seen.has(table.accessValue[access] ?? -1));
   }
 
-  #cellsOf(row: number, kind: number): number[] {
-    return this.#table.termsOf(row, kind).map((term) => this.#table.termCell[term] ?? 0);
+  #keyIndexesOf(opId: number, kind: number): number[] {
+    return this.#table
+      .accessesOf(opId, kind)
+      .map((access) => this.#table.accessKeyIndex[access] ?? 0);
   }
 
-  #observedCells(row: number): number[] {
-    const cells = [...this.#cellsOf(row, TERM_GUARD), ...this.#cellsOf(row, TERM_UNLESS)];
-    const from = this.#table.rangeFrom[row] ?? -1;
-    const to = from === -1 ? -1 : (this.#table.rangeTo[row] ?? 0);
-    for (let cell = from; cell < to; cell++) if (this.#unplacedWrites.has(cell)) cells.push(cell);
-    return cells;
+  #observedKeys(opId: number): number[] {
+    const keyIndexes = [
+      ...this.#keyIndexesOf(opId, ACCESS_MATCH),
+      ...this.#keyIndexesOf(opId, ACCESS_MISMATCH),
+    ];
+    const from = this.#table.rangeFrom[opId] ?? -1;
+    const to = from === -1 ? -1 : (this.#table.rangeTo[opId] ?? 0);
+    for (let keyIndex = from; keyIndex < to; keyIndex++) {
+      if (this.#unplacedWrites.has(keyIndex)) keyIndexes.push(keyIndex);
+    }
+    return keyIndexes;
   }
 
   /**
-   * Places the reads without a position that are valid before the next positioned row. `at` is that
-   * row's index, and `nextCall` is its call time.
+   * Places the reads without a position that are valid before the next positioned operation. `at`
+   * is that operation's index, and `nextCall` is its call time.
    */
   #placeReads(at: number, nextCall: number): boolean {
     this.#queueReads(this.#earliestEndFrom[at] ?? Infinity);
@@ -215,9 +225,9 @@ export class Replay {
     const deferred: number[] = [];
     let earliestDeferredEnd = Infinity;
     for (const read of this.#waitingReads) {
-      const end = table.end[read] ?? 0;
+      const end = table.endTime[read] ?? 0;
       if (end < this.#latestCall) return false;
-      const canBeNext = earliestDeferredEnd >= (table.call[read] ?? 0);
+      const canBeNext = earliestDeferredEnd >= (table.callTime[read] ?? 0);
       // Writes are inserted to make a read valid only when the read cannot be deferred any longer.
       const isLastChance = end < Math.max(this.#latestCall, nextCall);
       const shouldPlace =
@@ -232,10 +242,10 @@ export class Replay {
 
   /** Queues the reads that were called no later than `latestAllowedCall`. */
   #queueReads(latestAllowedCall: number): void {
-    const { reads } = this.#rows;
-    for (; this.#nextRead < reads.length; this.#nextRead++) {
-      const read = reads[this.#nextRead] ?? 0;
-      if ((this.#table.call[read] ?? 0) > latestAllowedCall) break;
+    const { unpositionedReads } = this.#operations;
+    for (; this.#nextRead < unpositionedReads.length; this.#nextRead++) {
+      const read = unpositionedReads[this.#nextRead] ?? 0;
+      if ((this.#table.callTime[read] ?? 0) > latestAllowedCall) break;
       this.#waitingReads.push(read);
     }
   }

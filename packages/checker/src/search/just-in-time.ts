@@ -1,16 +1,16 @@
 import type { PlacementProblem } from "./placement-problem.ts";
 import type { SearchOutcome } from "./order-search.ts";
 import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
-import { TERM_EFFECT, TERM_GUARD } from "../model/terms.ts";
+import { ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
 
-/** Maximum number of open rows: operations that have been called but have not returned. */
+/** Maximum number of open operations: those that have been called but have not returned. */
 const OPEN_MAX = 62;
 /** Maximum number of partial linearizations kept at a time. */
 const CANDIDATES_MAX = 400_000;
 
 /**
- * A partial linearization: the ID of the state that it leads to, and the open rows that it already
- * includes, as a bit set split into `low` and `high`.
+ * A partial linearization: the ID of the state that it leads to, and the open operations that it
+ * already includes, as a bit set split into `low` and `high`.
  */
 interface Candidate {
   readonly state: number;
@@ -20,27 +20,30 @@ interface Candidate {
 
 /**
  * Lowe's just-in-time linearization: visits the returns in order, keeping every way to place the
- * rows that have returned. Its memory depends on the number of concurrent rows, not on the total.
- * The search is resumable.
+ * operations that have returned. Its memory depends on the number of concurrent operations, not on
+ * the total. The search is resumable.
  */
 export class JustInTimeSearch {
   readonly problem: PlacementProblem;
   readonly states: StateSpace;
   steps = 0;
   /** If the search finds no order: the index of the return event that no linearization gets past. */
-  furthest = -1;
+  furthestEvent = -1;
   #candidates: Candidate[] = [{ state: 0, low: 0, high: 0 }];
   #eventIndex = 0;
   /**
-   * Each open row is assigned one bit of the candidates' bit sets. This maps the bit to the row's
-   * index in `problem.rows`, or to -1 if the bit is free.
+   * Each open operation is assigned one bit of the candidates' bit sets. This maps the bit to the
+   * operation's index in `problem.opIds`, or to -1 if the bit is free.
    */
-  readonly #openRowByBit: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
-  readonly #bitByRow: Int32Array;
-  /** For each value, how many of the rows not yet called must read it, and how many may write it. */
+  readonly #openOpByBit: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
+  readonly #bitByOp: Int32Array;
+  /**
+   * For each value, how many of the operations not yet called must read it, and how many may write
+   * it.
+   */
   readonly #futureReaders: Int32Array;
   readonly #futureWriters: Int32Array;
-  /** For each value, the total number of rows that write it. */
+  /** For each value, the total number of operations that write it. */
   readonly #writers: Int32Array;
   /**
    * The candidates still to be expanded at the current return event, kept so that the search can
@@ -48,17 +51,17 @@ export class JustInTimeSearch {
    */
   #pending: Candidate[] | null = null;
   #survivingCandidates: Candidate[] = [];
-  #seen = new Set<string>();
+  #visited = new Set<string>();
 
   constructor(problem: PlacementProblem) {
     this.problem = problem;
     this.states = new StateSpace(problem);
-    this.#bitByRow = new Int32Array(problem.rows.length).fill(-1);
+    this.#bitByOp = new Int32Array(problem.opIds.length).fill(-1);
     const { firstValue, endValue } = problem.partition;
     this.#futureReaders = new Int32Array(endValue - firstValue);
     this.#futureWriters = new Int32Array(endValue - firstValue);
-    for (let rowIndex = 0; rowIndex < problem.rows.length; rowIndex++) {
-      this.#updateFutureCounts(rowIndex, 1);
+    for (let opIndex = 0; opIndex < problem.opIds.length; opIndex++) {
+      this.#updateFutureCounts(opIndex, 1);
     }
     this.#writers = this.#futureWriters.slice();
   }
@@ -69,7 +72,7 @@ export class JustInTimeSearch {
     while (this.#eventIndex < events.length) {
       const event = events[this.#eventIndex] ?? 0;
       if (event >= 0) {
-        if (!this.#openRow(event)) return "noRoom";
+        if (!this.#handleCall(event)) return "noRoom";
       } else {
         const outcome = this.#handleReturn(~event, stepLimit);
         if (outcome !== "order") return outcome;
@@ -79,22 +82,22 @@ export class JustInTimeSearch {
     return "order";
   }
 
-  #openRow(rowIndex: number): boolean {
-    const bit = this.#openRowByBit.indexOf(-1);
+  #handleCall(opIndex: number): boolean {
+    const bit = this.#openOpByBit.indexOf(-1);
     if (bit === -1) return false;
-    this.#openRowByBit[bit] = rowIndex;
-    this.#bitByRow[rowIndex] = bit;
-    this.#updateFutureCounts(rowIndex, -1);
+    this.#openOpByBit[bit] = opIndex;
+    this.#bitByOp[opIndex] = bit;
+    this.#updateFutureCounts(opIndex, -1);
     return true;
   }
 
-  /** Keeps the candidates that can include a row, now that it has returned. */
-  #handleReturn(rowIndex: number, stepLimit: number): SearchOutcome {
-    const bit = this.#bitByRow[rowIndex] ?? 0;
+  /** Keeps the candidates that can include an operation, now that it has returned. */
+  #handleReturn(opIndex: number, stepLimit: number): SearchOutcome {
+    const bit = this.#bitByOp[opIndex] ?? 0;
     if (this.#pending === null) {
       this.#pending = this.#candidates;
       this.#survivingCandidates = [];
-      this.#seen = new Set();
+      this.#visited = new Set();
     }
     const pending = this.#pending;
     for (let candidate = pending.pop(); candidate !== undefined; candidate = pending.pop()) {
@@ -106,83 +109,84 @@ export class JustInTimeSearch {
       if (this.steps >= stepLimit) return "more";
     }
     if (this.#survivingCandidates.length === 0) {
-      this.furthest = this.#eventIndex;
+      this.furthestEvent = this.#eventIndex;
       return "none";
     }
     this.#candidates = distinct(
       this.#survivingCandidates.map((candidate) => withoutBit(candidate, bit)),
     );
     this.#pending = null;
-    this.#openRowByBit[bit] = -1;
+    this.#openOpByBit[bit] = -1;
     return "order";
   }
 
   /**
-   * Extends the candidate by one open row in each valid way, and adds the results to `pending`.
-   * Returns false at the memory limit.
+   * Extends the candidate by one open operation in each valid way, and adds the results to
+   * `pending`. Returns false at the memory limit.
    */
   #expand(candidate: Candidate, pending: Candidate[]): boolean {
     for (let bit = 0; bit < OPEN_MAX; bit++) {
-      const rowIndex = this.#openRowByBit[bit] ?? -1;
-      if (rowIndex === -1 || hasBit(candidate, bit) || !this.#mayPlace(candidate, rowIndex)) {
-        continue;
-      }
-      const state = this.#stepTo(candidate, rowIndex);
+      const opIndex = this.#openOpByBit[bit] ?? -1;
+      if (opIndex === -1 || hasBit(candidate, bit) || !this.#mayPlace(candidate, opIndex)) continue;
+      const state = this.#stepTo(candidate, opIndex);
       if (state === POOL_FULL) return false;
       if (state === NO_STATE) continue;
       const longer = withBit(candidate, bit, state);
-      if (!this.#isSeen(longer)) pending.push(longer);
+      if (!this.#checkAndMarkVisited(longer)) pending.push(longer);
       // A read that is valid now is placed now, so no alternative needs exploring.
-      const { rows, table } = this.problem;
-      if (state === candidate.state && table.readOnly[rows[rowIndex] ?? 0] === 1) return true;
-      if (this.#seen.size > CANDIDATES_MAX) return false;
+      const { opIds, table } = this.problem;
+      if (state === candidate.state && table.readOnly[opIds[opIndex] ?? 0] === 1) return true;
+      if (this.#visited.size > CANDIDATES_MAX) return false;
     }
     return true;
   }
 
-  #stepTo(candidate: Candidate, rowIndex: number): number {
+  #stepTo(candidate: Candidate, opIndex: number): number {
     this.steps++;
-    const row = this.problem.rows[rowIndex] ?? 0;
-    const state = this.states.step(candidate.state, row);
+    const opId = this.problem.opIds[opIndex] ?? 0;
+    const state = this.states.step(candidate.state, opId);
     if (state === POOL_FULL || state === NO_STATE) return state;
-    if (!this.#keepsNeededValues(candidate.state, row)) return NO_STATE;
-    // An optional row that changes nothing can be left out.
-    return state === candidate.state && this.problem.required[rowIndex] === 0 ? NO_STATE : state;
+    if (!this.#keepsNeededValues(candidate.state, opId)) return NO_STATE;
+    // An optional operation that changes nothing can be left out.
+    return state === candidate.state && this.problem.required[opIndex] === 0 ? NO_STATE : state;
   }
 
-  #isSeen({ state, low, high }: Candidate): boolean {
+  #checkAndMarkVisited({ state, low, high }: Candidate): boolean {
     const key = `${state} ${low} ${high}`;
-    if (this.#seen.has(key)) return true;
-    this.#seen.add(key);
+    if (this.#visited.has(key)) return true;
+    this.#visited.add(key);
     return false;
   }
 
-  #mayPlace(candidate: Candidate, rowIndex: number): boolean {
-    const { required, after, otherBranch } = this.problem;
-    if (required[rowIndex] === 1) return true;
-    const predecessor = after[rowIndex] ?? -1;
-    const otherBranchIndex = otherBranch[rowIndex] ?? -1;
+  #mayPlace(candidate: Candidate, opIndex: number): boolean {
+    const { required, predecessorOf, otherBranch } = this.problem;
+    if (required[opIndex] === 1) return true;
+    const predecessor = predecessorOf[opIndex] ?? -1;
+    const otherBranchIndex = otherBranch[opIndex] ?? -1;
     if (predecessor !== -1 && !this.#isPlaced(candidate, predecessor)) return false;
     return otherBranchIndex === -1 || !this.#isPlaced(candidate, otherBranchIndex);
   }
 
-  #isPlaced(candidate: Candidate, rowIndex: number): boolean {
-    const bit = this.#bitByRow[rowIndex] ?? -1;
+  #isPlaced(candidate: Candidate, opIndex: number): boolean {
+    const bit = this.#bitByOp[opIndex] ?? -1;
     return bit !== -1 && hasBit(candidate, bit);
   }
 
-  /** False if the row overwrites a value that a later row must read and no row can write again. */
-  #keepsNeededValues(state: number, row: number): boolean {
+  /**
+   * False if the operation overwrites a value that a later operation must read and no operation can
+   * write again.
+   */
+  #keepsNeededValues(state: number, opId: number): boolean {
     const { table, partition } = this.problem;
-    const end = table.firstTerm[row + 1] ?? 0;
-    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      if (table.termKind[term] !== TERM_EFFECT) continue;
-      const currentValue = this.states.valueAt(state, table.termCell[term] ?? 0);
-      if (currentValue < 0 || currentValue === table.termValue[term]) continue;
+    const end = table.firstAccess[opId + 1] ?? 0;
+    for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+      if (table.accessKind[access] !== ACCESS_WRITE) continue;
+      const currentValue = this.states.valueAt(state, table.accessKeyIndex[access] ?? 0);
+      if (currentValue < 0 || currentValue === table.accessValue[access]) continue;
       const at = currentValue - partition.firstValue;
       const isReadLater = (this.#futureReaders[at] ?? 0) > 0;
-      // The state holds this value, so if only one row writes it, that row is already placed and
-      // cannot write it again.
+      // The state holds this value, so if only one operation writes it, that operation is already
+      // placed and cannot write it again.
       const cannotBeRewritten =
         (this.#futureWriters[at] ?? 0) === 0 && (this.#writers[at] ?? 0) <= 1;
       if (isReadLater && cannotBeRewritten) return false;
@@ -190,16 +194,16 @@ export class JustInTimeSearch {
     return true;
   }
 
-  #updateFutureCounts(rowIndex: number, by: number): void {
-    const { rows, required, table, partition } = this.problem;
-    const row = rows[rowIndex] ?? 0;
-    const end = table.firstTerm[row + 1] ?? 0;
-    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      const at = (table.termValue[term] ?? -1) - partition.firstValue;
-      if ((table.termValue[term] ?? -1) < 0) continue;
-      const kind = table.termKind[term];
-      if (kind === TERM_EFFECT) this.#futureWriters[at] = (this.#futureWriters[at] ?? 0) + by;
-      else if (kind === TERM_GUARD && required[rowIndex] === 1) {
+  #updateFutureCounts(opIndex: number, by: number): void {
+    const { opIds, required, table, partition } = this.problem;
+    const opId = opIds[opIndex] ?? 0;
+    const end = table.firstAccess[opId + 1] ?? 0;
+    for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+      const at = (table.accessValue[access] ?? -1) - partition.firstValue;
+      if ((table.accessValue[access] ?? -1) < 0) continue;
+      const kind = table.accessKind[access];
+      if (kind === ACCESS_WRITE) this.#futureWriters[at] = (this.#futureWriters[at] ?? 0) + by;
+      else if (kind === ACCESS_MATCH && required[opIndex] === 1) {
         this.#futureReaders[at] = (this.#futureReaders[at] ?? 0) + by;
       }
     }

@@ -3,8 +3,8 @@ export const MEMO_SLOTS_MAX: number = 2 ** 24;
 
 /**
  * Remembers the configurations that a search has already tried. A configuration is a set of
- * linearized operations (rows) and the resulting state. It is stored as a 53-bit hash (Zobrist
- * hashing: one random word per row). A collision makes the search skip valid orders, so a failed
+ * linearized operations and the resulting state. It is stored as a 53-bit hash (Zobrist hashing:
+ * one random word per operation). A collision makes the search skip valid orders, so a failed
  * search must be confirmed with {@link ExactMemo}.
  */
 export class HashMemo {
@@ -65,11 +65,11 @@ export class ExactMemo {
   }
 
   /**
-   * Adds an entry, or returns false if it was present. `rowSetKey` must uniquely identify the set
-   * of linearized rows.
+   * Adds an entry, or returns false if it was present. `opSetKey` must uniquely identify the set of
+   * linearized operations.
    */
-  add(state: number, rowSetKey: string): boolean {
-    const entry = `${state} ${rowSetKey}`;
+  add(state: number, opSetKey: string): boolean {
+    const entry = `${state} ${opSetKey}`;
     if (this.#entries.has(entry)) return false;
     this.#entries.add(entry);
     return true;

@@ -2,7 +2,7 @@ import { ExactMemo, HashMemo, MEMO_SLOTS_MAX } from "./memo.ts";
 import type { PlacementProblem } from "./placement-problem.ts";
 import { ValueDemand } from "./placement-problem.ts";
 import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
-import { ANYTHING, TERM_EFFECT } from "../model/terms.ts";
+import { ANYTHING, ACCESS_WRITE } from "../model/operation-table.ts";
 
 /**
  * - `order`: a valid order was found.
@@ -18,7 +18,7 @@ interface OrderSearchOptions {
 }
 
 /**
- * Searches for an order of all required rows (operations known to have taken effect) that respects
+ * Searches for an order of all required operations (those known to have taken effect) that respects
  * real time and is valid for the state machine: Wing & Gong's algorithm with Lowe's memoization.
  * The search is resumable.
  */
@@ -30,7 +30,7 @@ export class OrderSearch {
    * The furthest return event that the search could not get past, or -1. Everything before it has a
    * valid order.
    */
-  furthest = -1;
+  furthestEvent = -1;
   readonly #looksAhead: boolean;
   readonly #exactMemo: ExactMemo | null;
   readonly #hashMemo: HashMemo;
@@ -41,29 +41,30 @@ export class OrderSearch {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
-  /** For each row of `problem.rows`, the indexes of its call event and its return event. */
+  /** For each operation of `problem.opIds`, the indexes of its call event and its return event. */
   readonly #callAt: Int32Array;
   readonly #returnAt: Int32Array;
   readonly #isPlaced: Uint8Array;
-  readonly #stackRowIndex: Int32Array;
+  readonly #stackOpIndex: Int32Array;
   readonly #stackState: Int32Array;
   readonly #stackForced: Uint8Array;
-  /** Element i is the greatest row index among stack entries 0 to i. */
-  readonly #stackMaxRowIndex: Int32Array;
+  /** Element i is the greatest operation index among stack entries 0 to i. */
+  readonly #stackMaxOpIndex: Int32Array;
   #depth = 0;
   #state = 0;
   #eventIndex: number;
   #requiredLeft: number;
   #hashHigh = 0;
   #hashLow = 0;
-  /** The longest valid order so far, as indexes in `problem.rows`. */
-  #best: Int32Array = new Int32Array(0);
-  #bestState = 0;
-  #bestFurthest = -1;
+  /** The longest valid order so far, as indexes in `problem.opIds`. */
+  #longestOrder: Int32Array = new Int32Array(0);
+  #longestOrderState = 0;
+  #longestOrderEvent = -1;
 
   /**
    * `memo` is `exact`, or the number of hash slots (a power of two). With `looksAhead`, an order is
-   * abandoned as soon as it overwrites a value that a later row reads, rather than at that read.
+   * abandoned as soon as it overwrites a value that a later operation reads, rather than at that
+   * read.
    */
   constructor(
     problem: PlacementProblem,
@@ -75,8 +76,8 @@ export class OrderSearch {
     this.#exactMemo = memo === "exact" ? new ExactMemo() : null;
     this.#hashMemo = new HashMemo(memo === "exact" ? MEMO_SLOTS_MAX : memo);
     this.#demand = new ValueDemand(problem);
-    const { rows, events, required } = problem;
-    const size = rows.length;
+    const { opIds, events, required } = problem;
+    const size = opIds.length;
     this.#zobristHigh = randomWords(size, 0x2545f491);
     this.#zobristLow = randomWords(size, 0x6c078965);
     this.#head = events.length;
@@ -93,10 +94,10 @@ export class OrderSearch {
       else this.#returnAt[~event] = at;
     });
     this.#isPlaced = new Uint8Array(size);
-    this.#stackRowIndex = new Int32Array(size);
+    this.#stackOpIndex = new Int32Array(size);
     this.#stackState = new Int32Array(size);
     this.#stackForced = new Uint8Array(size);
-    this.#stackMaxRowIndex = new Int32Array(size);
+    this.#stackMaxOpIndex = new Int32Array(size);
     this.#requiredLeft = required.reduce((sum, one) => sum + one, 0);
     this.#eventIndex = this.#next[this.#head] ?? 0;
   }
@@ -118,13 +119,13 @@ export class OrderSearch {
   }
 
   /**
-   * Handles a call event: appends its row to the order if that is valid, and otherwise skips it.
-   * Returns false at the memory limit.
+   * Handles a call event: appends its operation to the order if that is valid, and otherwise skips
+   * it. Returns false at the memory limit.
    */
-  #advance(rowIndex: number): boolean {
-    const state = this.#stepTo(rowIndex);
+  #advance(opIndex: number): boolean {
+    const state = this.#stepTo(opIndex);
     if (state === POOL_FULL || (this.#exactMemo ?? this.#hashMemo).isFull) return false;
-    if (state !== NO_STATE && this.#tryPlace(rowIndex, state)) {
+    if (state !== NO_STATE && this.#tryPlace(opIndex, state)) {
       this.#eventIndex = this.#next[this.#head] ?? 0;
     } else {
       this.#eventIndex = this.#next[this.#eventIndex] ?? 0;
@@ -132,88 +133,88 @@ export class OrderSearch {
     return true;
   }
 
-  /** The rows of the longest order that was found, and the state after it. */
-  best(): { readonly rows: readonly number[]; readonly state: number } {
-    const rows = Array.from(this.#best, (rowIndex) => this.problem.rows[rowIndex] ?? 0);
-    return { rows, state: this.#bestState };
+  /** The operations of the longest order that was found, and the state after it. */
+  longestOrder(): { readonly opIds: readonly number[]; readonly state: number } {
+    const opIds = Array.from(this.#longestOrder, (opIndex) => this.problem.opIds[opIndex] ?? 0);
+    return { opIds: opIds, state: this.#longestOrderState };
   }
 
-  /** The index in `problem.rows` of the row whose return event is `furthest`, or -1. */
+  /** The index in `problem.opIds` of the operation that returns at `furthestEvent`, or -1. */
   culprit(): number {
-    const event = this.problem.events[this.furthest];
+    const event = this.problem.events[this.furthestEvent];
     return event === undefined ? -1 : ~event;
   }
 
-  #stepTo(rowIndex: number): number {
-    const { rows, required } = this.problem;
-    if (required[rowIndex] === 0 && !this.#mayPlace(rowIndex)) return NO_STATE;
-    const state = this.states.step(this.#state, rows[rowIndex] ?? 0);
-    // An optional row that changes nothing can be left out.
-    return state === this.#state && required[rowIndex] === 0 ? NO_STATE : state;
+  #stepTo(opIndex: number): number {
+    const { opIds, required } = this.problem;
+    if (required[opIndex] === 0 && !this.#mayPlace(opIndex)) return NO_STATE;
+    const state = this.states.step(this.#state, opIds[opIndex] ?? 0);
+    // An optional operation that changes nothing can be left out.
+    return state === this.#state && required[opIndex] === 0 ? NO_STATE : state;
   }
 
-  /** Whether an optional row is worth trying. */
-  #mayPlace(rowIndex: number): boolean {
-    const { rows, after, otherBranch, startsAnywhere } = this.problem;
-    if (startsAnywhere && this.#writesOnlyUnknownCells(rows[rowIndex] ?? 0)) return false;
-    const predecessor = after[rowIndex] ?? -1;
-    const otherBranchIndex = otherBranch[rowIndex] ?? -1;
+  /** Whether an optional operation is worth trying. */
+  #mayPlace(opIndex: number): boolean {
+    const { opIds, predecessorOf, otherBranch, isInitialStateUnknown } = this.problem;
+    if (isInitialStateUnknown && this.#writesOnlyUnknownKeys(opIds[opIndex] ?? 0)) return false;
+    const predecessor = predecessorOf[opIndex] ?? -1;
+    const otherBranchIndex = otherBranch[opIndex] ?? -1;
     if (predecessor !== -1 && this.#isPlaced[predecessor] === 0) return false;
     if (otherBranchIndex !== -1 && this.#isPlaced[otherBranchIndex] === 1) return false;
-    return !this.#isRedundantOverwrite(rowIndex);
+    return !this.#isRedundantOverwrite(opIndex);
   }
 
   /**
-   * Whether the row would only replace one value that nobody reads with another, while the key's
-   * revision is unknown. Such a write cannot make any other row valid.
+   * Whether the operation would only replace one value that nobody reads with another, while the
+   * key's revision is unknown. Such a write cannot make any other operation valid.
    */
-  #isRedundantOverwrite(rowIndex: number): boolean {
-    const { rows, table, partition, isSpare, isSeen } = this.problem;
-    if (isSpare[rowIndex] === 0) return false;
-    const cell = table.termCell[table.firstTerm[rows[rowIndex] ?? 0] ?? 0] ?? 0;
-    const current = this.states.valueAt(this.#state, cell);
-    if (current < 0 || isSeen[current - partition.firstValue] === 1) return false;
-    return this.states.revisionAt(this.#state, cell) < 0;
+  #isRedundantOverwrite(opIndex: number): boolean {
+    const { opIds, table, partition, writesUnreadValue, isValueRead } = this.problem;
+    if (writesUnreadValue[opIndex] === 0) return false;
+    const keyIndex = table.accessKeyIndex[table.firstAccess[opIds[opIndex] ?? 0] ?? 0] ?? 0;
+    const current = this.states.valueAt(this.#state, keyIndex);
+    if (current < 0 || isValueRead[current - partition.firstValue] === 1) return false;
+    return this.states.revisionAt(this.#state, keyIndex) < 0;
   }
 
   /**
-   * Whether the row writes only to cells (keys) whose value is still unknown. An unknown value
-   * already matches any read, so such a write cannot help another row.
+   * Whether the operation writes only to keys whose value is still unknown. An unknown value
+   * already matches any read, so such a write cannot help another operation.
    */
-  #writesOnlyUnknownCells(row: number): boolean {
+  #writesOnlyUnknownKeys(opId: number): boolean {
     const { table } = this.problem;
-    const end = table.firstTerm[row + 1] ?? 0;
-    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      const current = this.states.valueAt(this.#state, table.termCell[term] ?? 0);
-      if (table.termKind[term] === TERM_EFFECT && current !== ANYTHING) return false;
+    const end = table.firstAccess[opId + 1] ?? 0;
+    for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+      const current = this.states.valueAt(this.#state, table.accessKeyIndex[access] ?? 0);
+      if (table.accessKind[access] === ACCESS_WRITE && current !== ANYTHING) return false;
     }
     return true;
   }
 
-  #tryPlace(rowIndex: number, state: number): boolean {
-    const { rows, required, table } = this.problem;
-    const row = rows[rowIndex] ?? 0;
-    const isRequired = required[rowIndex] === 1;
+  #tryPlace(opIndex: number, state: number): boolean {
+    const { opIds, required, table } = this.problem;
+    const opId = opIds[opIndex] ?? 0;
+    const isRequired = required[opIndex] === 1;
     // Placing a valid read immediately never rules out a solution, so backtracking tries no
     // alternative to it.
-    const isForced = isRequired && table.readOnly[row] === 1 && state === this.#state;
-    this.#demand.remove(row, isRequired);
+    const isForced = isRequired && table.readOnly[opId] === 1 && state === this.#state;
+    this.#demand.remove(opId, isRequired);
     if (!isForced) {
-      this.#toggleHash(rowIndex);
-      if (!this.#keepsNeededValues(row) || !this.#isNew(rowIndex, state)) {
-        this.#toggleHash(rowIndex);
-        this.#demand.restore(row, isRequired);
+      this.#toggleHash(opIndex);
+      if (!this.#keepsNeededValues(opId) || !this.#addToMemo(opIndex, state)) {
+        this.#toggleHash(opIndex);
+        this.#demand.restore(opId, isRequired);
         return false;
       }
-      this.#toggleHash(rowIndex);
+      this.#toggleHash(opIndex);
     }
-    this.#toggleHash(rowIndex);
-    this.#unlink(rowIndex);
-    this.#isPlaced[rowIndex] = 1;
-    this.#stackRowIndex[this.#depth] = rowIndex;
+    this.#toggleHash(opIndex);
+    this.#unlink(opIndex);
+    this.#isPlaced[opIndex] = 1;
+    this.#stackOpIndex[this.#depth] = opIndex;
     this.#stackState[this.#depth] = this.#state;
     this.#stackForced[this.#depth] = isForced ? 1 : 0;
-    this.#stackMaxRowIndex[this.#depth] = Math.max(rowIndex, this.#maxPlacedIndex());
+    this.#stackMaxOpIndex[this.#depth] = Math.max(opIndex, this.#maxPlacedIndex());
     this.#depth++;
     this.#state = state;
     if (isRequired) this.#requiredLeft--;
@@ -221,93 +222,97 @@ export class OrderSearch {
   }
 
   /**
-   * False if the row overwrites a value that a remaining row must read and that no remaining row
-   * can write again.
+   * False if the operation overwrites a value that a remaining operation must read and that no
+   * remaining operation can write again.
    */
-  #keepsNeededValues(row: number): boolean {
+  #keepsNeededValues(opId: number): boolean {
     if (!this.#looksAhead) return true;
     const { table } = this.problem;
-    const end = table.firstTerm[row + 1] ?? 0;
-    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      if (table.termKind[term] !== TERM_EFFECT) continue;
-      const current = this.states.valueAt(this.#state, table.termCell[term] ?? 0);
-      if (current !== table.termValue[term] && !this.#demand.mayOverwrite(current)) return false;
+    const end = table.firstAccess[opId + 1] ?? 0;
+    for (let access = table.firstAccess[opId] ?? 0; access < end; access++) {
+      if (table.accessKind[access] !== ACCESS_WRITE) continue;
+      const current = this.states.valueAt(this.#state, table.accessKeyIndex[access] ?? 0);
+      if (current !== table.accessValue[access] && !this.#demand.mayOverwrite(current)) {
+        return false;
+      }
     }
     return true;
   }
 
-  #isNew(rowIndex: number, state: number): boolean {
+  #addToMemo(opIndex: number, state: number): boolean {
     if (this.#exactMemo === null) return this.#hashMemo.add(state, this.#hashHigh, this.#hashLow);
-    return this.#exactMemo.add(state, this.#placedRowsKey(rowIndex));
+    return this.#exactMemo.add(state, this.#placedOpsKey(opIndex));
   }
 
   /**
-   * Builds a memo key for the set of placed rows: the greatest placed index, followed by the lower
-   * indexes that are not placed. There are few of those, so the key is short.
+   * Builds a memo key for the set of placed operations: the greatest placed index, followed by the
+   * lower indexes that are not placed. There are few of those, so the key is short.
    */
-  #placedRowsKey(rowIndex: number): string {
+  #placedOpsKey(opIndex: number): string {
     const { events } = this.problem;
-    const last = Math.max(rowIndex, this.#maxPlacedIndex());
+    const last = Math.max(opIndex, this.#maxPlacedIndex());
     let text = `${last}`;
     for (let at = this.#next[this.#head] ?? 0; at !== this.#head; at = this.#next[at] ?? 0) {
       const event = events[at] ?? 0;
       if (event > last) break;
-      if (event >= 0 && event !== rowIndex) text += `,${event}`;
+      if (event >= 0 && event !== opIndex) text += `,${event}`;
     }
     return text;
   }
 
   #maxPlacedIndex(): number {
-    return this.#depth === 0 ? -1 : (this.#stackMaxRowIndex[this.#depth - 1] ?? -1);
+    return this.#depth === 0 ? -1 : (this.#stackMaxOpIndex[this.#depth - 1] ?? -1);
   }
 
   #recordDeadEnd(at: number): void {
-    if (at !== this.#head && at > this.furthest) this.furthest = at;
+    if (at !== this.#head && at > this.furthestEvent) this.furthestEvent = at;
     const reachedEvent = at === this.#head ? this.problem.events.length : at;
-    if (reachedEvent < this.#bestFurthest) return;
-    if (reachedEvent === this.#bestFurthest && this.#depth <= this.#best.length) return;
+    if (reachedEvent < this.#longestOrderEvent) return;
+    if (reachedEvent === this.#longestOrderEvent && this.#depth <= this.#longestOrder.length) {
+      return;
+    }
     // Large problems do not record the best order, because copying it would cost more than the
     // search.
-    if (this.problem.rows.length > 4096) return;
-    this.#bestFurthest = reachedEvent;
-    this.#best = this.#stackRowIndex.slice(0, this.#depth);
-    this.#bestState = this.#state;
+    if (this.problem.opIds.length > 4096) return;
+    this.#longestOrderEvent = reachedEvent;
+    this.#longestOrder = this.#stackOpIndex.slice(0, this.#depth);
+    this.#longestOrderState = this.#state;
   }
 
   /** Undoes placements back to the last choice point. Returns false if there is none. */
   #backtrack(): boolean {
     while (this.#depth > 0) {
       this.#depth--;
-      const rowIndex = this.#stackRowIndex[this.#depth] ?? 0;
-      const isRequired = this.problem.required[rowIndex] === 1;
+      const opIndex = this.#stackOpIndex[this.#depth] ?? 0;
+      const isRequired = this.problem.required[opIndex] === 1;
       this.#state = this.#stackState[this.#depth] ?? 0;
-      this.#toggleHash(rowIndex);
-      this.#isPlaced[rowIndex] = 0;
-      this.#demand.restore(this.problem.rows[rowIndex] ?? 0, isRequired);
+      this.#toggleHash(opIndex);
+      this.#isPlaced[opIndex] = 0;
+      this.#demand.restore(this.problem.opIds[opIndex] ?? 0, isRequired);
       if (isRequired) this.#requiredLeft++;
-      this.#relink(rowIndex);
+      this.#relink(opIndex);
       if (this.#stackForced[this.#depth] === 1) continue;
-      this.#eventIndex = this.#next[this.#callAt[rowIndex] ?? 0] ?? 0;
+      this.#eventIndex = this.#next[this.#callAt[opIndex] ?? 0] ?? 0;
       return true;
     }
     return false;
   }
 
-  #toggleHash(rowIndex: number): void {
-    this.#hashHigh ^= this.#zobristHigh[rowIndex] ?? 0;
-    this.#hashLow ^= this.#zobristLow[rowIndex] ?? 0;
+  #toggleHash(opIndex: number): void {
+    this.#hashHigh ^= this.#zobristHigh[opIndex] ?? 0;
+    this.#hashLow ^= this.#zobristLow[opIndex] ?? 0;
   }
 
-  #unlink(rowIndex: number): void {
-    this.#drop(this.#callAt[rowIndex] ?? 0);
-    const at = this.#returnAt[rowIndex] ?? -1;
+  #unlink(opIndex: number): void {
+    this.#drop(this.#callAt[opIndex] ?? 0);
+    const at = this.#returnAt[opIndex] ?? -1;
     if (at !== -1) this.#drop(at);
   }
 
-  #relink(rowIndex: number): void {
-    const at = this.#returnAt[rowIndex] ?? -1;
+  #relink(opIndex: number): void {
+    const at = this.#returnAt[opIndex] ?? -1;
     if (at !== -1) this.#putBack(at);
-    this.#putBack(this.#callAt[rowIndex] ?? 0);
+    this.#putBack(this.#callAt[opIndex] ?? 0);
   }
 
   #drop(at: number): void {

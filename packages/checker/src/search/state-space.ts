@@ -1,6 +1,6 @@
 import type { PlacementProblem } from "./placement-problem.ts";
 import { initialState } from "./placement-problem.ts";
-import type { OperationTable } from "../model/terms.ts";
+import type { OperationTable } from "../model/operation-table.ts";
 
 /** Maximum size of one search's state pool, in 32-bit integers: 256 MB. */
 const POOL_MAX: number = 2 ** 26;
@@ -15,7 +15,7 @@ export const POOL_FULL = -2;
  */
 export class StateSpace {
   readonly #table: OperationTable;
-  readonly #firstCell: number;
+  readonly #firstKeyIndex: number;
   readonly #keyCount: number;
   #pool: Int32Array;
   #stateCount = 0;
@@ -30,7 +30,7 @@ export class StateSpace {
 
   constructor(problem: PlacementProblem) {
     this.#table = problem.table;
-    this.#firstCell = problem.partition.firstCell;
+    this.#firstKeyIndex = problem.partition.firstKeyIndex;
     const { values, revisions } = initialState(problem);
     this.#keyCount = values.length;
     this.#values = values;
@@ -40,36 +40,38 @@ export class StateSpace {
   }
 
   /**
-   * Applies a row (an operation) to `state`, and returns the ID of the resulting state. Returns
-   * `state` itself if the row changes nothing.
+   * Applies an operation to `state`, and returns the ID of the resulting state. Returns `state`
+   * itself if the operation changes nothing.
    */
-  step(state: number, row: number): number {
+  step(state: number, opId: number): number {
     this.#load(state);
-    if (!this.#table.apply(row, this.#values, this.#revisions, this.#firstCell)) return NO_STATE;
+    if (!this.#table.apply(opId, this.#values, this.#revisions, this.#firstKeyIndex)) {
+      return NO_STATE;
+    }
     return this.#equalsWorkingCopy(state) ? state : this.#intern();
   }
 
-  valueAt(state: number, cell: number): number {
-    return this.#pool[state * this.#keyCount * 2 + (cell - this.#firstCell)] ?? 0;
+  valueAt(state: number, keyIndex: number): number {
+    return this.#pool[state * this.#keyCount * 2 + (keyIndex - this.#firstKeyIndex)] ?? 0;
   }
 
-  revisionAt(state: number, cell: number): number {
-    return this.#pool[(state * 2 + 1) * this.#keyCount + (cell - this.#firstCell)] ?? 0;
+  revisionAt(state: number, keyIndex: number): number {
+    return this.#pool[(state * 2 + 1) * this.#keyCount + (keyIndex - this.#firstKeyIndex)] ?? 0;
   }
 
   #load(state: number): void {
     const from = state * this.#keyCount * 2;
-    for (let cell = 0; cell < this.#keyCount; cell++) {
-      this.#values[cell] = this.#pool[from + cell] ?? 0;
-      this.#revisions[cell] = this.#pool[from + this.#keyCount + cell] ?? 0;
+    for (let keyIndex = 0; keyIndex < this.#keyCount; keyIndex++) {
+      this.#values[keyIndex] = this.#pool[from + keyIndex] ?? 0;
+      this.#revisions[keyIndex] = this.#pool[from + this.#keyCount + keyIndex] ?? 0;
     }
   }
 
   #equalsWorkingCopy(state: number): boolean {
     const from = state * this.#keyCount * 2;
-    for (let cell = 0; cell < this.#keyCount; cell++) {
-      if (this.#pool[from + cell] !== this.#values[cell]) return false;
-      if (this.#pool[from + this.#keyCount + cell] !== this.#revisions[cell]) return false;
+    for (let keyIndex = 0; keyIndex < this.#keyCount; keyIndex++) {
+      if (this.#pool[from + keyIndex] !== this.#values[keyIndex]) return false;
+      if (this.#pool[from + this.#keyCount + keyIndex] !== this.#revisions[keyIndex]) return false;
     }
     return true;
   }
@@ -100,9 +102,9 @@ export class StateSpace {
 
   #hash(): number {
     let hash = 0;
-    for (let cell = 0; cell < this.#keyCount; cell++) {
-      hash = Math.imul(hash ^ (this.#values[cell] ?? 0), 0x9e3779b1);
-      hash = Math.imul((hash >>> 15) ^ hash ^ (this.#revisions[cell] ?? 0), 0x85ebca6b);
+    for (let keyIndex = 0; keyIndex < this.#keyCount; keyIndex++) {
+      hash = Math.imul(hash ^ (this.#values[keyIndex] ?? 0), 0x9e3779b1);
+      hash = Math.imul((hash >>> 15) ^ hash ^ (this.#revisions[keyIndex] ?? 0), 0x85ebca6b);
     }
     return hash ^ (hash >>> 13);
   }

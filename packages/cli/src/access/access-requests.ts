@@ -80,17 +80,17 @@ export async function changeAccess(
 export function findUser({ users }: AccessInfo, name: string): UserInfo {
   const user = users.find((one) => one.name === name);
   if (user !== undefined) return user;
-  throw notVisible("user", name);
+  throw notFoundError("user", name);
 }
 
 /** @throws CommandError `notFound`. */
 export function findRole({ roles }: AccessInfo, name: string): RoleInfo {
   const role = roles.find((one) => one.name === name);
   if (role !== undefined) return role;
-  throw notVisible("role", name);
+  throw notFoundError("role", name);
 }
 
-function notVisible(what: "user" | "role", name: string): CommandError {
+function notFoundError(what: "user" | "role", name: string): CommandError {
   return new CommandError("notFound", `there is no ${what} ${name} that you may see`, {
     why: ["only the role root and the cluster key see other users and their roles"],
     try: [`quorate ${what} list`],

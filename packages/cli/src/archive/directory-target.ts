@@ -34,7 +34,7 @@ export class DirectoryTarget implements ArchiveTarget {
    * unmounted, and must not be created again.
    */
   #hasWritten = false;
-  #sweptAtMs = -Infinity;
+  #lastCleanupAtMs = -Infinity;
 
   constructor(path: string, signal?: AbortSignal) {
     this.location = path.replace(/(?<=.)\/+$/u, "");
@@ -128,8 +128,8 @@ export class DirectoryTarget implements ArchiveTarget {
   }
 
   async #removeLeftovers(): Promise<void> {
-    if (performance.now() - this.#sweptAtMs < LEFTOVER_AGE_MS) return;
-    this.#sweptAtMs = performance.now();
+    if (performance.now() - this.#lastCleanupAtMs < LEFTOVER_AGE_MS) return;
+    this.#lastCleanupAtMs = performance.now();
     for (const name of await fs.readdir(this.#root)) {
       if (!name.startsWith(PARTIAL_PREFIX)) continue;
       const path = join(this.#root, name);

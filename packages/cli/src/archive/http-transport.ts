@@ -32,19 +32,20 @@ const BUFFERED_BYTES_PER_MS = 16;
  */
 export class HttpTransport {
   /** Describes the server and its proxy for error messages. It contains no password. */
-  readonly route: string;
+  readonly routeDescription: string;
   readonly #protocol: typeof http | typeof https;
   readonly #agent: http.Agent;
-  readonly #idleMs: number;
+  readonly #idleTimeoutMs: number;
 
-  constructor(server: URL, proxy: URL | null, idleMs: number) {
-    this.route = server.origin + (proxy === null ? "" : ` (through the proxy ${proxy.origin})`);
+  constructor(server: URL, proxy: URL | null, idleTimeoutMs: number) {
+    this.routeDescription =
+      server.origin + (proxy === null ? "" : ` (through the proxy ${proxy.origin})`);
     this.#protocol = server.protocol === "https:" ? https : http;
     const proxyEnv = { HTTP_PROXY: proxy?.href, HTTPS_PROXY: proxy?.href };
     // The agent's timeout applies only to idle connections and to opening a proxy tunnel. Requests
     // have their own timer.
-    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: idleMs, proxyEnv });
-    this.#idleMs = idleMs;
+    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: idleTimeoutMs, proxyEnv });
+    this.#idleTimeoutMs = idleTimeoutMs;
   }
 
   /**
@@ -58,7 +59,7 @@ export class HttpTransport {
     const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
     let timer: NodeJS.Timeout | undefined;
     const restartIdleTimer = (bufferedBytes: number): void => {
-      const waitMs = this.#idleMs + bufferedBytes / BUFFERED_BYTES_PER_MS;
+      const waitMs = this.#idleTimeoutMs + bufferedBytes / BUFFERED_BYTES_PER_MS;
       clearTimeout(timer);
       timer = setTimeout(() => {
         reject(new Error(`the request made no progress for ${Math.round(waitMs / 1000)} s`));

@@ -74,7 +74,7 @@ export class S3Requests {
   readonly #timing: S3Timing;
   readonly #failsFast: boolean;
   readonly #transport: HttpTransport;
-  #hasReplied = false;
+  #hasServerReplied = false;
   #clockOffsetMs = 0;
 
   constructor(settings: S3Settings, { signal, failsFast = false, timing = TIMING }: S3Options) {
@@ -109,7 +109,7 @@ export class S3Requests {
    * upload, where giving up would waste all earlier parts.
    */
   #shouldKeepRetrying({ query = {} }: S3Request): boolean {
-    return this.#hasReplied && (!this.#failsFast || "partNumber" in query);
+    return this.#hasServerReplied && (!this.#failsFast || "partNumber" in query);
   }
 
   async #attempt(request: S3Request): Promise<HttpReply | TargetError> {
@@ -128,12 +128,12 @@ export class S3Requests {
       const { message, code, statusCode } = cause as NodeJS.ErrnoException & {
         statusCode?: number;
       };
-      this.#hasReplied ||= statusCode !== undefined;
+      this.#hasServerReplied ||= statusCode !== undefined;
       if (statusCode !== undefined) return this.#proxyError(request, statusCode);
-      const why = [`${this.#transport.route}: ${message === "" ? code : message}`];
+      const why = [`${this.#transport.routeDescription}: ${message === "" ? code : message}`];
       return new TargetError("unreachable", this.#failureMessage(request), { why, cause });
     }
-    this.#hasReplied = true;
+    this.#hasServerReplied = true;
     const { status, body } = reply;
     if (request.accepts?.includes(status) === true) return reply;
     const isComplete =
@@ -174,7 +174,7 @@ export class S3Requests {
 
   #proxyError(request: S3Request, status: number): TargetError {
     const why = [
-      `${this.#transport.route}: the proxy replied ${status}`,
+      `${this.#transport.routeDescription}: the proxy replied ${status}`,
       status === PROXY_AUTHENTICATION_REQUIRED
         ? "check its user and password, as in HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
         : "if the server must be reached directly, add it to NO_PROXY",
@@ -201,7 +201,7 @@ export class S3Requests {
     const detail =
       code === "" ? "without a valid S3 reply" : `${code}: ${textIn(xml, "Message") ?? ""}`;
     const why = [
-      `${this.#transport.route} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`,
+      `${this.#transport.routeDescription} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`,
     ];
     const region = expectedRegion(reply, xml);
     if (region !== null && region !== this.#settings.region) {

@@ -163,10 +163,10 @@ async function restoreNode(
   await cluster.waitForExit(nodeProcess, SETTLE_TIMEOUT_MS);
   cluster.recordExit(id, nodeProcess, `${kind} by quorate bench`);
   using clusterLock = await lock(context, cluster.name, null);
-  const reason = "quorate bench";
+  const rollbackReason = "quorate bench";
   await launchNodes(cluster, [id], {
     signal: null,
-    reason,
+    rollbackReason,
     onSpawned: () => clusterLock.release(),
   });
 }

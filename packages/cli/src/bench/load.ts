@@ -42,7 +42,7 @@ export class Load {
   }
 
   /** The number of requests that have succeeded or failed so far. */
-  get done(): number {
+  get completedCount(): number {
     return this.#latencies.count + this.#failed;
   }
 
@@ -102,11 +102,16 @@ export class Load {
 export class ClientPool {
   readonly #clients: readonly QuorateClient[];
 
-  /** With `isSpread`, each client starts at a different node, since any node can serve reads. */
-  constructor(endpoints: readonly string[], { connections, timeoutMs, isSpread }: PoolOptions) {
+  /** With `spreadsAcrossNodes`, each client starts at a different node, since any node can serve reads. */
+  constructor(
+    endpoints: readonly string[],
+    { connections, timeoutMs, spreadsAcrossNodes }: PoolOptions,
+  ) {
     this.#clients = Array.from({ length: connections }, (_, at) => {
-      const first = isSpread ? at % endpoints.length : 0;
-      const clientEndpoints = isSpread ? endpoints.slice(first, first + 1) : [...endpoints];
+      const first = spreadsAcrossNodes ? at % endpoints.length : 0;
+      const clientEndpoints = spreadsAcrossNodes
+        ? endpoints.slice(first, first + 1)
+        : [...endpoints];
       return connect({ endpoints: clientEndpoints, timeoutMs, clientName: "quorate-bench" });
     });
   }
@@ -130,7 +135,7 @@ export class ClientPool {
 interface PoolOptions {
   readonly connections: number;
   readonly timeoutMs: number;
-  readonly isSpread: boolean;
+  readonly spreadsAcrossNodes: boolean;
 }
 
 /** A compact latency histogram with an error below 0.1%. */
@@ -146,7 +151,7 @@ export class Latencies {
   }
 
   /** The latency at a quantile from 0 to 1, in ms, or 0 if there are no samples. */
-  at(fraction: number): number {
+  quantile(fraction: number): number {
     if (this.count === 0) return 0;
     return (
       (fraction === 1 ? this.#histogram.max : this.#histogram.percentile(fraction * 100)) / 1_000

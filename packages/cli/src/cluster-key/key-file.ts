@@ -6,8 +6,8 @@ import * as pki from "@quorate/wire/pki";
 
 import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "../target/resolve-target.ts";
-import { DEFAULT_RULE } from "../target/unreachable.ts";
-import { connectWith } from "../connection/connection-settings.ts";
+import { DEFAULT_ENDPOINT_SOURCE } from "../target/unreachable.ts";
+import { setConnectionSettings } from "../connection/connection-settings.ts";
 import { readKeyFile } from "../connection/read-key-file.ts";
 import { withFileErrors } from "../shell/file-failure.ts";
 import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
@@ -25,14 +25,14 @@ export interface KeyFile {
    * The argument that selects this file in a suggested command: a space and the quoted path, or
    * empty if the user did not have to name the file.
    */
-  readonly argument: string;
+  readonly commandArgument: string;
 }
 
 /** The file that the command line names. @throws CommandError. */
 export function namedKeyFile(file: string): KeyFile {
   const path = withHome(file);
   const key = readKeyFile(path);
-  if (key !== null) return { path, key, argument: ` ${quoteForShell(path)}` };
+  if (key !== null) return { path, key, commandArgument: ` ${quoteForShell(path)}` };
   throw new CommandError("notFound", `there is no file ${path}`);
 }
 
@@ -57,11 +57,14 @@ export function keyAndTarget(
       try: ["give the key's file", "add --config FOLDER/quorate.json"],
     });
   }
-  file ??= { ...namedKeyFile(target.clusterKey ?? ""), argument: "" };
-  connectWith({ credentials: resolve(file.path) });
+  file ??= { ...namedKeyFile(target.clusterKey ?? ""), commandArgument: "" };
+  setConnectionSettings({ credentials: resolve(file.path) });
   const { clusterId } = file.key;
   const isOtherCluster = (target.clusterId ?? clusterId) !== clusterId;
-  return { file, target: target.rule === DEFAULT_RULE || isOtherCluster ? null : target };
+  return {
+    file,
+    target: target.rule === DEFAULT_ENDPOINT_SOURCE || isOtherCluster ? null : target,
+  };
 }
 
 /** Replaces the key, unless another command has changed the file since it was read. */
@@ -83,7 +86,10 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
 }
 
 /** The fields that every JSON document about a key has. */
-export function keyFields({ path, key }: Omit<KeyFile, "argument">): Record<string, JsonValue> {
+export function keyFields({
+  path,
+  key,
+}: Omit<KeyFile, "commandArgument">): Record<string, JsonValue> {
   const fieldsOf = ({ id, expiresAtMs }: Authority): JsonValue => ({
     id,
     expiresAt: new Date(expiresAtMs).toISOString(),

@@ -44,8 +44,8 @@ export async function pollMemberSecurity(
       const security = answer.kind === "answered" ? (answer.status.security ?? null) : null;
       return { id, security, problem: security === null ? describeProblem(answer) : null };
     });
-    const isSlow = nodes.some(({ answer }) => hasTimedOut(answer));
-    if ((!isSlow && isDone(members)) || performance.now() >= beganMs + options.timeoutMs) {
+    const hasAnyTimedOut = nodes.some(({ answer }) => hasTimedOut(answer));
+    if ((!hasAnyTimedOut && isDone(members)) || performance.now() >= beganMs + options.timeoutMs) {
       return members;
     }
     await delay(POLL_MS);

@@ -21,7 +21,7 @@ export interface Target {
    * Where the credentials came from, for error messages: `from --credentials`, … Absent without
    * credentials.
    */
-  readonly credentialsRule?: string;
+  readonly credentialsSource?: string;
   /** The `initial-cluster` of `--config`, sorted by name. */
   readonly members?: readonly ConfiguredMember[];
   /** Whether the nodes of `--config` have `auto-join`, so that each of `members` joins by itself. */

@@ -77,7 +77,7 @@ export function addCompletionCommand({ program, runAction }: CommandLine): void 
         const candidates = complete(program, wordsFrom(name, words), knownNames(context));
         const lines =
           candidates === "files"
-            ? [FILES]
+            ? [COMPLETE_FILES_MARKER]
             : candidates.map(({ word, description }) =>
                 description === "" ? word : `${word}\t${description}`,
               );
@@ -89,7 +89,7 @@ export function addCompletionCommand({ program, runAction }: CommandLine): void 
 type Shell = (typeof SHELLS)[number];
 
 /** The sole output of `quorate complete` when the shell should complete file names. */
-const FILES = ":files";
+const COMPLETE_FILES_MARKER = ":files";
 
 /**
  * The completion script for a shell. On each Tab it runs `program`, a shell-quoted command, with
@@ -105,7 +105,7 @@ _quorate() {
   local line
   COMPREPLY=()
   while IFS= read -r line; do
-    if [ "$line" = "${FILES}" ]; then
+    if [ "$line" = "${COMPLETE_FILES_MARKER}" ]; then
       compopt -o default 2>/dev/null
     else
       COMPREPLY+=("\${line%%$'\\t'*}")
@@ -120,7 +120,7 @@ _quorate() {
   local line
   local -a values shown
   while IFS= read -r line; do
-    if [[ "$line" == "${FILES}" ]]; then
+    if [[ "$line" == "${COMPLETE_FILES_MARKER}" ]]; then
       _files
       return
     fi
@@ -140,7 +140,7 @@ function __quorate_complete
   set -l begun (commandline -ct)
   set -l words (commandline -opc)
   set -l found (${program} complete fish -- $words[2..-1] "$begun" 2>/dev/null)
-  if test "$found" = "${FILES}"
+  if test "$found" = "${COMPLETE_FILES_MARKER}"
     __fish_complete_path "$begun"
   else
     string join \\n -- $found

@@ -97,19 +97,23 @@ export function addGlobalOptions(program: Command): void {
 /** Reads the global flags, falling back to environment variables. @throws CommandError `usage`. */
 export function readGlobalOptions(program: Command, environment: Environment): GlobalOptions {
   const raw = program.opts<RawGlobalOptions>();
-  const isFlagged = (name: string): boolean => program.getOptionValueSource(name) === "cli";
+  const isOnCommandLine = (name: string): boolean => program.getOptionValueSource(name) === "cli";
   const orFromEnvironment = <T>(
     name: keyof RawGlobalOptions,
     flag: T,
     variable: string,
     parse: (text: string) => T,
-  ): T => (isFlagged(name) ? flag : (environmentValue(environment, variable, parse) ?? flag));
+  ): T => (isOnCommandLine(name) ? flag : (environmentValue(environment, variable, parse) ?? flag));
   const file = (name: "credentials" | "config", variable: string): FileOption | null => {
     const path = orFromEnvironment(name, raw[name] ?? null, variable, (text) => text);
     if (path === null) return null;
-    return { path, source: isFlagged(name) ? `--${name}` : variable, isFromFlag: isFlagged(name) };
+    return {
+      path,
+      source: isOnCommandLine(name) ? `--${name}` : variable,
+      isFromFlag: isOnCommandLine(name),
+    };
   };
-  const givenTimeoutMs = isFlagged("timeout")
+  const givenTimeoutMs = isOnCommandLine("timeout")
     ? raw.timeout
     : environmentValue(environment, "QUORATE_TIMEOUT", timeoutArgument);
   return {
@@ -118,7 +122,7 @@ export function readGlobalOptions(program: Command, environment: Environment): G
     config: file("config", "QUORATE_CONFIG"),
     user: raw.user?.split(":", 1)[0] ?? null,
     clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
-    isClusterNameFromFlag: isFlagged("name"),
+    isClusterNameFromFlag: isOnCommandLine("name"),
     givenTimeoutMs,
     get timeoutMs() {
       return givenTimeoutMs ?? scaleIfSlow(raw.timeout);

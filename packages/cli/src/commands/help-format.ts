@@ -1,7 +1,7 @@
 import { type Command, Help } from "commander";
 
 /** The commands in the overview help, in the order in which a newcomer needs them. */
-const FIRST_COMMANDS = {
+const OVERVIEW_COMMANDS = {
   "See Raft at work:": ["tour", "lab", "up", "dash", "status", "down"],
   "Use the cluster, and break it:": ["put", "get", "kill", "start", "partition", "heal"],
 };
@@ -44,7 +44,7 @@ export function fullHelp(program: Command): string {
 function overview(program: Command): string {
   const row = (name: string): string =>
     `  ${name.padEnd(11)}${program.commands.find((one) => one.name() === name)?.summary() ?? ""}`;
-  const groups = Object.entries(FIRST_COMMANDS).map(([title, names]) =>
+  const groups = Object.entries(OVERVIEW_COMMANDS).map(([title, names]) =>
     [title, ...names.map(row)].join("\n"),
   );
   return `${program.description()}.

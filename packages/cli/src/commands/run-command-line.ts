@@ -3,7 +3,7 @@ import { visibleLines, visibleText, wrapHelp } from "@quorate/wire/text";
 import { RequestError } from "@quorate/client/lib";
 import { Command, CommanderError } from "commander";
 
-import { withOwnConnections } from "../connection/connection-settings.ts";
+import { withConnectionScope } from "../connection/connection-settings.ts";
 import { explainDenial } from "../connection/denial.ts";
 import type { CommandLine } from "../input/command-line.ts";
 import type { GlobalOptions, ProcessContext } from "../input/context.ts";
@@ -151,7 +151,7 @@ export async function runCommandLine(
       const context = { ...processContext, options, printer, stateRoot, password };
       // Use `printer.error`, because -q would hide a `printer.note`.
       const warn = (text: string): void => printer.error(`warning: ${visibleText(text)}\n`);
-      exitCode = (await withOwnConnections(() => body(context), warn)) ?? exitCode;
+      exitCode = (await withConnectionScope(() => body(context), warn)) ?? exitCode;
     },
   };
   program
@@ -176,7 +176,7 @@ export async function runCommandLine(
       (commandNamed(program, program.args[0]) ?? program).outputHelp();
       return exitCodeOf("done");
     }
-    return reportFailure(error, { program, surroundings: processContext, hints });
+    return reportFailure(error, { program, processContext: processContext, hints });
   }
 }
 
@@ -191,13 +191,13 @@ function isWithoutCommand(error: unknown): boolean {
 
 interface FailureContext {
   readonly program: Command;
-  readonly surroundings: ProcessContext;
+  readonly processContext: ProcessContext;
   readonly hints: Hints;
 }
 
 /** Reporting a failure must not fail, so invalid environment variables are ignored here. */
-function optionsForFailure({ program, surroundings }: FailureContext): GlobalOptions {
-  const { environment } = surroundings;
+function optionsForFailure({ program, processContext }: FailureContext): GlobalOptions {
+  const { environment } = processContext;
   for (const variables of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
     try {
       return readGlobalOptions(program, variables);
@@ -210,7 +210,7 @@ function optionsForFailure({ program, surroundings }: FailureContext): GlobalOpt
 
 function reportFailure(error: unknown, context: FailureContext): number {
   const commandError = toCommandError(error, context.program);
-  const printer = printerFor(context.surroundings, optionsForFailure(context), context.hints);
+  const printer = printerFor(context.processContext, optionsForFailure(context), context.hints);
   const exitCode = exitCodeOf(commandError.code);
   printError(printer, commandError, exitCode);
   const isUnexpected = commandError.code === "failed" && commandError.cause !== undefined;

@@ -24,9 +24,9 @@ interface ParseState {
   /** How many arguments the command has been given. */
   readonly argumentCount: number;
   /** The option whose value comes next. */
-  readonly pending: Option | null;
+  readonly optionAwaitingValue: Option | null;
   /** True after `--`: later words are arguments, even if they begin with a dash. */
-  readonly onlyArguments: boolean;
+  readonly isAfterDoubleDash: boolean;
   readonly clusterName: string | null;
 }
 
@@ -42,11 +42,11 @@ export function complete(
 ): Completion {
   const current = words.at(-1) ?? "";
   const state = parseWords(program, words.slice(0, -1));
-  if (state.pending !== null) {
-    return startingWith(current, optionValues(state.pending, known, state));
+  if (state.optionAwaitingValue !== null) {
+    return startingWith(current, optionValues(state.optionAwaitingValue, known, state));
   }
-  if (state.onlyArguments || !current.startsWith("-")) {
-    return startingWith(current, argumentsAt(program, state, known));
+  if (state.isAfterDoubleDash || !current.startsWith("-")) {
+    return startingWith(current, argumentCandidates(program, state, known));
   }
   const equalsIndex = current.indexOf("=");
   if (equalsIndex === -1) return startingWith(current, flagCandidates(program, state.command));
@@ -62,8 +62,8 @@ function parseWords(program: Command, words: readonly string[]): ParseState {
   let state: ParseState = {
     command: program,
     argumentCount: 0,
-    pending: null,
-    onlyArguments: false,
+    optionAwaitingValue: null,
+    isAfterDoubleDash: false,
     clusterName: null,
   };
   for (const word of words) state = advance(program, state, word);
@@ -71,19 +71,19 @@ function parseWords(program: Command, words: readonly string[]): ParseState {
 }
 
 function advance(program: Command, state: ParseState, word: string): ParseState {
-  const { command, pending, onlyArguments } = state;
-  if (pending !== null) {
-    const clusterName = pending.long === "--name" ? word : state.clusterName;
-    return { ...state, pending: null, clusterName };
+  const { command, optionAwaitingValue, isAfterDoubleDash } = state;
+  if (optionAwaitingValue !== null) {
+    const clusterName = optionAwaitingValue.long === "--name" ? word : state.clusterName;
+    return { ...state, optionAwaitingValue: null, clusterName };
   }
-  if (!onlyArguments && word === "--") return { ...state, onlyArguments: true };
-  if (!onlyArguments && word.startsWith("-")) {
+  if (!isAfterDoubleDash && word === "--") return { ...state, isAfterDoubleDash: true };
+  if (!isAfterDoubleDash && word.startsWith("-")) {
     const [flag = "", ...value] = word.split("=");
     if (value.length > 0) {
       return flag === "--name" ? { ...state, clusterName: value.join("=") } : state;
     }
     const option = findOption(program, command, flag);
-    return { ...state, pending: option?.required === true ? option : null };
+    return { ...state, optionAwaitingValue: option?.required === true ? option : null };
   }
   const subcommand = command.commands.find((c) => c.name() === word || c.aliases().includes(word));
   if (subcommand !== undefined && state.argumentCount === 0) {
@@ -105,7 +105,7 @@ function flagCandidates(program: Command, command: Command): Candidate[] {
   return [...flags, { word: "--help", description: "show help for a command" }];
 }
 
-function argumentsAt(program: Command, state: ParseState, known: KnownNames): Completion {
+function argumentCandidates(program: Command, state: ParseState, known: KnownNames): Completion {
   const { command, argumentCount, clusterName } = state;
   if (argumentCount === 0 && command.commands.length > 0) return subcommandCandidates(command);
   const declared = command.registeredArguments;

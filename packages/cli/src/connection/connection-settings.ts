@@ -29,8 +29,8 @@ const commandStorage = new AsyncLocalStorage<CommandState>();
  */
 let latestState: CommandState = { settings: PLAINTEXT };
 
-/** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
-export async function withOwnConnections<T>(
+/** Runs a command, whose connections are plaintext until it calls {@link setConnectionSettings}. */
+export async function withConnectionScope<T>(
   command: () => T | Promise<T>,
   warn?: CommandState["warn"],
 ): Promise<T> {
@@ -47,7 +47,7 @@ export async function withOwnConnections<T>(
  * Sets the credentials of the running command's later connections. Called when the command resolves
  * its target cluster.
  */
-export function connectWith(settings: ConnectionSettings): void {
+export function setConnectionSettings(settings: ConnectionSettings): void {
   (commandStorage.getStore() ?? latestState).settings = settings;
 }
 

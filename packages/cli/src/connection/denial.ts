@@ -89,7 +89,7 @@ function explain(error: RequestError): Explanation {
 /** Explains a request that failed for its credentials or permissions. Null for any other failure. */
 export function explainDenial(
   error: RequestError,
-  target: { readonly credentialsRule?: string } | null,
+  target: { readonly credentialsSource?: string } | null,
 ): CommandError | null {
   if (denialCode(error) === null) return null;
   const { what, why, try: remedies } = explain(error);
@@ -100,7 +100,7 @@ export function explainDenial(
         ? ["an earlier attempt may have been applied: read before you retry"]
         : []),
       ...why,
-      ...(target === null ? [] : [`credentials: ${target.credentialsRule ?? "none were given"}`]),
+      ...(target === null ? [] : [`credentials: ${target.credentialsSource ?? "none were given"}`]),
     ],
     try: remedies,
     cause: error,
@@ -108,7 +108,7 @@ export function explainDenial(
 }
 
 /** The error of a command that cannot work without a built-in role. */
-export function roleNeeded(command: string, role: string): CommandError {
+export function missingRoleError(command: string, role: string): CommandError {
   return new CommandError("denied", `${command} needs the role ${role}, which this user lacks`, {
     try: [`${AS_ADMIN} user grant-role USER ${role}`],
   });

@@ -45,7 +45,7 @@ export interface ClusterState {
    * Each voter's incarnation (data directory id) from before a suspected rebuild. Kept until the
    * rebuild is confirmed or ruled out.
    */
-  readonly formerVoters: ReadonlyMap<NodeId, Incarnation | null> | null;
+  readonly votersBeforeRebuild: ReadonlyMap<NodeId, Incarnation | null> | null;
   readonly isNoLeaderReported: boolean;
   /** Whether there was a quorum at the last evaluation; null before the first. */
   readonly hadQuorum: boolean | null;

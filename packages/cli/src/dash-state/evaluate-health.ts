@@ -1,5 +1,5 @@
 import { reportCluster } from "../cluster/health/cluster-report.ts";
-import { OBSERVED } from "../cluster/events/event-causes.ts";
+import { OBSERVED_FACTS } from "../cluster/events/event-causes.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { cutsIn } from "../cluster/health/link-cuts.ts";
 import { statusOf } from "../cluster/health/node-health.ts";
@@ -105,7 +105,7 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
   // When a partition heals, the resulting node events arrive before the status that shows the
   // healing. Mark this line as the cause of those events, so that the feed puts it first.
-  const establishes = before.cutOff.map(OBSERVED.rejoined);
+  const establishes = before.cutOff.map(OBSERVED_FACTS.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
 }

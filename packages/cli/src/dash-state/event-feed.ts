@@ -1,6 +1,6 @@
 import type { EventSeverity, NodeEvent, EventName, NodeId } from "@quorate/wire";
 import { decodeEventName } from "@quorate/wire";
-import { inCausalOrder, type Origin } from "../cluster/events/causal-order.ts";
+import { inCausalOrder, type EventOrigin } from "../cluster/events/causal-order.ts";
 import { causalLinks } from "../cluster/events/event-causes.ts";
 
 /**
@@ -43,7 +43,7 @@ export interface FeedLine extends FeedNote {
   readonly committed: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
   readonly kind: EventName | null;
-  readonly origin: Origin | null;
+  readonly origin: EventOrigin | null;
 }
 
 type NewLine = Omit<FeedLine, "number">;
@@ -111,7 +111,7 @@ export function appendNote(
   feed: readonly FeedLine[],
   { subject, severity, text }: FeedNote,
   atMs: number,
-  origin: Origin | null = null,
+  origin: EventOrigin | null = null,
 ): readonly FeedLine[] {
   const defaults = { atMs, receivedMs: atMs, times: 1, committed: null, kind: null };
   const extended = appendLine(feed, { ...defaults, subject, severity, text, origin });
@@ -125,7 +125,7 @@ export function appendNote(
 export function insertNote(
   feed: readonly FeedLine[],
   note: FeedNote,
-  origin: Origin,
+  origin: EventOrigin,
   { sinceMs, atMs }: { readonly sinceMs: number; readonly atMs: number },
 ): readonly FeedLine[] {
   const lastMs =

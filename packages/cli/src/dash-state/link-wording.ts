@@ -66,6 +66,6 @@ function highestCommitIndex(links: Links): number {
 }
 
 /** Describes a gap in a node's event stream. */
-export function lostEvents(lost: number): string {
+export function describeLostEvents(lost: number): string {
   return `dropped ${lost} ${lost === 1 ? "event" : "events"} before the dashboard could read ${lost === 1 ? "it" : "them"}`;
 }

@@ -13,6 +13,7 @@ export type LinkState = "connecting" | "live" | "silent" | "refused" | "unreacha
 
 /** Why a link ended or never came up. */
 export interface LinkProblem {
+  /** The link's resulting state. The field's name is stored in recordings. */
   readonly verdict: Exclude<LinkState, "live">;
   /** Human-readable, such as "connection refused". */
   readonly text: string;
@@ -28,7 +29,7 @@ export interface NodeLink {
   /** Set if `address` is not directly reachable: the endpoint through which `status` was fetched. */
   readonly via?: string | undefined;
   readonly verdict: LinkState;
-  /** When the link entered its current state, {@link verdict}. */
+  /** When the link entered its current state. */
   readonly sinceMs: number;
   readonly problem: string | null;
   readonly lastMessageMs: number | null;

@@ -77,7 +77,7 @@ export interface ClusterView {
   /** The same health report that `quorate status` prints. */
   readonly report: ClusterReport;
   /** Whether every node has replied or is known to be unavailable. */
-  readonly isSettled: boolean;
+  readonly hasFinishedConnecting: boolean;
   readonly noLeaderForMs: number;
   readonly rows: readonly NodeRow[];
   readonly scale: LogScale;
@@ -92,7 +92,7 @@ export interface ClusterView {
   readonly timeline: Timeline;
   readonly feed: readonly FeedLine[];
   /** The connection attempts, while no node is reachable. */
-  readonly attempts: readonly NodeLink[];
+  readonly connectionAttempts: readonly NodeLink[];
 }
 
 /** Derives the view of `state` at `nowMs`. Pure. */
@@ -108,7 +108,7 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
     nowMs,
     health: healthOf(state),
     report,
-    isSettled: links.length > 0 && !isConnecting(links) && state.connectingVoters === 0,
+    hasFinishedConnecting: links.length > 0 && !isConnecting(links) && state.connectingVoters === 0,
     noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
     rows: report.nodes.map((node) => {
       const row = rowOf(state, node, reportedLeader, nowMs);
@@ -123,7 +123,7 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
       samples: state.samples,
     },
     feed: state.feed,
-    attempts: links.some((link) => link.verdict === "live") ? [] : links,
+    connectionAttempts: links.some((link) => link.verdict === "live") ? [] : links,
   };
 }
 

@@ -8,9 +8,9 @@ import {
   type Reporter,
 } from "./event-feed.ts";
 import { reportCluster } from "../cluster/health/cluster-report.ts";
-import { OBSERVED } from "../cluster/events/event-causes.ts";
+import { OBSERVED_FACTS } from "../cluster/events/event-causes.ts";
 import { adjustProblemForBalancer } from "./balancer.ts";
-import { describeLostContact, lostEvents, describeReconnect } from "./link-wording.ts";
+import { describeLostContact, describeLostEvents, describeReconnect } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkState, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
@@ -65,7 +65,7 @@ export function emptyCluster(atMs: number): ClusterState {
     electingSinceMs: null,
     cutOff: [],
     generation: 0,
-    formerVoters: null,
+    votersBeforeRebuild: null,
     isNoLeaderReported: false,
     hadQuorum: null,
   };
@@ -157,7 +157,7 @@ function applyReport(
       return withNote(state, atMs, {
         subject: link.nodeId,
         severity: "warning",
-        text: lostEvents(report.lost),
+        text: describeLostEvents(report.lost),
       });
     default:
       return state;
@@ -261,7 +261,7 @@ function endLink(
   // cause of their events, so that the feed puts it first.
   const origin =
     linkState === "refused"
-      ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] }
+      ? { ...reporterOf(link), establishes: [OBSERVED_FACTS.down(link.nodeId)] }
       : null;
   return {
     ...updated,
@@ -373,7 +373,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
     entries: new Map(),
     timeline: EMPTY_TIMELINE,
     generation: state.generation + 1,
-    formerVoters: new Map(
+    votersBeforeRebuild: new Map(
       voters.map(({ id }) => [
         id,
         knownStatuses.find(({ nodeId }) => nodeId === id)?.incarnation ?? null,
@@ -387,23 +387,23 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
  * mean that one node lost its disk.
  */
 function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: number): ClusterState {
-  const { formerVoters, links } = state;
-  if (formerVoters === null) return state;
+  const { votersBeforeRebuild, links } = state;
+  if (votersBeforeRebuild === null) return state;
   const statuses = [...links.values()].flatMap(({ status }) => status ?? []);
-  if (statuses.some(({ nodeId, incarnation }) => formerVoters.get(nodeId) === incarnation)) {
-    return { ...state, formerVoters: null };
+  if (statuses.some(({ nodeId, incarnation }) => votersBeforeRebuild.get(nodeId) === incarnation)) {
+    return { ...state, votersBeforeRebuild: null };
   }
   const votersWithNewData = new Set(
-    statuses.map(({ nodeId }) => nodeId).filter((id) => formerVoters.has(id)),
+    statuses.map(({ nodeId }) => nodeId).filter((id) => votersBeforeRebuild.has(id)),
   );
   // A leader with a new data directory also proves the rebuild, because the new cluster may be
   // smaller than the old one.
   const hasLeader = statuses.some(
-    ({ role, nodeId }) => role === "leader" && (formerVoters.get(nodeId) ?? null) !== null,
+    ({ role, nodeId }) => role === "leader" && (votersBeforeRebuild.get(nodeId) ?? null) !== null,
   );
-  if (2 * votersWithNewData.size <= formerVoters.size && !hasLeader) return state;
+  if (2 * votersWithNewData.size <= votersBeforeRebuild.size && !hasLeader) return state;
   const text = "was rebuilt: earlier events belong to the old cluster";
-  const origin = { node: null, clusterId, establishes: [OBSERVED.rebuilt] };
+  const origin = { node: null, clusterId, establishes: [OBSERVED_FACTS.rebuilt] };
   const feed = appendNote(state.feed, { subject: null, severity: "warning", text }, atMs, origin);
-  return { ...state, formerVoters: null, feed };
+  return { ...state, votersBeforeRebuild: null, feed };
 }

@@ -50,9 +50,9 @@ function plainLog(options: DashOptions): PlainLog {
 }
 
 /** Prints a recording as lines of text. */
-function printReplay({ past, warning }: Replay, options: DashOptions): number {
+function printReplay({ rewindBuffer, warning }: Replay, options: DashOptions): number {
   const log = plainLog(options);
-  for (const moment of past.moments) log.update(moment, true);
+  for (const moment of rewindBuffer.moments) log.update(moment, true);
   if (warning !== null) options.stderr.write(`note: ${warning}\n`);
   return 0;
 }
@@ -91,7 +91,7 @@ async function runInk(runtime: DashRuntime, options: DashOptions): Promise<numbe
     onChange: (listener) => dashboard.onChange(listener),
     press: (input, key) => dashboard.press(input, key),
     paste: (text) => dashboard.paste(text),
-    point: (at) => dashboard.point(at),
+    point: (at) => dashboard.handleMouse(at),
   };
   const ending = await runScreen(content, runtime.quit, options, () => runtime.open());
   const hasOwnNodes = (options.replay ?? options.caption) === undefined;
@@ -126,7 +126,7 @@ export async function runScreen<Ending>(
       content,
       style: styleOf(options, true),
       framesPerSecond: Math.min(30, Math.max(1, options.fps)),
-      hasKeys: stdin.isTTY,
+      hasKeyboard: stdin.isTTY,
       hasMouse: stdin.isTTY && options.mouse === true && content.point !== undefined,
       stdin,
       stdout,

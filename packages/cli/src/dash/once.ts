@@ -37,14 +37,14 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
     await until(
       dashboard,
       ONCE_WAIT_MS,
-      () => dashboard.model().view.isSettled && hasPastEvents(dashboard),
+      () => dashboard.model().view.hasFinishedConnecting && hasPastEvents(dashboard),
     );
   }
   const isReachable =
     !isLive ||
     [...dashboard.cluster.links.values()].some(({ verdict: linkState }) => linkState === "live");
   if (explain !== undefined && isReachable) return await printSteps(dashboard, explain, options);
-  if (savePicture !== undefined && isLive && isReachable) await sample(dashboard, options);
+  if (savePicture !== undefined && isLive && isReachable) await sampleTraffic(dashboard, options);
   if (options.animate === true) return await saveAnimation(dashboard, options);
   const model = dashboard.model();
   if (savePicture === undefined) {
@@ -64,7 +64,7 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
   return isReachable ? 0 : EXIT_UNREACHABLE;
 }
 
-async function sample(dashboard: Dashboard, { onProgress }: DashOptions): Promise<void> {
+async function sampleTraffic(dashboard: Dashboard, { onProgress }: DashOptions): Promise<void> {
   onProgress?.(`sampling the traffic for ${SAMPLING_MS / 1000} s`);
   await until(
     dashboard,
@@ -131,8 +131,8 @@ async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promis
     await write(stderr, `error: ${printable(election)}\n`);
     return 1;
   }
-  const { past } = replay;
-  const { frames, still } = storyboard({ past, election, model, size: PICTURE, ascii });
+  const { rewindBuffer } = replay;
+  const { frames, still } = storyboard({ rewindBuffer, election, model, size: PICTURE, ascii });
   savePicture(
     renderAnimatedSvg(
       frames,

@@ -30,7 +30,7 @@ const HOLD_MAX_MS = 5_000;
 export class PlainLog {
   readonly #options: PlainLogOptions;
   /** The numbers of the printed lines that are still in the feed. */
-  #written: ReadonlySet<number> = new Set();
+  #printedLineNumbers: ReadonlySet<number> = new Set();
   #lastSummaryKey = "";
   /** Summaries that are held back until the events that led to them have been printed. */
   readonly #heldSummaries: { readonly atMs: number; readonly text: string }[] = [];
@@ -43,7 +43,7 @@ export class PlainLog {
   update({ cluster, atMs: nowMs }: ClusterMoment, isFinal = false): void {
     const { feed } = cluster;
     this.#summarize(selectView(cluster, nowMs));
-    const unwritten = feed.filter(({ number }) => !this.#written.has(number));
+    const unwritten = feed.filter(({ number }) => !this.#printedLineNumbers.has(number));
     const isHeld = (line: FeedLine): boolean =>
       !isFinal && nowMs - line.receivedMs < (hasAllCauses(line, feed) ? HOLD_MS : HOLD_MAX_MS);
     const firstHeld = unwritten.findIndex(isHeld);
@@ -54,7 +54,7 @@ export class PlainLog {
     }
     this.#writeSummariesBefore(held[0]?.atMs ?? Infinity);
     if (unwritten.length === 0) return;
-    this.#written = new Set(
+    this.#printedLineNumbers = new Set(
       feed.filter((line) => !held.includes(line)).map(({ number }) => number),
     );
   }
@@ -69,7 +69,7 @@ export class PlainLog {
     const conditions = view.rows.map((row) => `${row.id} ${row.condition}`).join(" ");
     const { reasons, term, up, size } = view.report;
     const summary = [view.health, term, up, size, conditions, ...reasons].join(" ");
-    if (summary !== this.#lastSummaryKey && view.isSettled) {
+    if (summary !== this.#lastSummaryKey && view.hasFinishedConnecting) {
       this.#lastSummaryKey = summary;
       const text = `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${sentences(model).join(" ")}`;
       this.#heldSummaries.push({ atMs: view.nowMs, text });

@@ -70,7 +70,7 @@ export class DashRuntime {
       episodes: options.replay?.episodes ?? this.#episodes,
       traces: this.#traces,
       expireTimer: (address) => this.#getClient().inspect(address).expireTimer(),
-      hasKeys: !options.once && options.stdin.isTTY,
+      hasKeyboard: !options.once && options.stdin.isTTY,
       write: (key, value) => this.#write(key, value),
       endpoints: () => this.#clusterClient.endpoints,
       nowMs,
@@ -91,7 +91,9 @@ export class DashRuntime {
     const frameMs = 1000 / this.#options.fps;
     this.#timers.push(setInterval(() => this.#animate(frameMs), frameMs));
     if (this.#options.replay !== undefined) {
-      this.#timers.push(setInterval(() => dashboard.play(CLOCK_INTERVAL_MS), CLOCK_INTERVAL_MS));
+      this.#timers.push(
+        setInterval(() => dashboard.advanceRecording(CLOCK_INTERVAL_MS), CLOCK_INTERVAL_MS),
+      );
       return;
     }
     await dashboard.tasks.refreshLocal();
@@ -104,18 +106,18 @@ export class DashRuntime {
     // Collect elections for replay only in the interactive dashboard, where the user can request
     // one.
     if (this.#includesPastEvents && !this.#options.once) {
-      dashboard.onChange(() => this.#episodes.observe());
+      dashboard.onChange(() => this.#episodes.onClusterChange());
     }
     const entries = new EntryReader(dashboard, () => this.#getClient(), nowMs);
     if (this.#includesPastEvents && !this.#options.once) {
-      dashboard.onChange(() => entries.observe());
+      dashboard.onChange(() => entries.fetchNewEntries());
     }
     const load = new DemoLoad(() => this.#clusterClient.get());
     this.#load = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
     this.#timers.push(
       setInterval(() => dashboard.dispatch({ kind: "clock" }), CLOCK_INTERVAL_MS),
-      setInterval(() => void this.#followAddresses(), LOCAL_INTERVAL_MS),
+      setInterval(() => void this.#updateSubscriptions(), LOCAL_INTERVAL_MS),
     );
   }
 
@@ -142,7 +144,7 @@ export class DashRuntime {
    * log entries would delay the write and push it off the screen.
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
-    if (!this.#traces.isFollowing) {
+    if (!this.#traces.isPolling) {
       return await writeKey(this.#clusterClient.get(), key, value, this.#closed.signal);
     }
     const endpoints = [...this.#clusterClient.endpoints];
@@ -155,14 +157,14 @@ export class DashRuntime {
     if (this.#includesPastEvents && !once && replay === undefined) {
       this.#traces.poll(this.dashboard.cluster);
     }
-    this.dashboard.animate(frameMs, this.#traces.isFollowing);
+    this.dashboard.animate(frameMs, this.#traces.isPolling);
   }
 
   /**
    * Subscribes to local nodes at new addresses, as after the cluster was recreated, and
    * unsubscribes from removed members.
    */
-  async #followAddresses(): Promise<void> {
+  async #updateSubscriptions(): Promise<void> {
     const { dashboard } = this;
     await dashboard.tasks.refreshLocal();
     for (const { address, id } of dashboard.cluster.local) {
@@ -190,9 +192,9 @@ export class DashRuntime {
       ui.page,
       ui.selectedId,
       ui.selectedKey,
-      ui.anchor,
+      ui.scrollAnchor,
       ui.prefix,
-      ui.frozen?.atMs,
+      ui.frozenMoment?.atMs,
     ].join();
     const beganMs = nowMs();
     if (query === this.#lookup.query && beganMs < this.#lookup.refreshAtMs) return;

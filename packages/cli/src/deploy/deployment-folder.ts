@@ -173,12 +173,12 @@ export class DeploymentFolder {
     return !isUneditedReleasedFile(path, text, { deployment, settings: settings ?? {}, keyOwner });
   }
 
-  #replace(name: string, text: string, keepsOld = true): WrittenFile {
+  #replace(name: string, text: string, makesBackup = true): WrittenFile {
     const path = join(this.path, name);
     const existingText = this.read(name);
     withFileErrors(path, "written", () => {
       mkdirSync(dirname(path), { recursive: true });
-      if (existingText !== null && keepsOld) replaceFile(`${path}.old`, existingText);
+      if (existingText !== null && makesBackup) replaceFile(`${path}.old`, existingText);
       replaceFile(path, text);
       chmodSync(path, 0o644);
     });

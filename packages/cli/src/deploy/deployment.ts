@@ -11,7 +11,7 @@ export const CONFIG_FILE = "quorate.json";
 export const CONFIG_FOLDER = "/etc/quorate";
 export const STATE_FOLDER = "/var/lib/quorate";
 
-export const UNTIL_HEALTHY = "status --wait healthy --timeout 2m";
+export const WAIT_HEALTHY_COMMAND = "status --wait healthy --timeout 2m";
 
 export interface PlannedNode {
   readonly name: NodeId;
@@ -32,7 +32,7 @@ export interface Deployment {
    * The nodes whose systemd unit has the node's name in it, as is needed on a shared host. They
    * keep that unit even if they no longer share a host.
    */
-  readonly namedUnits?: ReadonlySet<NodeId>;
+  readonly nodesWithNamedUnits?: ReadonlySet<NodeId>;
 }
 
 export interface GeneratedFile {

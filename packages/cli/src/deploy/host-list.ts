@@ -7,7 +7,7 @@ import { CommandError } from "../shell/errors.ts";
 import { DEFAULT_PORT, type PlannedNode } from "./deployment.ts";
 
 const HOST_NAME = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
-const FORMS = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
+const HOST_EXAMPLES = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
 
 /**
  * Parses `[NODE=]HOST[:PORT]` arguments. If an argument has no name, it takes the name of the node
@@ -67,12 +67,12 @@ function parseHost(word: string): { name: string | null; address: string } {
   }
   const address = normalizeAddress(word.slice(equalsIndex + 1));
   if (address === null || address.port === 0) {
-    throw new CommandError("usage", `"${word}" is not [NODE=]HOST[:PORT]`, { try: FORMS });
+    throw new CommandError("usage", `"${word}" is not [NODE=]HOST[:PORT]`, { try: HOST_EXAMPLES });
   }
   if (["0.0.0.0", "::"].includes(address.host)) {
     throw new CommandError("usage", `other nodes cannot connect to ${address.host}`, {
       why: ["give the address at which peers and clients reach the node"],
-      try: FORMS,
+      try: HOST_EXAMPLES,
     });
   }
   return { name, address: formatAddress(address) };
@@ -134,9 +134,11 @@ export function layoutWarnings(nodes: readonly PlannedNode[]): string[] {
   }
   for (const [machine, colocated] of Map.groupBy(nodes, machineOf)) {
     if (colocated.length === 1) continue;
-    const isFatal = colocated.length * 2 >= count;
+    const hostFailureLosesQuorum = colocated.length * 2 >= count;
     const names = colocated.map(({ name }) => name).join(", ");
-    const effect = isFatal ? "the cluster stops when it fails" : "they fail together";
+    const effect = hostFailureLosesQuorum
+      ? "the cluster stops when it fails"
+      : "they fail together";
     warnings.push(`${names} share the host ${machine}: ${effect}`);
   }
   return warnings;

@@ -5,8 +5,9 @@ import { quoteForShell } from "../shell/shell-word.ts";
 import { IMAGE_FOLDER } from "./image.ts";
 
 /**
- * The rollout script's shell functions. The shell ignores `set -e` inside a function that is run by
- * the script's retry loop, `await`, so such functions chain their commands with `&&`.
+ * The rollout script's shell functions. `await` retries a command for up to `$patience` seconds,
+ * and keeps its last output in `$said`. The shell ignores `set -e` inside a function that `await`
+ * runs, so such functions chain their commands with `&&`.
  */
 const FUNCTIONS = String.raw`kube() { kubectl -n "$namespace" "$@"; }
 field() { kube get "$1" -o "jsonpath=$2"; }

@@ -12,8 +12,8 @@ import {
   STATE_FOLDER,
 } from "./deployment.ts";
 
-const POD = "/spec/template/spec";
-const CLAIM = "/spec/volumeClaimTemplates/0/spec";
+const POD_SPEC_PATH = "/spec/template/spec";
+const CLAIM_SPEC_PATH = "/spec/volumeClaimTemplates/0/spec";
 
 export const KUBERNETES_FILE = "kubernetes.yaml";
 export const OVERLAY_FILE = "kustomization.yaml";
@@ -25,7 +25,7 @@ const POD_DEFAULTS = { memory: "1Gi", storage: "10Gi" } as const;
 const CLIENT_SUFFIX = "-client";
 
 /** At most 52 characters: Kubernetes appends 11 to a StatefulSet's name in a label, which holds 63. */
-const SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
+const STATEFUL_SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
 const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
 
 export interface KubernetesTarget {
@@ -38,7 +38,7 @@ export interface KubernetesTarget {
  * @throws CommandError `usage`.
  */
 export function planPods(clusterId: string, namespace: string, count: number): PlannedNode[] {
-  if (!SET_NAME.test(clusterId)) {
+  if (!STATEFUL_SET_NAME.test(clusterId)) {
     throw new CommandError("usage", `Kubernetes does not accept the name "${clusterId}"`, {
       why: [
         "it needs 1 to 52 lower-case letters, digits and inner hyphens, starting with a letter",
@@ -305,14 +305,14 @@ export function overlayFile(clusterId: string, base: string): GeneratedFile {
   const container = findListItem(base, "containers", "quorate");
   const claim = findListItem(base, "volumeClaimTemplates", "data");
   const patchLine = (path: string, key: string, defaultValue: string | null): string => {
-    const code = path.startsWith(CLAIM) ? claim : container;
+    const code = path.startsWith(CLAIM_SPEC_PATH) ? claim : container;
     const found =
       new RegExp(String.raw`\b${key}: *([^\s,}]+)`, "u").exec(code)?.[1] ?? defaultValue;
     return `${found === defaultValue ? "# " : ""}- { op: add, path: ${path}, value: ${found ?? "fast"} }`;
   };
   const memory = (kind: string): string =>
     patchLine(
-      `${POD}/containers/0/resources/${kind}/memory`,
+      `${POD_SPEC_PATH}/containers/0/resources/${kind}/memory`,
       `${kind}:[^]*?memory`,
       POD_DEFAULTS.memory,
     );
@@ -324,18 +324,18 @@ resources:
 patches:
   - target: { kind: StatefulSet, name: ${JSON.stringify(clusterId)} }
     patch: |
-      - { op: test, path: ${POD}/containers/0/name, value: quorate }
+      - { op: test, path: ${POD_SPEC_PATH}/containers/0/name, value: quorate }
 
       # Memory. The store's quota follows the limit: 234 MiB for 1Gi.
       ${memory("requests")}
       ${memory("limits")}
 
       # Storage. Choose it before the first start, because Kubernetes refuses to change it.
-      ${patchLine(`${CLAIM}/storageClassName`, "storageClassName", null)}
-      ${patchLine(`${CLAIM}/resources/requests/storage`, "storage", POD_DEFAULTS.storage)}
+      ${patchLine(`${CLAIM_SPEC_PATH}/storageClassName`, "storageClassName", null)}
+      ${patchLine(`${CLAIM_SPEC_PATH}/resources/requests/storage`, "storage", POD_DEFAULTS.storage)}
 
   # For OpenShift, which assigns the user and the group itself. It covers the nodes and the archiver.
-  # - { target: { kind: "StatefulSet|Deployment", name: "${clusterId}(-archiver)?" }, patch: "- { op: remove, path: ${POD}/securityContext/fsGroup }" }
+  # - { target: { kind: "StatefulSet|Deployment", name: "${clusterId}(-archiver)?" }, patch: "- { op: remove, path: ${POD_SPEC_PATH}/securityContext/fsGroup }" }
 `;
   return { path: OVERLAY_FILE, text, mustBeCurrent: false, belongsToUser: true };
 }

@@ -22,7 +22,7 @@ import {
   HTTP_PORT,
   type PlannedNode,
   STATE_FOLDER,
-  UNTIL_HEALTHY,
+  WAIT_HEALTHY_COMMAND,
 } from "./deployment.ts";
 import { hostOf, isLoopback, parseHosts } from "./host-list.ts";
 import { CONTAINER_DATA_DIRECTORY, DOCKERFILE } from "./image.ts";
@@ -45,7 +45,7 @@ import {
   httpPortOf,
   leftoverUnitWarnings,
   findNodesWithNamedUnits,
-  ownEtcdPorts,
+  assignEtcdPorts,
   portOf,
   unitFiles,
   unitName,
@@ -58,7 +58,7 @@ interface EtcdFlags {
 
 export type PlatformName = "hosts" | "compose" | "kubernetes";
 
-export interface Request extends EtcdFlags {
+export interface DeploymentRequest extends EtcdFlags {
   readonly clusterId: string;
   readonly hosts: readonly string[];
   readonly nodes?: number;
@@ -80,22 +80,26 @@ export interface Platform {
    * Shell commands that start the nodes that are not in `running`, and those whose address has
    * changed.
    */
-  readonly start: (running: readonly PlannedNode[]) => string[];
-  /** Commands that restart a running node with changed files. None if `start` does that. */
-  readonly restart: (node: PlannedNode) => string[];
-  /** The nodes whose address has changed, and which need `restart` after `start` to use the new one. */
+  readonly startCommands: (running: readonly PlannedNode[]) => string[];
+  /** Commands that restart a running node with changed files. None if `startCommands` does that. */
+  readonly restartCommands: (node: PlannedNode) => string[];
+  /**
+   * The nodes whose address has changed. To use the new one, they need `restartCommands` after
+   * `startCommands`.
+   */
   readonly moved?: readonly PlannedNode[];
-  /** The command that stops a removed node. Absent if `start` does that. */
+  /** The command that stops a removed node. Absent if `startCommands` does that. */
   readonly stop?: (node: PlannedNode) => string;
   /** The URLs of the etcd API. Empty if that API is disabled. */
   readonly etcdEndpoints: readonly string[];
   /** The shell command prefix that runs `quorate` with admin credentials. */
-  readonly admin: string;
+  readonly adminCommand: string;
   /**
-   * The commands that wait for a healthy cluster during an update. Platforms set this if `admin`
-   * might run the CLI of release 0.2.0, which waits forever while the store is nearly full.
+   * The commands that wait for a healthy cluster during an update. Platforms set this if
+   * `adminCommand` might run the CLI of release 0.2.0, which waits forever while the store is
+   * nearly full.
    */
-  readonly waitInUpdate?: readonly string[];
+  readonly healthWaitCommands?: readonly string[];
   /** What the user should know about this folder, once it is written. */
   readonly warnings?: () => string[];
 }
@@ -117,10 +121,13 @@ export function detectPlatform(folder: DeploymentFolder): PlatformName | null {
 
 /** The factory for each platform. `program` is how the user invokes the CLI, such as `npx quorate`. */
 export const PLATFORMS: Readonly<
-  Record<PlatformName, (request: Request, folder: DeploymentFolder, program: string) => Platform>
+  Record<
+    PlatformName,
+    (request: DeploymentRequest, folder: DeploymentFolder, program: string) => Platform
+  >
 > = { hosts, compose, kubernetes };
 
-function hosts(request: Request, folder: DeploymentFolder, program: string): Platform {
+function hosts(request: DeploymentRequest, folder: DeploymentFolder, program: string): Platform {
   const read = (path: string): string | null => folder.read(path);
   const configuredDeployment = {
     clusterId: request.clusterId,
@@ -130,12 +137,12 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
   const nodes = request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes);
   const before = {
     ...configuredDeployment,
-    namedUnits: findNodesWithNamedUnits(configuredDeployment, nodes, read),
+    nodesWithNamedUnits: findNodesWithNamedUnits(configuredDeployment, nodes, read),
   };
   const deployment = { ...before, nodes, etcdPort: chooseEtcdPort(request, folder) };
   rejectUnitChanges(before, deployment);
   const changes = hostChanges(before.nodes, deployment.nodes);
-  const etcdPorts = ownEtcdPorts(deployment, read);
+  const etcdPorts = assignEtcdPorts(deployment, read);
   const target = { deployment, etcdPorts, folder: folder.path };
   return {
     deployment,
@@ -146,25 +153,25 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
       ARCHIVER_GITIGNORE,
       ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment), "HOST"),
     ],
-    start: (running) => {
-      const { atOnce, rolling, added } = hostChanges(running, deployment.nodes);
+    startCommands: (running) => {
+      const { immediateRestarts, rollingRestarts, added } = hostChanges(running, deployment.nodes);
       return [
-        ...hostCommands(target, atOnce, "restart"),
+        ...hostCommands(target, immediateRestarts, "restart"),
         // Also start the moved nodes that will restart one at a time: if one were stopped, the
         // waits for a healthy cluster would block. For a running node this is a no-op.
-        ...hostCommands(target, [...rolling, ...added], "enable --now"),
+        ...hostCommands(target, [...rollingRestarts, ...added], "enable --now"),
       ];
     },
-    moved: changes.rolling,
-    restart: (node) => hostCommands(target, [node], "restart"),
+    moved: changes.rollingRestarts,
+    restartCommands: (node) => hostCommands(target, [node], "restart"),
     stop: (node) => disableCommand(node, before),
     warnings: () => [...outageWarnings(changes), ...leftoverUnitWarnings(deployment, read)],
     etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
-    admin: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
+    adminCommand: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
   };
 }
 
-function compose(request: Request, folder: DeploymentFolder): Platform {
+function compose(request: DeploymentRequest, folder: DeploymentFolder): Platform {
   const nodes = Array.from({ length: nodeCount(request, folder) }, (_, at) => ({
     name: `n${at + 1}`,
     address:
@@ -193,22 +200,22 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
       ARCHIVER_GITIGNORE,
       ...monitoringFiles(deployment, () => HTTP_PORT, "archiver"),
     ],
-    start: (running) => {
+    startCommands: (running) => {
       if (running.length === 0) return [`${docker} up -d`];
       // Without --no-recreate, a changed file would restart all nodes at once.
       const orphans = running.length > nodes.length ? " --remove-orphans" : "";
       return [`${docker} build quorate`, `${docker} up -d --build --no-recreate${orphans}`];
     },
-    // `restart` would keep the container's old image and limits.
-    restart: ({ name }) => [`${docker} up -d --build --force-recreate --no-deps ${name}`],
+    // `restartCommands` would keep the container's old image and limits.
+    restartCommands: ({ name }) => [`${docker} up -d --build --force-recreate --no-deps ${name}`],
     warnings: () => memoryWarnings(folder.read(VARIABLES_FILE) ?? ""),
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
-    admin: `${docker} exec n1 quorate`,
-    waitInUpdate: [`${docker} run --rm quorate ${UNTIL_HEALTHY}`],
+    adminCommand: `${docker} exec n1 quorate`,
+    healthWaitCommands: [`${docker} run --rm quorate ${WAIT_HEALTHY_COMMAND}`],
   };
 }
 
-function kubernetes(request: Request, folder: DeploymentFolder): Platform {
+function kubernetes(request: DeploymentRequest, folder: DeploymentFolder): Platform {
   const { clusterId } = request;
   const base = folder.read(KUBERNETES_FILE) ?? "";
   const before = parseKubernetesTarget(base);
@@ -241,32 +248,32 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
       ARCHIVER_GITIGNORE,
       ...monitoringFiles(deployment, () => HTTP_PORT, `${clusterId}-archiver.${namespace}.svc`),
     ],
-    start: (running) => podCommands(deployment, target, running),
-    restart: () => [],
+    startCommands: (running) => podCommands(deployment, target, running),
+    restartCommands: () => [],
     warnings: () => [
       ...(folder.settings === null ? [] : imageWarnings(request, before.image ?? null)),
       ...overrideWarnings(folder.read(OVERLAY_FILE) ?? "", request),
     ],
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     // kubectl prefers a pod that is ready.
-    admin: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,
+    adminCommand: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,
     // The rollout script already ends by waiting for a healthy cluster.
-    waitInUpdate: [],
+    healthWaitCommands: [],
   };
 }
 
-/**
- * Warns if the pods of an existing deployment will not be upgraded. `before` is the image in its
- * current manifest.
- */
-function imageWarnings({ image, update }: Request, before: string | null): string[] {
-  if (before === null) return [];
+/** Warns if the pods of an existing deployment will not be upgraded. */
+function imageWarnings(
+  { image, update }: DeploymentRequest,
+  currentImage: string | null,
+): string[] {
+  if (currentImage === null) return [];
   if (image === undefined || update !== true) {
     return [
-      `the pods keep the image ${before}: to upgrade them, pass --update and --image with a new tag`,
+      `the pods keep the image ${currentImage}: to upgrade them, pass --update and --image with a new tag`,
     ];
   }
-  if (image !== before) return [];
+  if (image !== currentImage) return [];
   return [
     `${KUBERNETES_FILE} already had the image ${image}: if the pods run it, the steps upgrade nothing and overwrite the image to go back to, so pass a new tag`,
   ];
@@ -277,7 +284,7 @@ export function addsEtcd({ etcdPort }: Deployment, folder: DeploymentFolder): bo
   return etcdPort !== null && folder.settings !== null && configuredEtcdPort(folder) === null;
 }
 
-function containerEtcdPort(request: Request, folder: DeploymentFolder): number | null {
+function containerEtcdPort(request: DeploymentRequest, folder: DeploymentFolder): number | null {
   const port = chooseEtcdPort(request, folder);
   if (port !== DEFAULT_PORT && port !== HTTP_PORT) return port;
   throw new CommandError("usage", `a node needs port ${port} for something else`, {
@@ -285,7 +292,7 @@ function containerEtcdPort(request: Request, folder: DeploymentFolder): number |
   });
 }
 
-function nodeCount({ nodes }: Request, folder: DeploymentFolder): number {
+function nodeCount({ nodes }: DeploymentRequest, folder: DeploymentFolder): number {
   return nodes ?? (folder.settings === null ? NODES_DEFAULT : folder.nodes.length);
 }
 
@@ -305,13 +312,17 @@ function configuredEtcdPort({ settings }: DeploymentFolder): number | null {
  * keeps its port.
  */
 function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | null {
-  const before = configuredEtcdPort(folder);
-  if (before !== null && (flags.etcdPort ?? before) !== before) {
-    throw new CommandError("localConflict", `${folder.path} has etcd's API at port ${before}`, {
-      try: ["edit etcd-listen in its files, and restart the nodes one at a time"],
-    });
+  const configuredPort = configuredEtcdPort(folder);
+  if (configuredPort !== null && (flags.etcdPort ?? configuredPort) !== configuredPort) {
+    throw new CommandError(
+      "localConflict",
+      `${folder.path} has etcd's API at port ${configuredPort}`,
+      {
+        try: ["edit etcd-listen in its files, and restart the nodes one at a time"],
+      },
+    );
   }
-  return before ?? flags.etcdPort ?? (flags.etcd === true ? ETCD_PORT : null);
+  return configuredPort ?? flags.etcdPort ?? (flags.etcd === true ? ETCD_PORT : null);
 }
 
 /** The URLs for etcd's clients. Empty without that API. */
@@ -326,12 +337,12 @@ function etcdUrls({ nodes }: Deployment, portAt: (node: PlannedNode) => number |
 interface HostChanges {
   readonly added: readonly PlannedNode[];
   /** Moved nodes that may still be serving. They restart one at a time. */
-  readonly rolling: readonly PlannedNode[];
+  readonly rollingRestarts: readonly PlannedNode[];
   /**
    * Moved nodes that restart without waiting, because the cluster cannot be seen as healthy until
    * they have.
    */
-  readonly atOnce: readonly PlannedNode[];
+  readonly immediateRestarts: readonly PlannedNode[];
 }
 
 function hostChanges(running: readonly PlannedNode[], nodes: readonly PlannedNode[]): HostChanges {
@@ -352,14 +363,14 @@ function hostChanges(running: readonly PlannedNode[], nodes: readonly PlannedNod
   );
   return {
     added: nodes.filter((node) => running.every(({ name }) => name !== node.name)),
-    rolling: rolling.map(({ node }) => node),
-    atOnce: moved.filter((move) => !rolling.includes(move)).map(({ node }) => node),
+    rollingRestarts: rolling.map(({ node }) => node),
+    immediateRestarts: moved.filter((move) => !rolling.includes(move)).map(({ node }) => node),
   };
 }
 
-function outageWarnings({ atOnce }: HostChanges): string[] {
-  if (atOnce.length === 0) return [];
-  const names = atOnce.map(({ name }) => name).join(", ");
+function outageWarnings({ immediateRestarts }: HostChanges): string[] {
+  if (immediateRestarts.length === 0) return [];
+  const names = immediateRestarts.map(({ name }) => name).join(", ");
   return [
     `the steps restart ${names} without waiting for a healthy cluster: expect an outage unless the other running nodes are a majority`,
   ];

@@ -20,11 +20,13 @@ export function portOf({ address }: PlannedNode): number {
  * all such hosts share, `quorate.service`, because it derives its node name from the host's
  * addresses.
  */
-export function unitName(node: PlannedNode, { nodes, namedUnits }: Deployment): string {
+export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Deployment): string {
   const isAlone = nodes.every(
     (other) => other.name === node.name || machineOf(other) !== machineOf(node),
   );
-  return isAlone && namedUnits?.has(node.name) !== true ? SHARED_UNIT : `quorate-${node.name}`;
+  return isAlone && nodesWithNamedUnits?.has(node.name) !== true
+    ? SHARED_UNIT
+    : `quorate-${node.name}`;
 }
 
 /**
@@ -69,10 +71,10 @@ export function leftoverUnitWarnings(
  * offset from the node's port, so that it stays the same when other nodes are added or removed.
  */
 export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
-  const isShared = (one: PlannedNode): boolean => unitName(one, deployment) === SHARED_UNIT;
+  const usesSharedUnit = (one: PlannedNode): boolean => unitName(one, deployment) === SHARED_UNIT;
   // One port must suit all the hosts that have the shared unit.
   const neighbours = deployment.nodes.filter((other) =>
-    isShared(node) ? isShared(other) : machineOf(other) === machineOf(node),
+    usesSharedUnit(node) ? usesSharedUnit(other) : machineOf(other) === machineOf(node),
   );
   const taken = new Set(neighbours.map(portOf));
   const allocatePort = (wanted: number): number => {
@@ -81,13 +83,13 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
     taken.add(port);
     return port;
   };
-  if (isShared(node)) return allocatePort(HTTP_PORT);
+  if (usesSharedUnit(node)) return allocatePort(HTTP_PORT);
   const ports = neighbours.map((other) => allocatePort(portOf(other) + HTTP_PORT - DEFAULT_PORT));
   return ports[neighbours.indexOf(node)] ?? HTTP_PORT;
 }
 
 /** The port of etcd's API for each node that has a unit of its own, by name. */
-export type OwnEtcdPorts = ReadonlyMap<string, number>;
+export type EtcdPortsByNode = ReadonlyMap<string, number>;
 
 /**
  * Assigns the etcd API ports. A node keeps the port in its existing unit file, so that it stays the
@@ -95,10 +97,10 @@ export type OwnEtcdPorts = ReadonlyMap<string, number>;
  * @throws CommandError `usage` if a node that is alone on its host needs the port for something
  * else.
  */
-export function ownEtcdPorts(
+export function assignEtcdPorts(
   deployment: Deployment,
   read: (path: string) => string | null,
-): OwnEtcdPorts {
+): EtcdPortsByNode {
   const { nodes, etcdPort } = deployment;
   const ports = new Map<string, number>();
   if (etcdPort === null) return ports;
@@ -114,18 +116,18 @@ export function ownEtcdPorts(
       .flatMap((other) => [portOf(other), httpPortOf(other, deployment), ports.get(other.name)]);
     let port = etcdPort;
     while (taken.includes(port)) port += 1;
-    const isShared = unitName(node, deployment) === SHARED_UNIT;
-    if (isShared ? port !== etcdPort : port > PORT_MAX) {
+    const usesSharedUnit = unitName(node, deployment) === SHARED_UNIT;
+    if (usesSharedUnit ? port !== etcdPort : port > PORT_MAX) {
       throw new CommandError("usage", `${node.name} cannot serve etcd's API at port ${etcdPort}`, {
         try: ["--etcd-port OTHER"],
       });
     }
-    if (!isShared) ports.set(node.name, port);
+    if (!usesSharedUnit) ports.set(node.name, port);
   }
   return ports;
 }
 
-function etcdFlag({ name }: PlannedNode, etcdPorts: OwnEtcdPorts): string {
+function etcdFlag({ name }: PlannedNode, etcdPorts: EtcdPortsByNode): string {
   return etcdPorts.has(name) ? ` --etcd-listen ${etcdPorts.get(name)}` : "";
 }
 
@@ -135,7 +137,7 @@ function etcdFlag({ name }: PlannedNode, etcdPorts: OwnEtcdPorts): string {
  */
 export function unitFiles(
   deployment: Deployment,
-  etcdPorts: OwnEtcdPorts,
+  etcdPorts: EtcdPortsByNode,
   addsEtcd: boolean,
 ): GeneratedFile[] {
   const units = new Map(deployment.nodes.map((node) => [unitName(node, deployment), node]));
@@ -151,7 +153,7 @@ export function unitFiles(
 
 interface Hosts {
   readonly deployment: Deployment;
-  readonly etcdPorts: OwnEtcdPorts;
+  readonly etcdPorts: EtcdPortsByNode;
   readonly folder: string;
 }
 

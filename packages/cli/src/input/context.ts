@@ -43,7 +43,7 @@ export interface Interrupts {
   /** For a command that cleans up: the first interrupt aborts the signal, the second exits. */
   claim(): AbortSignal;
   /** Removes the handlers, for a command that handles signals itself. */
-  leaveToCommand(): void;
+  removeHandlers(): void;
 }
 
 /** The process's streams, environment and signals, which tests replace. */

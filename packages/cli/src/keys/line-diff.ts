@@ -15,15 +15,25 @@ const COMPARISONS_MAX = 4_000_000;
 /** The lines that were removed and added, with a little context. Empty if the two are equal. */
 export function lineDiff(before: readonly string[], after: readonly string[]): DiffLine[] {
   const shorter = Math.min(before.length, after.length);
-  let head = 0;
-  while (head < shorter && before[head] === after[head]) head += 1;
-  if (head === before.length && head === after.length) return [];
-  let tail = 0;
-  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail += 1;
+  let commonPrefixLength = 0;
+  while (commonPrefixLength < shorter && before[commonPrefixLength] === after[commonPrefixLength]) {
+    commonPrefixLength += 1;
+  }
+  if (commonPrefixLength === before.length && commonPrefixLength === after.length) return [];
+  let commonSuffixLength = 0;
+  while (
+    commonPrefixLength + commonSuffixLength < shorter &&
+    before.at(-1 - commonSuffixLength) === after.at(-1 - commonSuffixLength)
+  ) {
+    commonSuffixLength += 1;
+  }
   const lines = [
-    ...withSign(" ", before.slice(0, head)),
-    ...edits(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
-    ...withSign(" ", before.slice(before.length - tail)),
+    ...withSign(" ", before.slice(0, commonPrefixLength)),
+    ...edits(
+      before.slice(commonPrefixLength, before.length - commonSuffixLength),
+      after.slice(commonPrefixLength, after.length - commonSuffixLength),
+    ),
+    ...withSign(" ", before.slice(before.length - commonSuffixLength)),
   ];
   const isShown = (at: number): boolean =>
     lines.slice(Math.max(0, at - CONTEXT), at + CONTEXT + 1).some(({ sign }) => sign !== " ");
@@ -44,27 +54,35 @@ function edits(before: readonly string[], after: readonly string[]): DiffLine[] 
   }
   const width = after.length + 1;
   const lengths = new Uint16Array((before.length + 1) * width);
-  const commonLength = (from: number, to: number): number => lengths[from * width + to] ?? 0;
-  for (let from = before.length - 1; from >= 0; from--) {
-    for (let to = after.length - 1; to >= 0; to--) {
-      lengths[from * width + to] =
-        before[from] === after[to]
-          ? commonLength(from + 1, to + 1) + 1
-          : Math.max(commonLength(from + 1, to), commonLength(from, to + 1));
+  const commonLength = (beforeIndex: number, afterIndex: number): number =>
+    lengths[beforeIndex * width + afterIndex] ?? 0;
+  for (let beforeIndex = before.length - 1; beforeIndex >= 0; beforeIndex--) {
+    for (let afterIndex = after.length - 1; afterIndex >= 0; afterIndex--) {
+      lengths[beforeIndex * width + afterIndex] =
+        before[beforeIndex] === after[afterIndex]
+          ? commonLength(beforeIndex + 1, afterIndex + 1) + 1
+          : Math.max(
+              commonLength(beforeIndex + 1, afterIndex),
+              commonLength(beforeIndex, afterIndex + 1),
+            );
     }
   }
   const lines: DiffLine[] = [];
-  let [from, to] = [0, 0];
-  while (from < before.length && to < after.length) {
-    const isKept = before[from] === after[to];
+  let [beforeIndex, afterIndex] = [0, 0];
+  while (beforeIndex < before.length && afterIndex < after.length) {
+    const isKept = before[beforeIndex] === after[afterIndex];
     const sign = isKept
       ? " "
-      : commonLength(from + 1, to) >= commonLength(from, to + 1)
+      : commonLength(beforeIndex + 1, afterIndex) >= commonLength(beforeIndex, afterIndex + 1)
         ? "-"
         : "+";
-    lines.push({ sign, text: (sign === "+" ? after[to] : before[from]) ?? "" });
-    if (sign !== "+") from += 1;
-    if (sign !== "-") to += 1;
+    lines.push({ sign, text: (sign === "+" ? after[afterIndex] : before[beforeIndex]) ?? "" });
+    if (sign !== "+") beforeIndex += 1;
+    if (sign !== "-") afterIndex += 1;
   }
-  return [...lines, ...withSign("-", before.slice(from)), ...withSign("+", after.slice(to))];
+  return [
+    ...lines,
+    ...withSign("-", before.slice(beforeIndex)),
+    ...withSign("+", after.slice(afterIndex)),
+  ];
 }

@@ -25,8 +25,8 @@ export function previousRecordFields(record: StoredRecord | null): JsonValue {
 /** A watch event in JSON. For a delete, `kv` holds only the key. */
 export function eventFields(
   { type, kv, prevKv }: KeyEvent,
-  isWithPrevKv: boolean,
+  includesPrevKv: boolean,
 ): Readonly<Record<string, JsonValue>> {
   const changed = type === "put" ? recordFields(kv) : { key: jsonBytes(kv.key) };
-  return { type, kv: changed, ...(isWithPrevKv ? { prevKv: previousRecordFields(prevKv) } : {}) };
+  return { type, kv: changed, ...(includesPrevKv ? { prevKv: previousRecordFields(prevKv) } : {}) };
 }

@@ -55,7 +55,7 @@ const CONDITION =
 
 interface ReadOptions {
   /** Called with the prompt before each part. */
-  readonly announce: (part: string) => void;
+  readonly showPrompt: (part: string) => void;
   /** Whether any input after the transaction is an error. */
   readonly mustReachEnd: boolean;
 }
@@ -68,15 +68,15 @@ interface ReadOptions {
  */
 export async function readTransaction(
   lines: AsyncIterable<string>,
-  { announce, mustReachEnd }: ReadOptions,
+  { showPrompt, mustReachEnd }: ReadOptions,
 ): Promise<ParsedTransaction> {
   const reader = new PartReader(lines[Symbol.asyncIterator]());
-  announce(PROMPTS.compare);
+  showPrompt(PROMPTS.compare);
   const conditions = await reader.read(parseCondition);
-  announce(PROMPTS.success);
+  showPrompt(PROMPTS.success);
   const success = await reader.read(parseStep);
-  announce(PROMPTS.failure);
-  const separatorLine = reader.line;
+  showPrompt(PROMPTS.failure);
+  const separatorLine = reader.lineNumber;
   const failure = await reader.read(parseStep);
   const endsWithEmptyLine = !reader.isAtEnd;
   if (mustReachEnd) await reader.expectEnd();
@@ -119,7 +119,7 @@ function extraEmptyLineError(line: number): CommandError {
 
 class PartReader {
   /** The number of the last line that was read. */
-  line = 0;
+  lineNumber = 0;
   isAtEnd = false;
   readonly #lines: AsyncIterator<string>;
 
@@ -141,7 +141,7 @@ class PartReader {
   async expectEnd(): Promise<void> {
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
       if (line === "") continue;
-      throw new CommandError("usage", `line ${this.line}: unexpected fourth part`, {
+      throw new CommandError("usage", `line ${this.lineNumber}: unexpected fourth part`, {
         why: [PART_RULE],
       });
     }
@@ -152,7 +152,7 @@ class PartReader {
     const next = await this.#lines.next();
     this.isAtEnd = next.done === true;
     if (next.done === true) return null;
-    this.line += 1;
+    this.lineNumber += 1;
     return next.value.trim();
   }
 
@@ -163,7 +163,7 @@ class PartReader {
       const isInputError = error instanceof CommandError || error instanceof RequestError;
       if (!isInputError) throw error;
       const why = [line, ...(error instanceof CommandError ? error.why : [])];
-      const message = `line ${this.line}: ${error.message}`;
+      const message = `line ${this.lineNumber}: ${error.message}`;
       throw new CommandError("usage", message, { why, cause: error });
     }
   }

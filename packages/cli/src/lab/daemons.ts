@@ -41,7 +41,7 @@ export interface ClusterSetup {
    * Elections work as in the Raft paper, without pre-votes. Unless the nodes are slow, an election
    * timer expires only when the story triggers it.
    */
-  readonly isPlain?: boolean;
+  readonly isBasicRaft?: boolean;
   readonly flags?: readonly string[];
 }
 
@@ -53,7 +53,7 @@ const ELECTION_TIMEOUT_MS = 750;
  * The flags for elections without pre-votes. Each heartbeat resends any unanswered AppendEntries
  * probe, so the heartbeat interval is long enough for the reply to arrive first.
  */
-const PLAIN_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
+const BASIC_RAFT_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
 
 /**
@@ -64,7 +64,7 @@ export class Daemons {
   readonly #folder = withFileErrors(tmpdir(), "written", () =>
     mkdtempSync(join(tmpdir(), "quorate-lab-")),
   );
-  readonly #claim: PortClaim;
+  readonly #portClaim: PortClaim;
   readonly #daemons = new Map<NodeId, ChildDaemon>();
   readonly #killed = Promise.withResolvers<NodeId>();
   #setup: ClusterSetup = { voters: 0 };
@@ -81,7 +81,7 @@ export class Daemons {
   }
 
   private constructor(claim: PortClaim) {
-    this.#claim = claim;
+    this.#portClaim = claim;
     process.once("exit", this.#discard);
   }
 
@@ -90,7 +90,7 @@ export class Daemons {
    * process without disposing, and a paused node cannot notice that its parent is gone.
    */
   readonly #discard = (): void => {
-    for (const id of this.up) this.processOf(id).signal("SIGKILL");
+    for (const id of this.runningIds) this.processOf(id).signal("SIGKILL");
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
   };
 
@@ -108,12 +108,12 @@ export class Daemons {
     return Array.from({ length: voters + spares }, (_, at) => `n${at + 1}`);
   }
 
-  get up(): NodeId[] {
+  get runningIds(): NodeId[] {
     return this.ids.filter((id) => this.#daemons.get(id)?.isRunning === true);
   }
 
   addressOf(id: NodeId): string {
-    return `${HOST}:${this.#claim.ports[Number(id.slice(1)) - 1] ?? 0}`;
+    return `${HOST}:${this.#portClaim.ports[Number(id.slice(1)) - 1] ?? 0}`;
   }
 
   /** @throws Error if the node was never started. */
@@ -124,13 +124,13 @@ export class Daemons {
   }
 
   /** Whether the node has recorded that a recovered cluster has superseded its own. */
-  isReplaced(id: NodeId): boolean {
+  isSuperseded(id: NodeId): boolean {
     return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
   }
 
   /** Kills all running nodes and prepares a new cluster. */
   async reset(setup: ClusterSetup): Promise<void> {
-    await Promise.all(this.up.map((id) => this.kill(id)));
+    await Promise.all(this.runningIds.map((id) => this.kill(id)));
     this.#setup = setup;
     this.#clusterId = `lab-${randomUUID()}`;
     if (setup.prepared === undefined) return;
@@ -148,7 +148,13 @@ export class Daemons {
   }
 
   start(id: NodeId): void {
-    const { voters, longTimeoutNode, isSlow = false, isPlain = false, flags = [] } = this.#setup;
+    const {
+      voters,
+      longTimeoutNode,
+      isSlow = false,
+      isBasicRaft = false,
+      flags = [],
+    } = this.#setup;
     const initialVoters = this.ids.slice(0, voters);
     const initialCluster = [...new Set([...initialVoters, id])].map(
       (one) => `${one}=${this.addressOf(one)}`,
@@ -168,9 +174,11 @@ export class Daemons {
         : [
             "--election-timeout-ms",
             String(
-              isPlain || id === longTimeoutNode ? LONG_ELECTION_TIMEOUT_MS : ELECTION_TIMEOUT_MS,
+              isBasicRaft || id === longTimeoutNode
+                ? LONG_ELECTION_TIMEOUT_MS
+                : ELECTION_TIMEOUT_MS,
             ),
-            ...(isPlain ? PLAIN_FLAGS : []),
+            ...(isBasicRaft ? BASIC_RAFT_FLAGS : []),
           ],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
       existsSync(this.#directoryOf(id))
@@ -198,11 +206,11 @@ export class Daemons {
    * Restarts the running nodes in slow mode (`--slow`). The restart also clears the faults that the
    * story injected.
    */
-  async slowDown(): Promise<void> {
-    const { up } = this;
+  async restartInSlowMode(): Promise<void> {
+    const { runningIds } = this;
     this.#setup = { ...this.#setup, isSlow: true };
-    await Promise.all(up.map((id) => this.kill(id)));
-    for (const id of up) this.start(id);
+    await Promise.all(runningIds.map((id) => this.kill(id)));
+    for (const id of runningIds) this.start(id);
   }
 
   /** Sends SIGKILL, and resolves once the process has exited. */
@@ -211,8 +219,8 @@ export class Daemons {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.up.map((id) => this.kill(id)));
-    this.#claim.release();
+    await Promise.all(this.runningIds.map((id) => this.kill(id)));
+    this.#portClaim.release();
     process.off("exit", this.#discard);
     this.#discard();
   }

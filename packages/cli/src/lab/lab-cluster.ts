@@ -31,8 +31,8 @@ const ENTRIES_FETCHED = 16;
 
 /**
  * Observes and controls the cluster of a story (a scripted Raft lesson). Elections are scripted: a
- * gate (a message filter) drops each node's pre-votes until the story lets that node campaign. With
- * plain elections, which have no pre-votes, the story expires the node's election timer instead.
+ * gate (a message filter) drops each node's pre-votes until the story lets that node campaign. In
+ * basic Raft, which has no pre-votes, the story expires the node's election timer instead.
  */
 export class LabCluster {
   readonly daemons: Daemons;
@@ -47,8 +47,8 @@ export class LabCluster {
     this.#signal = signal;
   }
 
-  get isPlain(): boolean {
-    return this.daemons.setup.isPlain === true;
+  get isBasicRaft(): boolean {
+    return this.daemons.setup.isBasicRaft === true;
   }
 
   get isSlow(): boolean {
@@ -61,16 +61,16 @@ export class LabCluster {
 
   /** The running nodes, as of the last refresh. */
   get nodes(): ObservedNode[] {
-    return this.daemons.up.map((id) => this.node(id));
+    return this.daemons.runningIds.map((id) => this.node(id));
   }
 
   get logViews(): NodeLogView[] {
-    const { ids, up } = this.daemons;
-    return ids.map((id) => ({ ...this.node(id), isUp: up.includes(id) }));
+    const { ids, runningIds } = this.daemons;
+    return ids.map((id) => ({ ...this.node(id), isUp: runningIds.includes(id) }));
   }
 
   /** The client used for requests to a specific node. */
-  get observer(): QuorateClient {
+  get inspectionClient(): QuorateClient {
     return this.#clients[0] ?? this.client("n1");
   }
 
@@ -113,7 +113,7 @@ export class LabCluster {
   async start(id: NodeId): Promise<void> {
     this.daemons.start(id);
     await this.poll(`${id} starts`, async () => {
-      if (!this.isPlain) await this.gate(id, { message: "PreVote" });
+      if (!this.isBasicRaft) await this.gate(id, { message: "PreVote" });
       await this.#refreshNode(id);
       return true;
     });
@@ -126,7 +126,7 @@ export class LabCluster {
 
   /** Injects a fault. Resolves with a function that removes it. */
   async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
-    const node = this.observer.inspect(this.daemons.addressOf(id));
+    const node = this.inspectionClient.inspect(this.daemons.addressOf(id));
     await node.aim(fault, FAULTS_TTL_MAX_MS);
     return () => node.aim(fault, 0);
   }
@@ -156,16 +156,18 @@ export class LabCluster {
    * Expires the election timer of `id`. Waits for its peer connections first, because it sends its
    * vote requests only once.
    */
-  async timeOut(id: NodeId): Promise<void> {
+  async forceElectionTimeout(id: NodeId): Promise<void> {
     await this.until(`${id} is connected`, () =>
       this.nodes.every(({ nodeId, peers }) =>
         peers.every(
           (peer) =>
-            peer.connected || ![nodeId, peer.id].includes(id) || !this.daemons.up.includes(peer.id),
+            peer.connected ||
+            ![nodeId, peer.id].includes(id) ||
+            !this.daemons.runningIds.includes(peer.id),
         ),
       ),
     );
-    await this.observer.inspect(this.daemons.addressOf(id)).expireTimer();
+    await this.inspectionClient.inspect(this.daemons.addressOf(id)).expireTimer();
   }
 
   /** Lets `id` campaign until it has won. */
@@ -185,12 +187,12 @@ export class LabCluster {
     const { daemons } = this;
     this.#delayMs = delayMs;
     await Promise.all(
-      daemons.up.map((id) => {
+      daemons.runningIds.map((id) => {
         const cuts = rulesAt(id, this.#cuts);
         const delays = daemons.ids
           .filter((peer) => delayMs > 0 && peer !== id && !cuts.some((cut) => cut.peer === peer))
           .map((peer) => ({ peer, direction: "to", dropRate: 0, delayMs }) as const);
-        return this.observer.setFaults(
+        return this.inspectionClient.setFaults(
           daemons.addressOf(id),
           [...cuts, ...delays],
           FAULTS_TTL_MAX_MS,
@@ -219,7 +221,7 @@ export class LabCluster {
   /** Polls all nodes until `holds` returns true. */
   until(what: string, holds: () => boolean): Promise<void> {
     return this.poll(what, async () => {
-      await Promise.all(this.daemons.up.map((id) => this.#refreshNode(id)));
+      await Promise.all(this.daemons.runningIds.map((id) => this.#refreshNode(id)));
       return holds();
     });
   }
@@ -260,8 +262,10 @@ export class LabCluster {
 
   async #refreshNode(id: NodeId): Promise<void> {
     const address = this.daemons.addressOf(id);
-    const status = await this.observer.status(address);
-    const entries = await this.observer.inspect(address).log(ENTRIES_FETCHED, status.lastLogIndex);
+    const status = await this.inspectionClient.status(address);
+    const entries = await this.inspectionClient
+      .inspect(address)
+      .log(ENTRIES_FETCHED, status.lastLogIndex);
     this.#observed.set(id, { ...status, entries });
   }
 }

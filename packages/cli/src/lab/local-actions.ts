@@ -8,7 +8,7 @@ import type { Daemons } from "./daemons.ts";
  */
 export function createLabActions(daemons: Daemons): LocalActions {
   const pidOf = (id: NodeId): number | null =>
-    daemons.up.includes(id) ? daemons.processOf(id).pid : null;
+    daemons.runningIds.includes(id) ? daemons.processOf(id).pid : null;
   const action =
     (act: (id: NodeId) => unknown) =>
     async (id: NodeId): Promise<LocalActionResult> => {

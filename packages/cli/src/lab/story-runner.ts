@@ -71,7 +71,7 @@ export class StoryRunner extends LabCluster {
   }
 
   /** Omits everything up to the next caption from the animation. A no-op in text mode. */
-  skip(): Promise<void> {
+  skipToNextCaption(): Promise<void> {
     return Promise.resolve();
   }
 
@@ -122,7 +122,7 @@ export class StoryRunner extends LabCluster {
   async untilReported(id: NodeId, kind: NodeEventKind, part: string): Promise<string> {
     let text = "";
     await this.poll(`${id} reports ${kind} ${part}`, async () => {
-      const events = await pastEvents(this.observer, this.daemons.addressOf(id));
+      const events = await pastEvents(this.inspectionClient, this.daemons.addressOf(id));
       const event = events.findLast((one) => one.kind === kind && one.text.includes(part));
       text = event?.text ?? "";
       return event !== undefined;

@@ -68,7 +68,7 @@ export async function adoptUnrecorded(
   cluster: LocalCluster,
   nodes: readonly LocalNodeReport[],
 ): Promise<LaunchedNode[]> {
-  cluster.claim();
+  cluster.prepareForChange();
   const found = await Promise.all(nodes.map((node) => findUnrecorded(cluster, node)));
   const adopted: LaunchedNode[] = [];
   nodes.forEach(({ id }, offset) => {

@@ -49,7 +49,7 @@ export interface PortCheck {
   /** Ports that count as free, because their nodes are about to stop. */
   readonly freed?: readonly number[];
   /** The HTTP and etcd ports that a new cluster also needs. */
-  readonly sidePorts?: readonly number[];
+  readonly httpAndEtcdPorts?: readonly number[];
 }
 
 /** The program that listens on a port. */
@@ -86,9 +86,9 @@ async function identifyListener(port: number): Promise<PortListener> {
 async function portConflictRemedies(
   listener: PortListener,
   ports: readonly number[],
-  { stateRoot, existing, sidePorts = [] }: PortCheck,
+  { stateRoot, existing, httpAndEtcdPorts = [] }: PortCheck,
 ): Promise<string[]> {
-  const reserved = [...reservedPorts(stateRoot), ...sidePorts];
+  const reserved = [...reservedPorts(stateRoot), ...httpAndEtcdPorts];
   const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100, reserved);
   const basePortFlags = free === null ? [] : [`--base-port ${free}`];
   if (existing === null) {
@@ -160,14 +160,14 @@ export interface ClusterPlan {
 
 /**
  * Chooses the ports and folders of a new cluster, without creating anything.
- * @param freed Ports that count as free, because their nodes are about to stop.
+ * @param portsBeingFreed Ports that count as free, because their nodes are about to stop.
  * @throws CommandError if an argument is invalid, or a port is in use.
  */
 export async function planCluster(
   stateRoot: string,
   name: string,
   settings: RequestedSettings,
-  freed: readonly number[] = [],
+  portsBeingFreed: readonly number[] = [],
 ): Promise<ClusterPlan> {
   const nodes = newNodes(
     settings.nodeCount ?? NODE_COUNT_DEFAULT,
@@ -176,13 +176,13 @@ export async function planCluster(
   const clusterFolder = join(stateRoot, name);
   const directory =
     settings.directory === null ? clusterFolder : directoryArgument(settings.directory);
-  const sidePorts = [settings.httpPort, settings.etcd].flatMap((first) =>
+  const httpAndEtcdPorts = [settings.httpPort, settings.etcd].flatMap((first) =>
     typeof first === "number" ? portsFrom(first, nodes.length) : [],
   );
-  await checkPorts(nodes, { stateRoot, existing: null, freed, sidePorts });
+  await checkPorts(nodes, { stateRoot, existing: null, freed: portsBeingFreed, httpAndEtcdPorts });
   return {
     nodes,
-    offsets: await planPortOffsets(nodes, settings, freed),
+    offsets: await planPortOffsets(nodes, settings, portsBeingFreed),
     clusterFolder,
     directory,
   };
@@ -226,7 +226,7 @@ export async function createCluster(
   }
   return new LocalCluster(stateRoot, file, {
     ...NEW_LOCATION,
-    hasDataInside: directory === clusterFolder,
+    isDataInClusterFolder: directory === clusterFolder,
   });
 }
 
@@ -238,7 +238,7 @@ function rebuildCluster(stateRoot: string, name: string, directory: string): Loc
   const stored = readDescription(directory, name);
   if (stored === null || originalName(stored) !== name) return null;
   const { home: _home, ...file } = stored;
-  const location = { ...NEW_LOCATION, hasDataInside: false, isRecorded: false };
+  const location = { ...NEW_LOCATION, isDataInClusterFolder: false, isRecorded: false };
   return new LocalCluster(stateRoot, { ...file, directory }, location);
 }
 

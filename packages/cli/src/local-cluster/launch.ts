@@ -23,9 +23,9 @@ export interface LaunchOptions {
   readonly detachIfSlow?: boolean;
   readonly signal: AbortSignal | null;
   /** The exit reason recorded for nodes that are killed because the launch failed. */
-  readonly reason: string;
+  readonly rollbackReason: string;
   /** Whether the nodes are new and have no data. If so, one failure kills all that were started. */
-  readonly areNew?: boolean;
+  readonly areNodesNew?: boolean;
   /** Called once all processes are running. The rest is only waiting, and needs no lock. */
   readonly onSpawned?: () => void;
 }
@@ -54,7 +54,7 @@ export async function launchNodes(
   const { totalMs = null, detachIfSlow = false, signal } = options;
   const cancel = new AbortController();
   const signals = signal === null ? [cancel.signal] : [cancel.signal, signal];
-  const wait = {
+  const waitOptions = {
     stallMs: STALL_TIMEOUT_MS,
     totalMs,
     detachIfSlow,
@@ -63,7 +63,7 @@ export async function launchNodes(
   let failedId: NodeId | undefined;
   const launches = toStart.map(async (id) => ({
     id,
-    run: await cluster.start(id, wait).catch((error: unknown) => {
+    run: await cluster.start(id, waitOptions).catch((error: unknown) => {
       if (signal?.aborted !== true) failedId ??= id;
       throw error;
     }),
@@ -74,8 +74,8 @@ export async function launchNodes(
     return [...adopted, ...(await Promise.all(launches))];
   } catch (error) {
     cancel.abort();
-    const mustRollBack = options.areNew === true && !(error instanceof UnfinishedStart);
-    if (mustRollBack) await rollBack(cluster, toStart, options.reason);
+    const mustRollBack = options.areNodesNew === true && !(error instanceof UnfinishedStart);
+    if (mustRollBack) await rollBack(cluster, toStart, options.rollbackReason);
     await Promise.allSettled(launches);
     const otherStartedIds = toStart.filter((id) => id !== failedId);
     throw mustRollBack ? error : withRunningNodes(cluster, otherStartedIds, error);

@@ -37,7 +37,7 @@ export class LocalCluster {
   #file: ClusterFile;
   #location: ClusterLocation;
   /** The symlink through which the cluster was opened, or null if it was opened by its own name. */
-  #link: string | null = null;
+  #symlinkName: string | null = null;
   readonly #stateRoot: string;
 
   constructor(stateRoot: string, file: ClusterFile, location: ClusterLocation = NEW_LOCATION) {
@@ -56,7 +56,7 @@ export class LocalCluster {
     const found = findCluster(stateRoot, ownName);
     if (found === null) return null;
     const cluster = new LocalCluster(stateRoot, found.file, found.location);
-    cluster.#link = ownName === name ? null : name;
+    cluster.#symlinkName = ownName === name ? null : name;
     return cluster;
   }
 
@@ -88,7 +88,7 @@ export class LocalCluster {
    * @throws CommandError `localConflict` if this folder is a copy: running it would create two
    * diverging clusters with the same id.
    */
-  claim(): void {
+  prepareForChange(): void {
     this.rejectCopy();
     if (!this.#location.isRecorded) this.#write({});
     for (const { id } of this.#file.nodes) this.#restoreRunFile(id);
@@ -112,11 +112,15 @@ export class LocalCluster {
    * @throws CommandError `usage` if the cluster was opened through a symlink.
    */
   rejectLink(): void {
-    if (this.#link === null) return;
-    throw new CommandError("usage", `"${this.#link}" is only a link to cluster "${this.name}"`, {
-      why: ["nothing was deleted"],
-      try: [`quorate ps --name ${this.name}`],
-    });
+    if (this.#symlinkName === null) return;
+    throw new CommandError(
+      "usage",
+      `"${this.#symlinkName}" is only a link to cluster "${this.name}"`,
+      {
+        why: ["nothing was deleted"],
+        try: [`quorate ps --name ${this.name}`],
+      },
+    );
   }
 
   nodes(): LocalNodeReport[] {
@@ -130,14 +134,14 @@ export class LocalCluster {
 
   /**
    * Starts a stopped node with its existing data and port. Resolves when it completes a handshake,
-   * or when `wait` allows leaving it to start in the background, in which case its `bootId` is
+   * or when `waitOptions` allows leaving it to start in the background, in which case its `bootId` is
    * still null.
    *
    * @throws UnfinishedStart if the process is running but does not become ready.
    * @throws CommandError `failed`, with the end of its log, if the process exits.
    */
-  async start(id: NodeId, wait: StartWaitOptions): Promise<RunFile> {
-    this.claim();
+  async start(id: NodeId, waitOptions: StartWaitOptions): Promise<RunFile> {
+    this.prepareForChange();
     const node = this.#requireNode(id);
     const directory = this.#directoryOf(id);
     const { run, exited, ignoreExit } = spawnNode(this.file, node, directory);
@@ -147,8 +151,8 @@ export class LocalCluster {
       nodeId: id,
       keyPath: this.keyPath,
     };
-    const starting = { target, exited, observe: () => this.node(id) };
-    const hello = await awaitReady(starting, wait).finally(ignoreExit);
+    const starting = { target, exited, getReport: () => this.node(id) };
+    const hello = await awaitReady(starting, waitOptions).finally(ignoreExit);
     if (hello === null) return run;
     const readyRun = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
     // Another command may have stopped it by now, and recorded the exit.
@@ -325,8 +329,8 @@ export class LocalCluster {
     const file = { ...this.#file, ...changes };
     writeClusterFile(this.#stateRoot, file);
     this.#file = file;
-    const hasDataInside = file.directory === join(this.#stateRoot, this.name);
-    this.#location = { ...this.#location, hasDataInside, isRecorded: true };
+    const isDataInClusterFolder = file.directory === join(this.#stateRoot, this.name);
+    this.#location = { ...this.#location, isDataInClusterFolder, isRecorded: true };
   }
 
   /**

@@ -55,12 +55,12 @@ export function isSuperseded({ clusterFolder, file }: SetAsideCluster): boolean 
  */
 export function setAside(cluster: LocalCluster): void {
   // This writes a missing `cluster.json`, and records the new location of a cluster that was moved.
-  if (cluster.location.kind === "own") cluster.claim();
+  if (cluster.location.kind === "own") cluster.prepareForChange();
   const { stateRoot, name, file, location } = cluster;
   const paths = pathsToMove({ clusterFolder: join(stateRoot, name), file, location });
   // Clear the destinations first, so that leftovers from an earlier cluster are not mistaken for
   // this cluster's files.
-  for (const path of paths) vacate(setAsidePath(path));
+  for (const path of paths) renameIfPresent(setAsidePath(path));
   for (const path of paths) {
     makePrivateDirectory(dirname(setAsidePath(path)));
     move(path, setAsidePath(path));
@@ -68,10 +68,10 @@ export function setAside(cluster: LocalCluster): void {
 }
 
 /** Undoes {@link setAside}. Any cluster that had taken the old one's place must have been deleted. */
-export function putBack(old: SetAsideCluster): void {
+export function undoSetAside(old: SetAsideCluster): void {
   const paths = pathsToMove(old).toReversed();
   for (const path of paths.filter((one) => exists(setAsidePath(one)))) {
-    vacate(path);
+    renameIfPresent(path);
     move(setAsidePath(path), path);
   }
   for (const path of paths) removeIfEmpty(dirname(setAsidePath(path)));
@@ -88,7 +88,7 @@ export function deleteSetAside(old: SetAsideCluster): string[] {
     { ...file, directory },
     location,
   );
-  if (!location.hasDataInside && ownsData(location)) removeIfEmpty(file.directory);
+  if (!location.isDataInClusterFolder && ownsData(location)) removeIfEmpty(file.directory);
   return kept;
 }
 
@@ -105,7 +105,7 @@ function repairLinks(directory: string, name: string): void {
   const path = join(directory, SET_ASIDE_FOLDER, name);
   const stats = withFileErrorsOrNull(path, "accessed", () => lstatSync(path));
   if (stats?.isDirectory() === true) {
-    for (const inside of listFolder(path)) repairLinks(directory, join(name, inside));
+    for (const childName of listFolder(path)) repairLinks(directory, join(name, childName));
   }
   if (stats?.isSymbolicLink() !== true) return;
   withFileErrors(path, "written", () => {
@@ -134,7 +134,7 @@ function exists(path: string): boolean {
 }
 
 /** Frees a path by renaming what is there, so that no file is deleted. */
-function vacate(path: string): void {
+function renameIfPresent(path: string): void {
   if (basename(path) === "nodes" && removeIfEmpty(path)) return;
   move(path, `${path}.left-${Date.now()}`);
 }

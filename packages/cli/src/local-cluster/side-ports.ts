@@ -43,22 +43,22 @@ export function sidePortsOf(file: ClusterFile): RequestedPorts {
   };
 }
 
-/** Takes the ports that `requested` does not specify from `before`. */
-export function mergePorts(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
-  const { httpPort = before.httpPort, etcd = before.etcd } = requested;
-  return { httpPort, etcd: etcd === true ? (before.etcd ?? true) : etcd };
+/** Takes the ports that `requested` does not specify from `current`. */
+export function mergePorts(current: RequestedPorts, requested: RequestedPorts): RequestedPorts {
+  const { httpPort = current.httpPort, etcd = current.etcd } = requested;
+  return { httpPort, etcd: etcd === true ? (current.etcd ?? true) : etcd };
 }
 
 function requestedOffsets(
   nodes: readonly LocalNode[],
-  before: PortOffsets,
+  current: PortOffsets,
   { httpPort, etcd }: RequestedPorts,
 ): PortOffsets {
   const firstMainPort = nodes[0]?.port ?? 0;
-  const httpPortOffset = httpPort === undefined ? before.httpPortOffset : httpPort - firstMainPort;
+  const httpPortOffset = httpPort === undefined ? current.httpPortOffset : httpPort - firstMainPort;
   if (typeof etcd === "number") return { httpPortOffset, etcdPortOffset: etcd - firstMainPort };
   const fallback = etcd === true ? ETCD_PORT_DEFAULT - firstMainPort : undefined;
-  const etcdPortOffset = etcd === false ? undefined : (before.etcdPortOffset ?? fallback);
+  const etcdPortOffset = etcd === false ? undefined : (current.etcdPortOffset ?? fallback);
   return { httpPortOffset, etcdPortOffset };
 }
 
@@ -82,21 +82,21 @@ function validateSidePorts(
 
 /**
  * @param name The existing cluster that has these nodes, or null if it is being created.
- * @param freed Ports that count as free, because their nodes are about to stop.
+ * @param freedPorts Ports that count as free, because their nodes are about to stop.
  * @throws CommandError `localConflict` if another program has one of the nodes' side ports.
  */
 export async function checkSidePorts(
   nodes: readonly LocalNode[],
   offsets: PortOffsets,
   name: string | null,
-  freed: readonly number[] = [],
+  freedPorts: readonly number[] = [],
 ): Promise<void> {
   const host = nodes[0]?.host ?? "";
   for (const side of SIDE_PORTS) {
     const ports = nodes.flatMap((node) => sidePortOf(offsets, node, side) ?? []);
     const taken = await firstTakenPort(
       host,
-      ports.filter((port) => !freed.includes(port)),
+      ports.filter((port) => !freedPorts.includes(port)),
     );
     if (taken === null) continue;
     const owner = findPortOwner(taken);
@@ -120,11 +120,11 @@ export async function checkSidePorts(
 export async function planPortOffsets(
   nodes: readonly LocalNode[],
   requested: RequestedPorts,
-  freed: readonly number[],
+  freedPorts: readonly number[],
 ): Promise<PortOffsets> {
   const offsets = requestedOffsets(nodes, {}, requested);
   for (const side of SIDE_PORTS) validateSidePorts(nodes, offsets, side);
-  await checkSidePorts(nodes, offsets, null, freed);
+  await checkSidePorts(nodes, offsets, null, freedPorts);
   return Object.fromEntries(Object.entries(offsets).filter(([, offset]) => offset !== undefined));
 }
 
@@ -148,11 +148,11 @@ export async function moveSidePorts(
   cluster.setPortOffsets(offsets);
 }
 
-function describeDifference(before: ClusterFile, after: PortOffsets, side: SidePort): string {
+function describeDifference(current: ClusterFile, after: PortOffsets, side: SidePort): string {
   if (after[side] === undefined) return "with etcd's API";
-  const isTurnedOn = side === "etcdPortOffset" && before[side] === undefined;
+  const isTurnedOn = side === "etcdPortOffset" && current[side] === undefined;
   if (isTurnedOn) return "without etcd's API";
-  const { etcd, httpPort } = sidePortsOf(before);
+  const { etcd, httpPort } = sidePortsOf(current);
   const port = side === "etcdPortOffset" ? etcd : httpPort;
   return port === undefined ? `without this ${FLAGS[side]}` : `with ${FLAGS[side]} ${port}`;
 }

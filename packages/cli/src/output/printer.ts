@@ -106,7 +106,7 @@ export class Printer {
   }
 
   /** Prints one of a stream of results as a JSON line. Omitted in the other formats. */
-  async entry(kind: string, fields: Readonly<Record<string, JsonValue>>): Promise<void> {
+  async printJsonLine(kind: string, fields: Readonly<Record<string, JsonValue>>): Promise<void> {
     if (this.format === "json") await this.writeAndDrain(jsonLine(kind, fields));
   }
 

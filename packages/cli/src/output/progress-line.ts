@@ -6,25 +6,25 @@ const CLEAR = "\r\u001B[K";
 /** A status line that is redrawn in place. Writes nothing unless the sink is a terminal. */
 export class ProgressLine {
   readonly #sink: TextSink;
-  readonly #isShown: boolean;
+  readonly #isEnabled: boolean;
   #text: () => string = () => "";
   #timer: NodeJS.Timeout | null = null;
 
   constructor(sink: TextSink, isQuiet: boolean) {
     this.#sink = sink;
-    this.#isShown = sink.isTTY === true && !isQuiet;
+    this.#isEnabled = sink.isTTY === true && !isQuiet;
   }
 
   /** Draws the result of `text` now and four times a second. */
   show(text: () => string): void {
-    if (!this.#isShown) return;
+    if (!this.#isEnabled) return;
     this.#text = text;
     this.#draw();
     this.#timer ??= setInterval(() => this.#draw(), INTERVAL_MS).unref();
   }
 
   /** Clears the line, lets `write` print permanent output, and redraws the line below it. */
-  above(write: () => void): void {
+  printAbove(write: () => void): void {
     if (this.#timer !== null) this.#sink.write(CLEAR);
     write();
     if (this.#timer !== null) this.#draw();

@@ -37,7 +37,7 @@ function columnWidths(table: Table): number[] {
   );
 }
 
-function joinRow(table: Table, widths: readonly number[], cells: readonly string[]): string[] {
+function padCells(table: Table, widths: readonly number[], cells: readonly string[]): string[] {
   return table.columns.map((column, offset) =>
     pad(cells[offset] ?? "", widths[offset] ?? 0, column),
   );
@@ -48,7 +48,7 @@ export function alignedTable(table: Table): string[] {
   const widths = columnWidths(table);
   const headings = table.columns.map((column) => column.heading);
   return [headings, ...table.rows].map((cells) =>
-    joinRow(table, widths, cells).join("  ").trimEnd(),
+    padCells(table, widths, cells).join("  ").trimEnd(),
   );
 }
 
@@ -63,6 +63,6 @@ export function boxedTable(table: Table): string[] {
   const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+`;
   const headings = table.columns.map((column) => column.heading);
   const line = (cells: readonly string[]): string =>
-    `| ${joinRow(table, widths, cells).join(" | ")} |`;
+    `| ${padCells(table, widths, cells).join(" | ")} |`;
   return [rule, line(headings), rule, ...table.rows.map(line), rule];
 }

@@ -20,32 +20,34 @@ export interface OrderedEvent {
 }
 
 /** The sends and receipts of one message and of its identical retries. */
-interface Channel {
+interface MessageGroup {
   readonly sends: TraceEvent<MessageFact>[];
   readonly receipts: TraceEvent<MessageFact>[];
   /** Sent and not yet received. */
   readonly inFlight: OrderedEvent[];
-  sendsLeft: number;
-  receiptsLeft: number;
+  unmergedSends: number;
+  unmergedReceipts: number;
 }
 
 /**
- * Merges the nodes' event lists (lanes) so that every receipt follows its send. Clocks only order
- * events that do not depend on each other.
+ * Merges the nodes' event lists so that every receipt follows its send. Clocks only order events
+ * that do not depend on each other.
  */
 export function causalOrder(
-  lanes: EventsByNode,
+  eventsByNode: EventsByNode,
   records: readonly NodeRecord[],
 ): { order: OrderedEvent[]; shifts: Map<NodeId, number> } {
-  const channels = groupIntoChannels(lanes);
-  const shifts = clockShifts(lanes, new Set(channels.values()), records);
+  const groups = groupByMessage(eventsByNode);
+  const shifts = clockShifts(eventsByNode, new Set(groups.values()), records);
   const timeOf = (event: TraceEvent): number => event.atMs + (shifts.get(event.nodeId) ?? 0);
-  const remaining = new Map([...lanes].map(([id, events]) => [id, events.toReversed()]));
+  const remaining = new Map([...eventsByNode].map(([id, events]) => [id, events.toReversed()]));
   const isReady = (event: TraceEvent): boolean => {
-    const channel = channels.get(event);
-    if (channel === undefined || !isMessageEvent(event) || event.fact.kind === "send") return true;
-    if (channel.inFlight.length > 0) return true;
-    return channel.sendsLeft === 0 && !awaitsSender(event, remaining.get(event.fact.peer)?.at(-1));
+    const group = groups.get(event);
+    if (group === undefined || !isMessageEvent(event) || event.fact.kind === "send") return true;
+    if (group.inFlight.length > 0) return true;
+    return (
+      group.unmergedSends === 0 && !awaitsSender(event, remaining.get(event.fact.peer)?.at(-1))
+    );
   };
   const order: OrderedEvent[] = [];
   for (;;) {
@@ -57,15 +59,14 @@ export function causalOrder(
     );
     // If no event is ready, some receipt has no matching send: its message was duplicated, or was
     // sent before the sender's trace begins.
-    const event =
-      heads.find(isReady) ?? heads.find((one) => wasSent(channels.get(one))) ?? heads[0];
+    const event = heads.find(isReady) ?? heads.find((one) => wasSent(groups.get(one))) ?? heads[0];
     if (event === undefined) return { order, shifts };
     remaining.get(event.nodeId)?.pop();
     const atMs = Math.max(timeOf(event), order.at(-1)?.atMs ?? -Infinity);
     const ordered: OrderedEvent = { event, atMs, partner: null };
     order.push(ordered);
-    const channel = channels.get(event);
-    if (channel !== undefined) matchSendAndReceipt(channel, ordered);
+    const group = groups.get(event);
+    if (group !== undefined) matchSendAndReceipt(group, ordered);
   }
 }
 
@@ -77,8 +78,8 @@ function tieBreakRank({ nodeId, fact }: TraceEvent, order: readonly OrderedEvent
   return nodeId === order.at(-1)?.event.nodeId && fact.kind !== "receive" ? 0 : 1;
 }
 
-function wasSent(channel: Channel | undefined): boolean {
-  return channel !== undefined && channel.sendsLeft < channel.sends.length;
+function wasSent(group: MessageGroup | undefined): boolean {
+  return group !== undefined && group.unmergedSends < group.sends.length;
 }
 
 /**
@@ -101,40 +102,40 @@ function awaitsSender(
   );
 }
 
-function matchSendAndReceipt(channel: Channel, ordered: OrderedEvent): void {
+function matchSendAndReceipt(group: MessageGroup, ordered: OrderedEvent): void {
   if (ordered.event.fact.kind === "send") {
-    channel.sendsLeft -= 1;
-    channel.inFlight.push(ordered);
+    group.unmergedSends -= 1;
+    group.inFlight.push(ordered);
     return;
   }
   // If more retries were sent than received, the oldest are assumed to be the lost ones.
-  const { inFlight } = channel;
-  inFlight.splice(0, Math.max(0, inFlight.length - channel.receiptsLeft));
-  channel.receiptsLeft -= 1;
+  const { inFlight } = group;
+  inFlight.splice(0, Math.max(0, inFlight.length - group.unmergedReceipts));
+  group.unmergedReceipts -= 1;
   const send = inFlight.shift();
   if (send === undefined) return;
   send.partner = ordered;
   ordered.partner = send;
 }
 
-function groupIntoChannels(lanes: EventsByNode): Map<TraceEvent, Channel> {
-  const byKey = new Map<string, Channel>();
-  const channels = new Map<TraceEvent, Channel>();
-  for (const event of [...lanes.values()].flat().filter(isMessageEvent)) {
+function groupByMessage(eventsByNode: EventsByNode): Map<TraceEvent, MessageGroup> {
+  const byKey = new Map<string, MessageGroup>();
+  const groups = new Map<TraceEvent, MessageGroup>();
+  for (const event of [...eventsByNode.values()].flat().filter(isMessageEvent)) {
     const key = messageKey(event);
-    const channel = byKey.get(key) ?? {
+    const group = byKey.get(key) ?? {
       sends: [],
       receipts: [],
       inFlight: [],
-      sendsLeft: 0,
-      receiptsLeft: 0,
+      unmergedSends: 0,
+      unmergedReceipts: 0,
     };
-    if (event.fact.kind === "send") channel.sendsLeft = channel.sends.push(event);
-    else channel.receiptsLeft = channel.receipts.push(event);
-    byKey.set(key, channel);
-    channels.set(event, channel);
+    if (event.fact.kind === "send") group.unmergedSends = group.sends.push(event);
+    else group.unmergedReceipts = group.receipts.push(event);
+    byKey.set(key, group);
+    groups.set(event, group);
   }
-  return channels;
+  return groups;
 }
 
 /**
@@ -142,19 +143,21 @@ function groupIntoChannels(lanes: EventsByNode): Map<TraceEvent, Channel> {
  * subject to no message arriving before it is sent.
  */
 function clockShifts(
-  lanes: EventsByNode,
-  channels: ReadonlySet<Channel>,
+  eventsByNode: EventsByNode,
+  groups: ReadonlySet<MessageGroup>,
   records: readonly NodeRecord[],
 ): Map<NodeId, number> {
   // Identical retries can be paired with their receipts only if none of them was lost.
-  const deliveries = [...channels].flatMap(({ sends, receipts }) => {
+  const deliveries = [...groups].flatMap(({ sends, receipts }) => {
     const [[send], [receipt]] = [sends, receipts];
     const isPaired =
       send !== undefined && receipt !== undefined && sends.length === receipts.length;
     return isPaired ? [{ send, receipt }] : [];
   });
   const shifts = new Map<NodeId, number>();
-  const uncorrectedIds = [...lanes].sort(([, a], [, b]) => b.length - a.length).map(([id]) => id);
+  const uncorrectedIds = [...eventsByNode]
+    .sort(([, a], [, b]) => b.length - a.length)
+    .map(([id]) => id);
   const shiftBounds = (id: NodeId): { least: number; most: number } => {
     let [least, most] = [-Infinity, Infinity];
     for (const { send, receipt } of deliveries) {

@@ -37,8 +37,8 @@ export class ClusterTraces implements Traces {
     return [...this.#nodes.values()].sort((one, other) => (one.nodeId < other.nodeId ? -1 : 1));
   }
 
-  /** Reads one `trace` line. Returns false, and ignores it, if it is not from the node `expected`. */
-  addLine(text: string, expected?: NodeId): boolean {
+  /** Reads one `trace` line. Returns false, and ignores it, if it is not from the node `expectedNodeId`. */
+  addLine(text: string, expectedNodeId?: NodeId): boolean {
     let line: TraceLine;
     try {
       line = parseShallowJson(text) as TraceLine;
@@ -48,7 +48,7 @@ export class ClusterTraces implements Traces {
       for (const node of this.#nodes.values()) this.#markUnreadable(node, "it is damaged");
       return true;
     }
-    if (line.nodeId !== (expected ?? line.nodeId)) return false;
+    if (line.nodeId !== (expectedNodeId ?? line.nodeId)) return false;
     const node = this.#getOrAddNode(line.nodeId);
     if (line.version !== TRACE_VERSION) {
       this.#markUnreadable(node, "it has a format that this Quorate cannot read");
@@ -90,25 +90,25 @@ class TracedNode implements NodeRecord {
   readonly nodeId: NodeId;
   spans: readonly Span[] = [];
   aheadMs: number | null = null;
-  readonly #events = new RetainedEvents();
-  readonly #detailed: DetailedEvents | null;
+  readonly #retainedEvents = new RetainedEvents();
+  readonly #detailedEvents: DetailedEvents | null;
   #reader: TraceReader | null = null;
 
   constructor(nodeId: NodeId, eventsMax: number) {
     this.nodeId = nodeId;
-    this.#detailed = eventsMax === 0 ? null : new DetailedEvents(eventsMax);
+    this.#detailedEvents = eventsMax === 0 ? null : new DetailedEvents(eventsMax);
   }
 
   get events(): readonly TraceEvent[] {
-    return this.#detailed?.events ?? [];
+    return this.#detailedEvents?.events ?? [];
   }
 
-  get elections(): readonly TraceEvent[] {
-    return this.#events.elections;
+  get electionEvents(): readonly TraceEvent[] {
+    return this.#retainedEvents.electionEvents;
   }
 
-  get writes(): readonly TraceEvent[] {
-    return this.#events.writes;
+  get writeEvents(): readonly TraceEvent[] {
+    return this.#retainedEvents.writeEvents;
   }
 
   get skewMs(): number {
@@ -124,7 +124,12 @@ class TracedNode implements NodeRecord {
   /** Returns false if the rows continue a page that could not be read. */
   read({ checkpoint, rows }: TraceLine): boolean {
     if (checkpoint !== undefined) {
-      this.#reader = new TraceReader(this.nodeId, checkpoint, this.#events, this.#detailed);
+      this.#reader = new TraceReader(
+        this.nodeId,
+        checkpoint,
+        this.#retainedEvents,
+        this.#detailedEvents,
+      );
       this.spans = [...this.spans.slice(-SPANS_MAX), this.#reader.span];
     }
     this.#reader?.read(rows);

@@ -11,7 +11,7 @@ export interface DecisionContext {
   readonly id: NodeId;
   readonly view: ReturnType<RaftCore["view"]>;
   readonly electionTicks: number;
-  readonly hasPreVotes: boolean;
+  readonly isPreVoteEnabled: boolean;
   /** The voters that support its campaign. */
   readonly supporters: readonly NodeId[];
   /** The peer that sent the message being handled, or whose connection the current input concerns. */
@@ -46,7 +46,7 @@ export function describeTransition(reason: Transition, context: DecisionContext)
     term: view.role === "candidate" ? term : nextTerm,
     sentence: `${id} ${predicate}.`,
   });
-  const campaign = context.hasPreVotes ? preVote : candidate;
+  const campaign = context.isPreVoteEnabled ? preVote : candidate;
   switch (reason) {
     case "leaderDown":
       return lostLeader("");
@@ -62,7 +62,7 @@ export function describeTransition(reason: Transition, context: DecisionContext)
       return candidate(`${id} has a majority of pre-votes`);
     case "timeoutNow":
       return candidate(
-        `${id} ${context.hasPreVotes ? "skips the pre-vote" : "times out"}, as asked`,
+        `${id} ${context.isPreVoteEnabled ? "skips the pre-vote" : "times out"}, as asked`,
       );
     case "ownVoteDurable":
       return otherTransition("stores the new term and its own vote on disk");

@@ -9,7 +9,7 @@ import { isMessageEvent, type Message, type TraceEvent } from "./trace-event.ts"
  */
 export class DetailedEvents {
   events: TraceEvent[] = [];
-  readonly #max: number;
+  readonly #maxEvents: number;
   readonly #lastMessages = new Map<string, Message>();
   readonly #clientReads = new Set<number>();
   /**
@@ -19,7 +19,7 @@ export class DetailedEvents {
   #unconfirmedCount = 0;
 
   constructor(max: number) {
-    this.#max = max;
+    this.#maxEvents = max;
   }
 
   /**
@@ -47,7 +47,7 @@ export class DetailedEvents {
       previous: this.#swapLastMessage(event),
     });
     this.#unconfirmedCount = isStart ? 0 : this.#unconfirmedCount + 1;
-    if (this.events.length > 2 * this.#max) this.events = this.events.slice(-this.#max);
+    if (this.events.length > 2 * this.#maxEvents) this.events = this.events.slice(-this.#maxEvents);
   }
 
   /** Confirms the latest replayed events, or removes them if the replay diverged from the trace. */

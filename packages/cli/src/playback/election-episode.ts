@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { LinkCut } from "../cluster/health/link-cuts.ts";
 import { causalOrder, type OrderedEvent } from "./causal-order.ts";
-import { electionFoldRule, isImplied } from "./election-folds.ts";
+import { electionFoldRule, isOwnVotePersisted } from "./election-folds.ts";
 import type { Episode, Step } from "./episode.ts";
 import { involvedNodes, buildSteps } from "./episode-steps.ts";
 import { foldSteps, dropUnansweredSends } from "./folded-steps.ts";
@@ -33,7 +33,7 @@ export interface Election {
 /** The elections that the traces may show, oldest first. The last one has no winner. */
 export function findElections({ records }: Traces): Election[] {
   const leaders = new Map<number, NodeId>();
-  for (const event of records.flatMap(({ elections }) => elections)) {
+  for (const event of records.flatMap(({ electionEvents }) => electionEvents)) {
     if (event.after.role === "leader") leaders.set(event.after.term, event.nodeId);
     if (isMessageEvent(event) && event.fact.kind === "receive") {
       const { message, peer } = event.fact;
@@ -59,10 +59,10 @@ export function electionEpisode(
 ): Episode | null {
   const isInElection = ({ term }: TraceEvent): boolean =>
     term > election.afterTerm && term <= election.term;
-  const lanes = new Map(
-    traces.records.map((one) => [one.nodeId, one.elections.filter(isInElection)]),
+  const eventsByNode = new Map(
+    traces.records.map((one) => [one.nodeId, one.electionEvents.filter(isInElection)]),
   );
-  const { order: mergedEvents, shifts } = causalOrder(lanes, traces.records);
+  const { order: mergedEvents, shifts } = causalOrder(eventsByNode, traces.records);
   const order = dropLaterEvents(dropEarlierAttempts(mergedEvents), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
   const coverage = new Coverage(traces, "election", order, shifts);
@@ -73,13 +73,13 @@ export function electionEpisode(
           ordered,
           coverage,
           (delivery) =>
-            isRepetition(delivery, ordered, order, coverage) ? null : electionClause(delivery),
+            isRedundantSend(delivery, ordered, order, coverage) ? null : electionClause(delivery),
           cuts,
         ),
   ).map((one) => ({
     ...one,
     alike: electionFoldRule(one.ordered),
-    isImplied: isImplied(one.ordered),
+    isImplied: isOwnVotePersisted(one.ordered),
   }));
   const steps = eventSteps.map(({ step }) => step);
   const reducedSteps = withFoldedPreVotes(order, dropUnansweredSends(eventSteps, coverage));
@@ -106,7 +106,7 @@ function isCampaign({ fact }: TraceEvent): boolean {
  * missing receive event does not prove a loss. The send gets a step only if no other message of its
  * type is shown on that link.
  */
-function isRepetition(
+function isRedundantSend(
   { message, receipt, from, to }: Delivery,
   ordered: OrderedEvent,
   order: readonly OrderedEvent[],

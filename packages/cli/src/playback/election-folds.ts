@@ -20,7 +20,7 @@ import { isTransition } from "./trace-event.ts";
  * Whether the event is a candidate persisting its own vote. Such an event needs no step in the
  * folded view, because the step in which the node becomes a candidate already mentions it.
  */
-export function isImplied({ event }: OrderedEvent): boolean {
+export function isOwnVotePersisted({ event }: OrderedEvent): boolean {
   const { before, after } = event;
   return (
     isTransition(event, "other") &&
@@ -101,7 +101,7 @@ function broadcastFoldRule(to: string, clause: (names: string) => string): FoldR
 function describeOutcome({ ordered: { event }, step }: EventStep): VerbPhrase | null {
   if (step.message?.verdict === "lost") return ["does not get it in time", "do not get it in time"];
   if (event.fact.kind !== "receive") return null;
-  const { reason } = event.fact;
-  if (reason === null) return describeEffect(event);
-  return [`ignores it because ${reason}`, `ignore it, each because ${reason}`];
+  const { refusalReason } = event.fact;
+  if (refusalReason === null) return describeEffect(event);
+  return [`ignores it because ${refusalReason}`, `ignore it, each because ${refusalReason}`];
 }

@@ -26,7 +26,7 @@ const SLACK_MS = 500;
 /** How long a killed process may take to exit. Meanwhile it can accept a connection and drop it. */
 const EXIT_MAX_MS = 5000;
 
-const CONDITIONS: Partial<Readonly<Record<NodeHealth, Unavailability["condition"]>>> = {
+const CONDITION_BY_HEALTH: Partial<Readonly<Record<NodeHealth, Unavailability["condition"]>>> = {
   down: "down",
   "lost data": "down",
   paused: "paused",
@@ -39,11 +39,12 @@ const CONDITIONS: Partial<Readonly<Record<NodeHealth, Unavailability["condition"
  * learns the cause from the local processes later. The outage is then relabelled, instead of being
  * counted twice.
  */
-const CAUSES: Partial<Readonly<Record<Unavailability["condition"], Unavailability["condition"]>>> =
-  {
-    down: "killed",
-    "no reply": "paused",
-  };
+const CAUSE_BY_SYMPTOM: Partial<
+  Readonly<Record<Unavailability["condition"], Unavailability["condition"]>>
+> = {
+  down: "killed",
+  "no reply": "paused",
+};
 
 const NO_REPORT = { currentTerm: null, lastLogIndex: null, commitIndex: null };
 
@@ -58,9 +59,9 @@ export class EpisodeStore {
   #elections: StoredElection[] = [];
   #writes: Episode[] = [];
   /** Elections up to this term are final, and are not built again. */
-  #settledTerm = 0;
+  #finalizedTerm = 0;
   /** The cut network links that the nodes reported when the leader of each recent term appeared. */
-  #cuts: { readonly term: number; readonly cuts: readonly LinkCut[] }[] = [];
+  #cutsByTerm: { readonly term: number; readonly cuts: readonly LinkCut[] }[] = [];
 
   /** Oldest first. */
   get elections(): readonly Episode[] {
@@ -72,11 +73,11 @@ export class EpisodeStore {
     this.outages.note(cluster, nowMs);
     const { leader, cuts } = cluster.report;
     const term = leader?.term ?? 0;
-    if (term <= (this.#cuts.at(-1)?.term ?? 0)) return;
+    if (term <= (this.#cutsByTerm.at(-1)?.term ?? 0)) return;
     // Record no cut links for the first leader that is seen, because it may have been elected long
     // before the links were cut.
-    const termCuts = { term, cuts: this.#cuts.length === 0 ? [] : cuts };
-    this.#cuts = [...this.#cuts.slice(-ELECTIONS_MAX), termCuts];
+    const termCuts = { term, cuts: this.#cutsByTerm.length === 0 ? [] : cuts };
+    this.#cutsByTerm = [...this.#cutsByTerm.slice(-ELECTIONS_MAX), termCuts];
   }
 
   /**
@@ -84,13 +85,13 @@ export class EpisodeStore {
    * their times
    */
   addElections(traces: Traces, leaders: readonly LeaderPeriod[], nowMs: number): void {
-    const elections = findElections(traces).filter(({ term }) => term > this.#settledTerm);
+    const elections = findElections(traces).filter(({ term }) => term > this.#finalizedTerm);
     this.#elections = this.#elections.filter(({ election }) => election.winner !== null);
     for (const found of elections) {
-      const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#settledTerm) };
+      const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#finalizedTerm) };
       // One node that campaigns while the others follow a leader is no election.
       if (election.winner === null && (leaders.at(-1)?.id ?? null) !== null) continue;
-      const cuts = this.#cuts.find(({ term }) => term === election.term)?.cuts;
+      const cuts = this.#cutsByTerm.find(({ term }) => term === election.term)?.cuts;
       const episode = electionEpisode(traces, election, cuts);
       if (episode === null) continue;
       const atMs = electionStartMs(election, leaders, Math.min(episode.atMs, nowMs));
@@ -100,7 +101,7 @@ export class EpisodeStore {
       const won = election.winner === null ? {} : { wonAtMs };
       this.#store({ election, episode: { ...episode, atMs, ...won } });
     }
-    this.#settledTerm = elections.at(-5)?.term ?? this.#settledTerm;
+    this.#finalizedTerm = elections.at(-5)?.term ?? this.#finalizedTerm;
   }
 
   addWrite(traces: Traces, nowMs: number): void {
@@ -170,7 +171,7 @@ interface Outage {
   readonly id: NodeId;
   readonly fromMs: number;
   toMs: number;
-  absence: Unavailability;
+  unavailability: Unavailability;
 }
 
 /** When nodes were unavailable, and what they had last reported. Their traces cannot show that. */
@@ -184,7 +185,7 @@ export class Outages {
       if (link === undefined || (link.verdict === "connecting" && health !== "down")) continue;
       const killedAtMs = local.find((node) => node.id === id)?.killedAtMs;
       const condition =
-        health === "down" && killedAtMs !== undefined ? "killed" : CONDITIONS[health];
+        health === "down" && killedAtMs !== undefined ? "killed" : CONDITION_BY_HEALTH[health];
       this.#observeNode(id, condition, link, { nowMs, killedAtMs });
     }
   }
@@ -200,37 +201,40 @@ export class Outages {
     }
     const ongoingOutage = this.#outages.findLast((one) => one.id === id && one.toMs === Infinity);
     if (ongoingOutage !== undefined) {
-      const previousCondition = ongoingOutage.absence.condition;
+      const previousCondition = ongoingOutage.unavailability.condition;
       if (
         condition !== undefined &&
-        (condition === previousCondition || condition === CAUSES[previousCondition])
+        (condition === previousCondition || condition === CAUSE_BY_SYMPTOM[previousCondition])
       ) {
-        ongoingOutage.absence = { ...ongoingOutage.absence, condition };
+        ongoingOutage.unavailability = { ...ongoingOutage.unavailability, condition };
         return;
       }
       ongoingOutage.toMs = nowMs;
     }
     if (condition === undefined) return;
     const { currentTerm: term, lastLogIndex: lastIndex, commitIndex } = status ?? NO_REPORT;
-    const absence = { condition, term, lastIndex, commitIndex };
+    const unavailability = { condition, term, lastIndex, commitIndex };
     const fromMs = ongoingOutage === undefined ? (lostAtMs ?? killedAtMs) : nowMs;
-    this.#outages = [...this.#outages.slice(-OUTAGES_MAX), { id, fromMs, toMs: Infinity, absence }];
+    this.#outages = [
+      ...this.#outages.slice(-OUTAGES_MAX),
+      { id, fromMs, toMs: Infinity, unavailability },
+    ];
   }
 
   #attributeToKill(id: NodeId, sinceMs: number): void {
     for (const outage of this.#outages) {
-      const { condition } = outage.absence;
+      const { condition } = outage.unavailability;
       const isUnexplained = condition === "down" || condition === "unreachable";
       if (outage.id !== id || outage.fromMs < sinceMs || !isUnexplained) continue;
-      outage.absence = { ...outage.absence, condition: "killed" };
+      outage.unavailability = { ...outage.unavailability, condition: "killed" };
     }
   }
 
   /** `episode`, with the nodes that were unavailable at its end. */
   annotate(episode: Episode): Episode {
     const atMs = episode.wonAtMs ?? episode.atMs;
-    const absences = new Map<NodeId, Unavailability>();
-    for (const { id, fromMs, toMs, absence } of this.#outages.toReversed()) {
+    const unavailableNodes = new Map<NodeId, Unavailability>();
+    for (const { id, fromMs, toMs, unavailability } of this.#outages.toReversed()) {
       const isLostLeader = episode.steps.some(({ down }) => down?.includes(id) === true);
       // A node counts as having taken part only if its trace is available too. A leader that shuts
       // down sends messages first, but its trace is lost when it exits, so it is shown as
@@ -241,13 +245,13 @@ export class Outages {
       // The old leader may have come back in time to take part, so its outage counts even if it
       // ended during the election.
       const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLostLeader ? episode.atMs : atMs);
-      if (overlaps && (isLostLeader || !tookPart)) absences.set(id, absence);
+      if (overlaps && (isLostLeader || !tookPart)) unavailableNodes.set(id, unavailability);
     }
     // A user who killed a node needs no warning that its trace is missing.
     const killed = this.#outages.filter(
-      ({ absence, toMs }) => absence.condition === "killed" && toMs >= episode.atMs,
+      ({ unavailability, toMs }) => unavailability.condition === "killed" && toMs >= episode.atMs,
     );
     const gaps = episode.gaps.filter(({ nodeId }) => killed.every(({ id }) => id !== nodeId));
-    return { ...episode, absences, gaps };
+    return { ...episode, unavailableNodes, gaps };
   }
 }

@@ -33,7 +33,7 @@ export interface Episode {
   readonly unfolded?: Episode;
   readonly gaps: readonly Gap[];
   /** The nodes that the dashboard saw to be unavailable at the time. */
-  readonly absences?: ReadonlyMap<NodeId, Unavailability>;
+  readonly unavailableNodes?: ReadonlyMap<NodeId, Unavailability>;
 }
 
 /** Why a node was unavailable, and its last report. The figures are null if it never sent one. */

@@ -11,10 +11,10 @@ import type { Coverage } from "./trace-gaps.ts";
  * down.
  */
 export function foldEpisode(episode: Episode): Episode {
-  const { foldedSteps: steps = [], absences } = episode;
+  const { foldedSteps: steps = [], unavailableNodes } = episode;
   if (steps.length === 0) return episode;
   const isDead = (id: NodeId): boolean =>
-    absences?.get(id)?.condition === "down" || steps.at(-1)?.down?.includes(id) === true;
+    unavailableNodes?.get(id)?.condition === "down" || steps.at(-1)?.down?.includes(id) === true;
   const gaps = episode.gaps.filter(({ nodeId }) => !isDead(nodeId));
   return { ...episode, steps, gaps, unfolded: episode };
 }
@@ -35,9 +35,9 @@ export function dropUnansweredSends(
 }
 
 interface Group {
-  readonly members: [EventStep, ...EventStep[]];
+  readonly steps: [EventStep, ...EventStep[]];
   /** The steps of the group that change their nodes' states. */
-  readonly changes: EventStep[];
+  readonly stateChangingSteps: EventStep[];
 }
 
 /**
@@ -50,16 +50,18 @@ export function foldSteps(
   statesBefore: Step["states"] = new Map(),
 ): Step[] {
   const states = new Map(statesBefore);
-  return groupSteps(order, eventSteps).map(({ members, changes }, at) => {
-    for (const { ordered } of changes) states.set(ordered.event.nodeId, ordered.event.after);
-    const [{ step }] = members;
+  return groupSteps(order, eventSteps).map(({ steps, stateChangingSteps }, at) => {
+    for (const { ordered } of stateChangingSteps) {
+      states.set(ordered.event.nodeId, ordered.event.after);
+    }
+    const [{ step }] = steps;
     const firstStep = { ...step, states: new Map(states), ...(at === 0 ? { statesBefore } : {}) };
-    const foldRule = members.at(-1)?.alike;
-    if (members.length === 1 || foldRule === undefined) return firstStep;
-    const messages = members.flatMap((member) => member.step.message ?? []);
+    const foldRule = steps.at(-1)?.alike;
+    if (steps.length === 1 || foldRule === undefined) return firstStep;
+    const messages = steps.flatMap((member) => member.step.message ?? []);
     const isBroadcast = messages.every(({ from }) => from === step.message?.from);
     const nodeId = (isBroadcast ? step.message?.from : null) ?? step.nodeId;
-    return { ...firstStep, nodeId, messages, sentence: `${foldRule.clause(members)}.` };
+    return { ...firstStep, nodeId, messages, sentence: `${foldRule.clause(steps)}.` };
   });
 }
 
@@ -74,13 +76,20 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
    * For each node, the index of the last group in which it took part, and of the last in which its
    * state changed.
    */
-  const positions = new Map<NodeId, { acted: number; changed: number; state: unknown }>();
+  const positions = new Map<
+    NodeId,
+    { lastActiveGroup: number; lastChangeGroup: number; state: unknown }
+  >();
   const senderGroupByEvent = new Map<OrderedEvent | null, number>();
   for (const ordered of order) {
     const { nodeId, fact, after, before } = ordered.event;
-    const position = positions.get(nodeId) ?? { acted: 0, changed: 0, state: before };
+    const position = positions.get(nodeId) ?? {
+      lastActiveGroup: 0,
+      lastChangeGroup: 0,
+      state: before,
+    };
     positions.set(nodeId, position);
-    senderGroupByEvent.set(ordered, position.acted);
+    senderGroupByEvent.set(ordered, position.lastActiveGroup);
     for (const eventStep of stepsByEvent.get(ordered) ?? []) {
       const isChange = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
       // Without its sender's trace, any earlier step may be the cause of a message.
@@ -88,15 +97,18 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
         fact.kind === "receive"
           ? (senderGroupByEvent.get(ordered.partner) ?? groups.length - 1)
           : 0;
-      const earliestGroup = Math.max(causeGroup, isChange ? position.acted : position.changed);
+      const earliestGroup = Math.max(
+        causeGroup,
+        isChange ? position.lastActiveGroup : position.lastChangeGroup,
+      );
       const at =
         eventStep.isImplied === true
-          ? position.acted
+          ? position.lastActiveGroup
           : addToGroup(groups, eventStep, earliestGroup);
-      position.acted = Math.max(position.acted, at);
+      position.lastActiveGroup = Math.max(position.lastActiveGroup, at);
       if (!isChange) continue;
-      groups[at]?.changes.push(eventStep);
-      [position.changed, position.state] = [at, after];
+      groups[at]?.stateChangingSteps.push(eventStep);
+      [position.lastChangeGroup, position.state] = [at, after];
     }
   }
   return groups;
@@ -107,13 +119,11 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
  * group. Returns that group's index.
  */
 function addToGroup(groups: Group[], eventStep: EventStep, earliestGroup: number): number {
-  const at = groups.findLastIndex(
-    ({ members }) => members[0].alike?.kind === eventStep.alike?.kind,
-  );
-  const members: EventStep[] = groups[at]?.members ?? [];
+  const at = groups.findLastIndex(({ steps }) => steps[0].alike?.kind === eventStep.alike?.kind);
+  const members: EventStep[] = groups[at]?.steps ?? [];
   const isRetry = members.some(({ alike }) => alike?.nodeId === eventStep.alike?.nodeId);
   if (eventStep.alike === undefined || isRetry || at < earliestGroup) {
-    return groups.push({ members: [eventStep], changes: [] }) - 1;
+    return groups.push({ steps: [eventStep], stateChangingSteps: [] }) - 1;
   }
   members.push(eventStep);
   return at;

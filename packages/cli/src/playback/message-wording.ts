@@ -47,15 +47,15 @@ export function messageStep(
   if (clause === null) return [];
   const stepMessage = { from, to, label: messageLabel(message), verdict: classifyMessage(message) };
   if (receipt !== null) return [{ sentence: `${clause}.`, message: stepMessage }];
-  const isMissed = coverage.coversArrival(to, atMs);
+  const isLost = coverage.coversArrival(to, atMs);
   let outcomeClause = `; no trace shows whether it arrives`;
-  if (isMissed) outcomeClause = `, but ${whyMissed(stepMessage, cuts)}`;
+  if (isLost) outcomeClause = `, but ${describeLoss(stepMessage, cuts)}`;
   else if (isPeerDown) outcomeClause = `, although it has lost its connection to ${to}`;
-  const verdict = isMissed || isPeerDown ? "lost" : stepMessage.verdict;
+  const verdict = isLost || isPeerDown ? "lost" : stepMessage.verdict;
   return [{ sentence: `${clause}${outcomeClause}.`, message: { ...stepMessage, verdict } }];
 }
 
-function whyMissed({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
+function describeLoss({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
   return cuts.some((cut) => cut.from === from && cut.to === to)
     ? "that link is reported as cut"
     : `${to}'s trace does not show it arriving in time`;
@@ -88,7 +88,7 @@ export function electionClause(delivery: Delivery): string {
       return `${from} asks ${to} for its pre-vote in term ${message.term}`;
     case "RequestVote": {
       const asks = `${from} asks ${to} for its vote in term ${message.term}`;
-      const reason = receipt?.fact.reason ?? null;
+      const reason = receipt?.fact.refusalReason ?? null;
       return reason === null
         ? `${asks}${effectClause(receipt)}`
         : `${asks}, and ${to} ignores the request because ${reason}`;
@@ -154,7 +154,8 @@ function voteClause(delivery: Delivery, reply: VoteReply): string {
 
 export function describeRefusal({ send }: Delivery, reply: VoteReply, object: string): VerbPhrase {
   const isAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
-  const reason = send?.fact.reason ?? (isAhead ? `it is already in term ${reply.term}` : null);
+  const reason =
+    send?.fact.refusalReason ?? (isAhead ? `it is already in term ${reply.term}` : null);
   return reason === null
     ? [`refuses${object}`, `refuse${object}`]
     : [`refuses${object} because ${reason}`, `refuse${object}, each because ${reason}`];

@@ -37,7 +37,7 @@ export interface NodeDetail extends LogEnd {
   /** The replication progress of each peer. Empty unless the node is the leader. */
   readonly peers: ReturnType<RaftCore["view"]>["peers"];
   /** Null unless a read from a client or a follower is waiting for a confirmation round. */
-  readonly round: ReadRound | null;
+  readonly readRound: ReadRound | null;
 }
 
 /**
@@ -68,7 +68,7 @@ export function captureDetail(
     configuration,
     configurationIndex,
     peers,
-    round: view.round > view.confirmedRound ? pendingReadRound(core, clientReads) : null,
+    readRound: view.round > view.confirmedRound ? pendingReadRound(core, clientReads) : null,
   };
 }
 

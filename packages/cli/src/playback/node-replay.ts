@@ -16,7 +16,7 @@ import { checkCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-page
 /** What a node decided on one input. */
 export interface Decisions {
   readonly transitions: (TermTransition & { readonly before: NodeSnapshot })[];
-  refusal: { readonly clause: string; readonly isSilent: boolean } | null;
+  refusal: { readonly clause: string; readonly sendsNoReply: boolean } | null;
 }
 
 /**
@@ -41,12 +41,12 @@ const TRANSITION_BY_ROLE = {
  */
 export class NodeReplay {
   readonly id: NodeId;
-  readonly hasPreVotes: boolean;
+  readonly isPreVoteEnabled: boolean;
   readonly electionTicks: number;
   state: NodeSnapshot;
   configuration: Configuration;
   /** The last state that the recorded effects confirm. */
-  #confirmed: NodeSnapshot;
+  #confirmedState: NodeSnapshot;
   #replay: CoreReplay | null;
   #input: { readonly row: Row; readonly message: RaftMessage | null } = { row: [], message: null };
   #decisions: Decisions = { transitions: [], refusal: null };
@@ -65,24 +65,24 @@ export class NodeReplay {
     this.#replay = new CoreReplay(checkpoint);
     const { core, config } = this.#replay;
     this.id = id;
-    this.hasPreVotes = config.plainElections !== true;
+    this.isPreVoteEnabled = config.plainElections !== true;
     this.electionTicks = parseUint(config.electionTicks);
     this.configuration = core.configuration;
-    this.state = this.#confirmed = captureState(id, core, core.commitIndex);
+    this.state = this.#confirmedState = captureState(id, core, core.commitIndex);
     this.#onChecked = onChecked;
     core.observe({
       changes: (reason) => {
-        const before = this.#snapshot(core);
+        const before = this.#captureState(core);
         this.#decisions.transitions.push({
           ...describeTransition(reason, this.#decisionContext(core)),
           before,
         });
       },
-      refuses: (reason, isSilent) => {
+      refuses: (reason, sendsNoReply) => {
         const { message } = this.#input;
         if (message?.type !== "PreVote" && message?.type !== "RequestVote") return;
         const clause = refusalClause(reason, this.#decisionContext(core), message);
-        this.#decisions.refusal = { clause, isSilent };
+        this.#decisions.refusal = { clause, sendsNoReply };
       },
     });
   }
@@ -100,20 +100,20 @@ export class NodeReplay {
     this.#decisions = { transitions: [], refusal: null };
     if (!replayMatches(replay, row, effects)) {
       this.#replay = null;
-      this.state = { ...this.#confirmed, votes: null, logTail: [] };
+      this.state = { ...this.#confirmedState, votes: null, logTail: [] };
       this.#onChecked(this.state);
       return this.#applyRecordedEffects(effects);
     }
-    this.state = this.#snapshot(replay.core);
+    this.state = this.#captureState(replay.core);
     this.configuration = replay.core.configuration;
     if (row[0] === "takeOutput" || effects.at(-1)?.[0] === "state") {
-      this.#confirmed = this.state;
+      this.#confirmedState = this.state;
       this.#onChecked(null);
     }
     return this.#decisions;
   }
 
-  applied(index: number): void {
+  markApplied(index: number): void {
     this.state = { ...this.state, commitIndex: Math.max(this.state.commitIndex, index) };
   }
 
@@ -123,21 +123,21 @@ export class NodeReplay {
   }
 
   /**
-   * Captures the core's state. A leader's commit index is held back until {@link applied}, so that
+   * Captures the core's state. A leader's commit index is held back until {@link markApplied}, so that
    * it changes in the playback step that explains the commit.
    */
-  #snapshot(core: RaftCore): NodeSnapshot {
+  #captureState(core: RaftCore): NodeSnapshot {
     return captureState(this.id, core, (core.role === "leader" ? this.state : core).commitIndex);
   }
 
   #decisionContext(core: RaftCore): DecisionContext {
     const { id, electionTicks } = this;
     const supporters = tallyVotes(core)?.from ?? [];
-    const { hasPreVotes } = this;
+    const { isPreVoteEnabled } = this;
     return {
       id,
       electionTicks,
-      hasPreVotes,
+      isPreVoteEnabled,
       view: core.view(),
       supporters,
       peer: String(this.#input.row[1]),

@@ -26,7 +26,7 @@ export class RecordedEpisodes implements EpisodeSource {
 
   /** The recording's elections so far, oldest first; at most the last hundred. */
   get elections(): readonly Episode[] {
-    this.#catchUp();
+    this.#buildPendingEpisodes();
     return this.#store.elections;
   }
 
@@ -54,7 +54,7 @@ export class RecordedEpisodes implements EpisodeSource {
   }
 
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
-    this.#catchUp();
+    this.#buildPendingEpisodes();
     return Promise.resolve(this.#store.latest(kind, atMs) ?? this.#whyNone(kind));
   }
 
@@ -65,7 +65,7 @@ export class RecordedEpisodes implements EpisodeSource {
       : `The traces show no ${kind} up to this moment, but there is one later in the recording.`;
   }
 
-  #catchUp(): void {
+  #buildPendingEpisodes(): void {
     if (this.#latestState === null || !this.#hasNewLines) return;
     this.#hasNewLines = false;
     const { atMs, cluster } = this.#latestState;
@@ -75,7 +75,7 @@ export class RecordedEpisodes implements EpisodeSource {
 
   #addWrite(atMs: number): void {
     this.#writeDueMs = atMs + WRITE_INTERVAL_MS;
-    const last = this.#traces.records.map(({ writes }) => writes.at(-1));
+    const last = this.#traces.records.map(({ writeEvents }) => writeEvents.at(-1));
     if (last.every((event, at) => event === this.#lastWrites[at])) return;
     this.#lastWrites = last;
     this.#store.addWrite(this.#traces, atMs);

@@ -24,13 +24,13 @@ const PROBES_MAX = 3;
  * are evicted.
  */
 export class RetainedEvents {
-  elections: TraceEvent[] = [];
-  writes: TraceEvent[] = [];
+  electionEvents: TraceEvent[] = [];
+  writeEvents: TraceEvent[] = [];
   /**
    * Only a new leader's first few messages on each link are retained. This tracks the ones retained
    * so far in `#term`.
    */
-  readonly #seen = new Map<string, Set<number>>();
+  readonly #retainedByLink = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
   readonly #highestIndexes = new Map<NodeId, number>();
   #term = 0;
@@ -43,10 +43,10 @@ export class RetainedEvents {
   #unconfirmedCount = 0;
 
   addToElection(event: TraceEvent): void {
-    this.elections.push(event);
+    this.electionEvents.push(event);
     this.#unconfirmedCount += 1;
-    if (this.elections.length > 2 * ELECTION_EVENTS_MAX) {
-      this.elections = this.elections.slice(-ELECTION_EVENTS_MAX);
+    if (this.electionEvents.length > 2 * ELECTION_EVENTS_MAX) {
+      this.electionEvents = this.electionEvents.slice(-ELECTION_EVENTS_MAX);
     }
   }
 
@@ -57,26 +57,34 @@ export class RetainedEvents {
   confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
     if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
       const states = { before: stateIfDiverged, after: stateIfDiverged };
-      for (const event of this.elections.splice(-this.#unconfirmedCount).filter(isMessageEvent)) {
-        this.elections.push({ ...event, ...states, fact: { ...event.fact, reason: null } });
+      for (const event of this.electionEvents
+        .splice(-this.#unconfirmedCount)
+        .filter(isMessageEvent)) {
+        this.electionEvents.push({
+          ...event,
+          ...states,
+          fact: { ...event.fact, refusalReason: null },
+        });
       }
     }
     this.#unconfirmedCount = 0;
   }
 
   addToWrites(event: TraceEvent): void {
-    const { writes } = this;
+    const { writeEvents } = this;
     // Of consecutive client writes, keep only the last, which is the one that the user can play
     // back.
     const isClientWrite = event.fact.kind === "propose" && event.fact.isClientWrite !== false;
-    if (isClientWrite && writes.at(-1)?.fact.kind === "propose") writes.pop();
-    writes.push(event);
-    if (writes.length > 2 * WRITE_EVENTS_MAX) this.writes = writes.slice(-WRITE_EVENTS_MAX);
+    if (isClientWrite && writeEvents.at(-1)?.fact.kind === "propose") writeEvents.pop();
+    writeEvents.push(event);
+    if (writeEvents.length > 2 * WRITE_EVENTS_MAX) {
+      this.writeEvents = writeEvents.slice(-WRITE_EVENTS_MAX);
+    }
   }
 
   /** Marks the election attempts that failed to depose the leader of `term`. */
   markLeaderSurvived(term: number, beforeMs: number): void {
-    const last = this.elections
+    const last = this.electionEvents
       .slice(-64)
       .findLast((event) => event.term > term && event.atMs < beforeMs);
     if (last !== undefined) last.leaderSurvived = true;
@@ -146,34 +154,36 @@ export class RetainedEvents {
    */
   #isFirstExchange(link: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
-      const isFirst = this.#isNew(`first ${link}`, 0, 1);
+      const isFirst = this.#tryRetain(`first ${link}`, 0, 1);
       // The follower already has an entry of this term, so this is not the leader's first message,
       // even if the trace starts with it.
       if (message.prevLogTerm === message.term) return false;
       const hasNoop = message.lastTerm === message.term;
-      return (hasNoop && this.#isNew(`noop ${link}`, message.prevLogIndex, PROBES_MAX)) || isFirst;
+      return (
+        (hasNoop && this.#tryRetain(`noop ${link}`, message.prevLogIndex, PROBES_MAX)) || isFirst
+      );
     }
     if (message.type !== "AppendEntriesReply") return false;
-    if (!message.success) return this.#isNew(`no ${link}`, message.prevLogIndex, PROBES_MAX);
+    if (!message.success) return this.#tryRetain(`no ${link}`, message.prevLogIndex, PROBES_MAX);
     const { term, matchIndex } = message;
     return (
       term !== this.#firstEntryStoredTerm &&
       node.hasEntry(matchIndex, term) &&
-      this.#isNew(link, 0, 1)
+      this.#tryRetain(link, 0, 1)
     );
   }
 
-  #isNew(kind: string, variant: number, max: number): boolean {
-    const variants = this.#seen.get(kind) ?? new Set();
+  #tryRetain(kind: string, variant: number, max: number): boolean {
+    const variants = this.#retainedByLink.get(kind) ?? new Set();
     if (variants.size >= max || variants.has(variant)) return false;
-    this.#seen.set(kind, variants.add(variant));
+    this.#retainedByLink.set(kind, variants.add(variant));
     return true;
   }
 
   #enterTerm(term: number): void {
     if (term === this.#term) return;
     this.#term = term;
-    this.#seen.clear();
+    this.#retainedByLink.clear();
     this.#highestIndexes.clear();
   }
 }

@@ -7,7 +7,7 @@ export interface Append extends Omit<AppendEntries, "entries"> {
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** The index of its last entry that is a command; null if it carries none. */
-  readonly lastCommand: number | null;
+  readonly lastCommandIndex: number | null;
 }
 
 export type Message = Exclude<RaftMessage, AppendEntries> | Append;
@@ -17,7 +17,7 @@ export interface MessageFact {
   readonly peer: NodeId;
   readonly message: Message;
   /** Why this node refused or ignored a request for a vote, if its trace leaves no doubt. */
-  readonly reason: string | null;
+  readonly refusalReason: string | null;
   /** This node had seen the peer's process exit, and had not heard from it since. */
   readonly isPeerDown: boolean;
 }
@@ -49,14 +49,14 @@ export type Fact =
   | { readonly kind: "readDone"; readonly requestId: number; readonly isConfirmed: boolean }
   | { readonly kind: "persisted"; readonly index: number }
   /**
-   * Entries were applied. On a leader, `holders` lists each voter with the last index that it is
+   * Entries were applied. On a leader, `storedIndexByVoter` lists each voter with the last index that it is
    * known to have stored.
    */
   | {
       readonly kind: "apply";
       readonly firstIndex: number;
       readonly index: number;
-      readonly holders: readonly (readonly [NodeId, number])[];
+      readonly storedIndexByVoter: readonly (readonly [NodeId, number])[];
     };
 
 /** Something that one node's trace shows. */
@@ -98,8 +98,8 @@ export interface Span {
 /** What is retained of one node's trace. Events are in the order in which they happened. */
 export interface NodeRecord {
   readonly nodeId: NodeId;
-  readonly elections: readonly TraceEvent[];
-  readonly writes: readonly TraceEvent[];
+  readonly electionEvents: readonly TraceEvent[];
+  readonly writeEvents: readonly TraceEvent[];
   /** All of its latest events, even heartbeats. Empty unless they were asked for. */
   readonly events: readonly TraceEvent[];
   readonly spans: readonly Span[];
@@ -132,7 +132,7 @@ export function withoutEntries(message: RaftMessage): Message {
     round,
     lastIndex: prevLogIndex + entries.length,
     lastTerm: entries.at(-1)?.term ?? prevLogTerm,
-    lastCommand: entries.findLast(({ kind }) => kind === "command")?.index ?? null,
+    lastCommandIndex: entries.findLast(({ kind }) => kind === "command")?.index ?? null,
   };
 }
 

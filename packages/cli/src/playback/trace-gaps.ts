@@ -20,8 +20,8 @@ const LOST_AFTER_MS = 100;
 export class Coverage {
   readonly #traces: Traces;
   readonly #kind: Episode["kind"];
-  readonly #order: readonly OrderedEvent[];
-  readonly #shifts: ReadonlyMap<NodeId, number>;
+  readonly #orderedEvents: readonly OrderedEvent[];
+  readonly #clockShifts: ReadonlyMap<NodeId, number>;
 
   constructor(
     traces: Traces,
@@ -31,8 +31,8 @@ export class Coverage {
   ) {
     this.#traces = traces;
     this.#kind = kind;
-    this.#order = order;
-    this.#shifts = shifts;
+    this.#orderedEvents = order;
+    this.#clockShifts = shifts;
   }
 
   /**
@@ -40,7 +40,7 @@ export class Coverage {
    * for each node's skew.
    */
   covers(id: NodeId, fromMs: number, toMs: number): boolean {
-    const shift = this.#shifts.get(id) ?? 0;
+    const shift = this.#clockShifts.get(id) ?? 0;
     return this.#spansOf(id).some(
       (span) => (span.fromMs ?? 0) + shift <= fromMs && span.toMs + shift >= toMs,
     );
@@ -54,13 +54,13 @@ export class Coverage {
 
   /** The states of the nodes that ran throughout and took no part, such as a cut-off leader. */
   uninvolvedStates(): Map<NodeId, NodeSnapshot> {
-    const [fromMs = 0, toMs = 0] = [this.#order[0]?.atMs, this.#order.at(-1)?.atMs];
+    const [fromMs = 0, toMs = 0] = [this.#orderedEvents[0]?.atMs, this.#orderedEvents.at(-1)?.atMs];
     const states = new Map<NodeId, NodeSnapshot>();
     for (const record of this.#traces.records) {
       const { nodeId } = record;
-      if (this.#order.some(({ event }) => event.nodeId === nodeId)) continue;
+      if (this.#orderedEvents.some(({ event }) => event.nodeId === nodeId)) continue;
       if (!this.covers(nodeId, fromMs, toMs + SLACK_MS)) continue;
-      const state = stateAt(record, fromMs - (this.#shifts.get(nodeId) ?? 0));
+      const state = stateAt(record, fromMs - (this.#clockShifts.get(nodeId) ?? 0));
       if (state !== null) states.set(nodeId, state);
     }
     return states;
@@ -75,8 +75,8 @@ export class Coverage {
   }
 
   #describeGap(id: NodeId): string | null {
-    const [fromMs = 0, toMs = 0] = [this.#order[0]?.atMs, this.#order.at(-1)?.atMs];
-    const tookPart = this.#order.some(({ event }) => event.nodeId === id);
+    const [fromMs = 0, toMs = 0] = [this.#orderedEvents[0]?.atMs, this.#orderedEvents.at(-1)?.atMs];
+    const tookPart = this.#orderedEvents.some(({ event }) => event.nodeId === id);
     if (this.covers(id, fromMs + SLACK_MS, toMs - SLACK_MS)) {
       if (tookPart) return null;
       if (this.covers(id, fromMs, toMs + SLACK_MS)) return `shows nothing of this ${this.#kind}`;
@@ -96,7 +96,7 @@ export class Coverage {
       this.#traces.records.map(({ nodeId, aheadMs }) => [nodeId, aheadMs]),
     );
     const ownSkewMs = skewByNode.get(id) ?? 0;
-    const times = this.#order.map(
+    const times = this.#orderedEvents.map(
       ({ event }) => event.atMs - (skewByNode.get(event.nodeId) ?? 0) + ownSkewMs,
     );
     return this.#spansOf(id).some(({ fromMs, toMs }) =>
@@ -111,7 +111,7 @@ export class Coverage {
     const spans = this.#spansOf(id);
     if (tookPart) return `covers only a part of ${episode}${because}`;
     if (problem !== undefined || spans.length === 0) return `is missing${because}`;
-    const lastMs = (spans.at(-1)?.toMs ?? 0) + (this.#shifts.get(id) ?? 0);
+    const lastMs = (spans.at(-1)?.toMs ?? 0) + (this.#clockShifts.get(id) ?? 0);
     return lastMs < toMs + SLACK_MS
       ? `is missing: it ends before ${episode}`
       : `is missing for ${episode}: the node was not running, or has overwritten that part`;
@@ -123,11 +123,14 @@ export class Coverage {
 }
 
 /** The state after a node's last event before `atMs`; null if it may have changed unnoticed. */
-function stateAt({ elections, writes, spans }: NodeRecord, atMs: number): NodeSnapshot | null {
-  const [electionEvent, write] = [elections, writes].map((events) =>
+function stateAt(
+  { electionEvents, writeEvents, spans }: NodeRecord,
+  atMs: number,
+): NodeSnapshot | null {
+  const [electionEvent, write] = [electionEvents, writeEvents].map((events) =>
     events.findLast((one) => one.atMs <= atMs),
   );
-  if (write === undefined && writes.length >= WRITE_EVENTS_MAX) return null;
+  if (write === undefined && writeEvents.length >= WRITE_EVENTS_MAX) return null;
   const last =
     (write?.atMs ?? -Infinity) > (electionEvent?.atMs ?? -Infinity) ? write : electionEvent;
   const sinceMs = spans.findLast(({ fromMs }) => (fromMs ?? 0) <= atMs)?.fromMs ?? 0;

@@ -31,14 +31,14 @@ const DEFAULT_TICK_MS = 10;
 export class TraceReader {
   readonly span: Span;
   readonly #node: NodeReplay;
-  readonly #events: RetainedEvents;
-  readonly #detailed: DetailedEvents | null;
+  readonly #retainedEvents: RetainedEvents;
+  readonly #detailedEvents: DetailedEvents | null;
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
   /** The reasons for refused votes, kept until the trace shows the reply being sent. */
   #refusals: { readonly key: string; readonly clause: string }[] = [];
   /** Messages that are sent only once the disk write that they depend on is durable. */
-  #deferred: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
+  #deferredSends: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
   #durableSequence: number;
   #stateBeforeEvent: NodeSnapshot;
   /**
@@ -65,11 +65,11 @@ export class TraceReader {
     });
     const { role, term, commitIndex, lastIndex } = node.state;
     const { nextSequence, inFlight } = checkpoint.image.persistence;
-    const isSlow = !node.hasPreVotes;
+    const isSlow = !node.isPreVoteEnabled;
     this.span = { isSlow, fromTerm: term, toTerm: term, fromMs: null, toMs: 0 };
     this.#node = node;
-    this.#events = events;
-    this.#detailed = detailed;
+    this.#retainedEvents = events;
+    this.#detailedEvents = detailed;
     this.#stateBeforeEvent = node.state;
     this.#durableSequence = parseUint(nextSequence) - (inFlight === null ? 1 : 2);
     this.#committedTerm = node.hasEntry(commitIndex, term) ? term : 0;
@@ -101,39 +101,39 @@ export class TraceReader {
 
   #readTime([, atMs, to, ...chunk]: Row, isBeforeTick: boolean): void {
     this.#clock.set(parseTimestamp(atMs), isBeforeTick && to === undefined);
-    if (to !== undefined) this.#send(["send", to, 0, ...chunk]);
+    if (to !== undefined) this.#onSend(["send", to, 0, ...chunk]);
   }
 
   #readInput(row: Row, effects: readonly Row[]): void {
     const node = this.#node;
     const [kind, firstArgument] = row;
-    if (kind === "tick") this.#tick();
+    if (kind === "tick") this.#onTick();
     if (kind === "peerDown") this.#downPeers.add(parseNodeId(firstArgument));
     if (kind === "snapshotReceived") checkedMessage(row.slice(2));
     const message = kind === "receive" ? checkedMessage(row.slice(2)) : null;
     const durableIndex = node.core?.durableIndex ?? 0;
     this.#stateBeforeEvent = node.state;
     const decisions = node.step(row, message, effects);
-    if (message !== null) this.#receive(parseNodeId(firstArgument), message, decisions);
+    if (message !== null) this.#onReceive(parseNodeId(firstArgument), message, decisions);
     for (const [at, transition] of decisions.transitions.entries()) {
       this.#stateBeforeEvent = transition.before;
       this.#addTransition(transition, decisions.transitions[at + 1]?.before);
     }
-    if (kind === "persisted") this.#persisted(parseUint(firstArgument), durableIndex);
-    if (kind === "readIndex" && firstArgument === true) this.#clientRead();
+    if (kind === "persisted") this.#onPersisted(parseUint(firstArgument), durableIndex);
+    if (kind === "readIndex" && firstArgument === true) this.#onClientRead();
     this.#readEffects(row, effects);
   }
 
-  #clientRead(): void {
+  #onClientRead(): void {
     const { core } = this.#node;
-    if (core === null || this.#detailed === null) return;
+    if (core === null || this.#detailedEvents === null) return;
     this.#addDetailEvent({ kind: "read", requestId: core.image().plain.nextReadId - 1 });
   }
 
   #readEffects(row: Row, effects: readonly Row[]): void {
     for (const effect of effects) {
-      if (effect[0] === "send") this.#send(effect);
-      else if (effect[0] === "apply") this.#apply(effect);
+      if (effect[0] === "send") this.#onSend(effect);
+      else if (effect[0] === "apply") this.#onApply(effect);
       else if (effect[0] === "result") this.#readResult(row, effect);
       else if (effect[0] === "reads") {
         this.#addDetailEvent({
@@ -148,7 +148,7 @@ export class TraceReader {
   #readResult(row: Row, result: Row): void {
     const [kind, firstArgument] = row;
     if (kind === "propose") {
-      this.#propose(row, result);
+      this.#onPropose(row, result);
     } else if (kind === "snapshotTaken" && result[1] !== "null") {
       this.#addDetailEvent({ kind: "snapshot", index: parseUint(firstArgument), from: null });
     } else if (kind === "snapshotReceived" && result[1] === "true") {
@@ -161,11 +161,11 @@ export class TraceReader {
     }
   }
 
-  #tick(): void {
+  #onTick(): void {
     const { state, electionTicks } = this.#node;
     const clock = this.#clock;
     if (state.role === "leader" || this.#leaderContactTerm === state.term) {
-      this.#events.markLeaderSurvived(
+      this.#retainedEvents.markLeaderSurvived(
         state.term,
         (clock.nowMs ?? 0) - electionTicks * clock.tickMs,
       );
@@ -174,25 +174,25 @@ export class TraceReader {
     clock.tick();
   }
 
-  #receive(peer: NodeId, message: RaftMessage, { transitions, refusal }: Decisions): void {
+  #onReceive(peer: NodeId, message: RaftMessage, { transitions, refusal }: Decisions): void {
     const { type } = message;
     const { state } = this.#node;
     this.#downPeers.delete(peer);
     if ((type === "AppendEntries" || type === "InstallSnapshot") && message.term === state.term) {
       this.#leaderContactTerm = state.term;
     }
-    if (refusal?.isSilent === false) {
+    if (refusal?.sendsNoReply === false) {
       const key = `${peer} ${type}Reply ${type === "PreVote" ? message.term : state.term}`;
       this.#refusals = [...this.#refusals.slice(-WAITING_MAX), { key, clause: refusal.clause }];
     }
-    const reason = refusal?.isSilent === true ? refusal.clause : null;
+    const refusalReason = refusal?.sendsNoReply === true ? refusal.clause : null;
     this.#addMessageEvent(
-      { kind: "receive", peer, message: withoutEntries(message), reason, isPeerDown: false },
+      { kind: "receive", peer, message: withoutEntries(message), refusalReason, isPeerDown: false },
       transitions[0]?.before,
     );
   }
 
-  #send([, recipient, sequence, ...cells]: Row): void {
+  #onSend([, recipient, sequence, ...cells]: Row): void {
     const [to, afterSequence, message] = [
       parseNodeId(recipient),
       parseUint(sequence),
@@ -202,16 +202,16 @@ export class TraceReader {
       kind: "send",
       peer: to,
       message: withoutEntries(message),
-      reason: this.#reasonFor(to, message),
+      refusalReason: this.#takeRefusalReason(to, message),
       isPeerDown: this.#downPeers.has(to),
     };
     if (afterSequence <= this.#durableSequence) return this.#addMessageEvent(fact);
     const waiting = { to, message, afterSequence, fact };
-    this.#deferred = this.#deferred.slice(-WAITING_MAX);
-    addWaiting(this.#deferred, waiting);
+    this.#deferredSends = this.#deferredSends.slice(-WAITING_MAX);
+    addWaiting(this.#deferredSends, waiting);
   }
 
-  #reasonFor(peer: NodeId, reply: RaftMessage): string | null {
+  #takeRefusalReason(peer: NodeId, reply: RaftMessage): string | null {
     if (!("voteGranted" in reply) || reply.voteGranted) return null;
     const term = reply.type === "PreVoteReply" ? reply.preVoteTerm : reply.term;
     const at = this.#refusals.findIndex(({ key }) => key === `${peer} ${reply.type} ${term}`);
@@ -219,7 +219,7 @@ export class TraceReader {
   }
 
   #addMessageEvent(fact: MessageFact, after: NodeSnapshot = this.#node.state): void {
-    const events = this.#events;
+    const events = this.#retainedEvents;
     const isNewTerm = this.#stateBeforeEvent.term < after.term;
     const electionTerm = events.electionTermFor(fact, this.#node);
     const isWrite = events.advancesWrites(fact, this.#node);
@@ -231,7 +231,7 @@ export class TraceReader {
     }
   }
 
-  #propose([, bytes, clientWriteFlag]: Row, [, index]: Row): void {
+  #onPropose([, bytes, clientWriteFlag]: Row, [, index]: Row): void {
     if (typeof index !== "number") return;
     const isClientWrite = typeof clientWriteFlag === "boolean" ? clientWriteFlag : null;
     this.#addWriteEvent({
@@ -242,34 +242,36 @@ export class TraceReader {
     });
   }
 
-  #persisted(sequence: number, durableIndexBefore: number): void {
+  #onPersisted(sequence: number, durableIndexBefore: number): void {
     const { core, state } = this.#node;
     // If the replay has diverged from the trace, there is no Raft core to ask for the durable
     // index. Use the last log index instead, which then comes from the disk write that has just
     // finished.
     const index = parseUint(core?.durableIndex ?? state.lastIndex);
     if (index > durableIndexBefore) this.#addWriteEvent({ kind: "persisted", index });
-    const waiting = this.#deferred;
+    const waiting = this.#deferredSends;
     this.#durableSequence = sequence;
-    this.#deferred = waiting.filter(({ afterSequence }) => afterSequence > sequence);
+    this.#deferredSends = waiting.filter(({ afterSequence }) => afterSequence > sequence);
     for (const one of waiting) if (one.afterSequence <= sequence) this.#addMessageEvent(one.fact);
   }
 
-  #apply([, ...entries]: Row): void {
+  #onApply([, ...entries]: Row): void {
     const [firstIndex, index] = [parseUint(entries[0]), parseUint(entries.at(-3))];
-    this.#node.applied(index);
+    this.#node.markApplied(index);
     const { id, core, state, configuration } = this.#node;
     const { role, term } = state;
     const peers = role === "leader" ? core?.view().peers : undefined;
     const storedOn = (voter: NodeId): number =>
       (voter === id ? core?.durableIndex : peers?.find((one) => one.id === voter)?.matchIndex) ?? 0;
     const voters = peers === undefined ? [] : allVoters(configuration);
-    const holders = voters.map((voter) => [voter, storedOn(voter)] as const);
-    this.#addWriteEvent({ kind: "apply", firstIndex, index, holders });
+    const storedIndexByVoter = voters.map((voter) => [voter, storedOn(voter)] as const);
+    this.#addWriteEvent({ kind: "apply", firstIndex, index, storedIndexByVoter });
     if (role !== "leader" || this.#committedTerm === term || entries.at(-2) !== term) return;
     this.#committedTerm = term;
     const noopIndex = parseUint(entries.find((_, at) => at % 3 === 0 && entries[at + 1] === term));
-    const names = holders.filter(([, stored]) => stored >= noopIndex).map(([voter]) => voter);
+    const names = storedIndexByVoter
+      .filter(([, stored]) => stored >= noopIndex)
+      .map(([voter]) => voter);
     const storedByClause = hasQuorum(configuration, (voter) => names.includes(voter))
       ? `, which ${formatList(names)} ${names.length === 1 ? "has" : "have"} stored,`
       : "";
@@ -282,16 +284,16 @@ export class TraceReader {
    * writes do not need it.
    */
   #addDetailEvent(fact: Fact, after = this.#node.state): void {
-    if (this.#detailed !== null) this.#createEvent(fact, after.term, after);
+    if (this.#detailedEvents !== null) this.#createEvent(fact, after.term, after);
   }
 
   #addWriteEvent(fact: Fact): void {
     const { state } = this.#node;
-    this.#events.addToWrites(this.#createEvent(fact, state.term, state));
+    this.#retainedEvents.addToWrites(this.#createEvent(fact, state.term, state));
   }
 
   #addTransition({ turn, term, sentence, lost }: TermTransition, after = this.#node.state): void {
-    this.#events.addToElection(
+    this.#retainedEvents.addToElection(
       this.#createEvent({ kind: "turn", turn, sentence, lost }, term, after),
     );
   }
@@ -302,7 +304,7 @@ export class TraceReader {
     const { id: nodeId, configuration, core } = this.#node;
     const { nowMs } = this.#clock;
     const event = { nodeId, atMs: nowMs ?? 0, term, fact, before, after, configuration };
-    if (nowMs !== null) this.#detailed?.add(event, core);
+    if (nowMs !== null) this.#detailedEvents?.add(event, core);
     return event;
   }
 }
@@ -312,26 +314,26 @@ class TraceClock {
   /** Null until the first `time` row. */
   nowMs: number | null = null;
   tickMs: number = DEFAULT_TICK_MS;
-  #tickAtMs: number | null = null;
-  #ticks = 0;
+  #baseTimeMs: number | null = null;
+  #ticksSinceBase = 0;
 
   set(atMs: number, isBeforeTick: boolean): void {
     this.nowMs = atMs;
     if (!isBeforeTick) return;
-    if (this.#tickAtMs !== null && this.#ticks >= 10) {
+    if (this.#baseTimeMs !== null && this.#ticksSinceBase >= 10) {
       // Limit how fast the estimate grows: a pause of the process stretches one interval, although
       // the tick length has not changed.
-      const measured = (atMs - this.#tickAtMs) / this.#ticks;
+      const measured = (atMs - this.#baseTimeMs) / this.#ticksSinceBase;
       if (measured > 0) this.tickMs = Math.min(measured, 1.25 * this.tickMs);
     }
-    this.#tickAtMs = atMs;
-    this.#ticks = 0;
+    this.#baseTimeMs = atMs;
+    this.#ticksSinceBase = 0;
   }
 
   tick(): void {
-    if (this.#tickAtMs !== null) {
-      this.nowMs = Math.max(this.nowMs ?? 0, this.#tickAtMs + this.#ticks * this.tickMs);
+    if (this.#baseTimeMs !== null) {
+      this.nowMs = Math.max(this.nowMs ?? 0, this.#baseTimeMs + this.#ticksSinceBase * this.tickMs);
     }
-    this.#ticks += 1;
+    this.#ticksSinceBase += 1;
   }
 }

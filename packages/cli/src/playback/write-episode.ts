@@ -94,22 +94,24 @@ function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write)
     return [{ sentence: `${id} has entry ${index} on its disk.`, message: null, alike: foldRule }];
   }
   if (fact.kind !== "apply") return [];
-  const applies = { sentence: `${id} applies entry ${index} to its own store.`, message: null };
+  const applyStep = { sentence: `${id} applies entry ${index} to its own store.`, message: null };
   if (id !== leaderId) {
     const foldRule = foldByClause(
       id,
       (names) => `${names} apply entry ${index} to their own stores`,
     );
-    return [{ ...applies, alike: foldRule }];
+    return [{ ...applyStep, alike: foldRule }];
   }
-  const holders = fact.holders.filter(([, stored]) => stored >= index).map(([voter]) => voter);
+  const holders = fact.storedIndexByVoter
+    .filter(([, stored]) => stored >= index)
+    .map(([voter]) => voter);
   const because = hasQuorum(event.configuration, (voter) => holders.includes(voter))
     ? `, because a majority has stored it: ${formatList(holders)}`
     : "";
-  const commits = { sentence: `${id} commits entry ${index}${because}.`, message: null };
-  if (!isFromClient) return [commits, applies];
+  const commitStep = { sentence: `${id} commits entry ${index}${because}.`, message: null };
+  if (!isFromClient) return [commitStep, applyStep];
   return [
-    commits,
+    commitStep,
     {
       sentence: `${id} applies entry ${index} to its store, so it can reply to the client (a trace does not record the reply).`,
       message: { from: id, to: null, label: "reply", verdict: "granted" },

@@ -26,15 +26,17 @@ export interface Write {
 export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
   // If a leader's trace flags which proposals are client writes, only those are candidates in its
   // term.
-  const markedTerms = new Set(
-    records.flatMap(({ writes }) => writes.filter(hasClientWriteFlag)).map(({ term }) => term),
+  const termsWithClientFlags = new Set(
+    records
+      .flatMap(({ writeEvents }) => writeEvents.filter(hasClientWriteFlag))
+      .map(({ term }) => term),
   );
-  const writesPerNode = records.map(({ writes, skewMs }) =>
-    writes
+  const writesPerNode = records.map(({ writeEvents, skewMs }) =>
+    writeEvents
       .filter(({ term, fact }) =>
         fact.kind === "propose"
           ? fact.isClientWrite !== false
-          : fact.kind === "receive" && !markedTerms.has(term),
+          : fact.kind === "receive" && !termsWithClientFlags.has(term),
       )
       .flatMap((event) => toWrites(event, event.atMs - skewMs))
       .filter(({ atMs }) => atMs <= untilMs),
@@ -46,7 +48,7 @@ export function latestWrite(records: readonly NodeRecord[], untilMs: number): Wr
   ].filter((writes) => writes.at(-1)?.term === term);
   const last = preferredNodeWrites?.at(-1);
   if (preferredNodeWrites === undefined || last === undefined) return null;
-  const ranges = records.map(({ writes }) => appliedRange(writes, term));
+  const ranges = records.map(({ writeEvents }) => appliedRange(writeEvents, term));
   const countCoveringTraces = ({ index }: Write): number =>
     ranges.filter(([first, end]) => first < index && index <= end).length;
   // The leader's trace may end before its last writes, so also consider later writes in the other
@@ -77,7 +79,7 @@ function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
     return [{ index: fact.index, term, leaderId: nodeId, atMs, isFromClient }];
   }
   if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
-  const { lastCommand: index, prevLogTerm } = fact.message;
+  const { lastCommandIndex: index, prevLogTerm } = fact.message;
   // Skip a message that may carry commands of earlier terms, which a new leader also sends.
   return index === null || prevLogTerm < term
     ? []
@@ -105,9 +107,9 @@ export function eventsForWrite(
   // Filter first for speed: this runs four times per second of a recording, and nearly all retained
   // events precede the entry.
   const relevantEventsByNode = new Map(
-    records.map(({ nodeId, writes }) => [
+    records.map(({ nodeId, writeEvents }) => [
       nodeId,
-      writes.filter((event) => event.term === term && event.after.lastIndex >= index),
+      writeEvents.filter((event) => event.term === term && event.after.lastIndex >= index),
     ]),
   );
   const chosen = new Set<TraceEvent | undefined>();
@@ -133,13 +135,13 @@ export function eventsForWrite(
     .map(({ fact }) => fact.peer);
   for (const id of new Set([...relevantEventsByNode.keys(), ...peers])) {
     const events = relevantEventsByNode.get(id) ?? [];
-    const arrival = events.findIndex(({ fact }) =>
+    const arrivalIndex = events.findIndex(({ fact }) =>
       fact.kind === "propose"
         ? fact.index === index
         : fact.kind === "receive" && carriesEntry(fact.message, index),
     );
     // Show a node's disk write only if its trace also shows the entry arriving.
-    const eventsSinceArrival = arrival < 0 ? [] : events.slice(arrival);
+    const eventsSinceArrival = arrivalIndex < 0 ? [] : events.slice(arrivalIndex);
     chosen.add(
       eventsSinceArrival.find(({ fact }) => fact.kind === "persisted" && fact.index >= index),
     );
@@ -158,7 +160,7 @@ export function eventsForWrite(
       leaderId,
       (reply) => reply.type === "AppendEntriesReply" && reply.matchIndex >= index,
     );
-    if (arrival < 0) continue;
+    if (arrivalIndex < 0) continue;
     choose(
       leaderId,
       id,

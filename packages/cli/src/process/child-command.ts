@@ -76,7 +76,7 @@ export class ChildCommand {
     const { pid } = this.#child;
     if (pid === undefined) return;
     // List descendants first: once a parent exits, its children can no longer be traced to it.
-    const tree = this.#tree?.running(this.#hasEnded()) ?? [];
+    const tree = this.#tree?.listRunning(this.#hasEnded()) ?? [];
     if (this.#isDetached) send(-pid, name);
     else if (!this.#hasEnded()) send(pid, name);
     for (const member of tree) {
@@ -89,8 +89,8 @@ export class ChildCommand {
   async terminate(graceMs: number): Promise<void> {
     const killAtMs = performance.now() + graceMs;
     this.signal("SIGTERM");
-    while (this.#isAnyLeft() && performance.now() < killAtMs) await sleep(POLL_INTERVAL_MS);
-    for (let round = 0; round < KILL_ROUNDS && this.#isAnyLeft(); round++) {
+    while (this.#isAnyRunning() && performance.now() < killAtMs) await sleep(POLL_INTERVAL_MS);
+    for (let round = 0; round < KILL_ROUNDS && this.#isAnyRunning(); round++) {
       this.signal("SIGKILL");
       await sleep(POLL_INTERVAL_MS);
     }
@@ -101,9 +101,9 @@ export class ChildCommand {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  #isAnyLeft(): boolean {
+  #isAnyRunning(): boolean {
     const hasEnded = this.#hasEnded();
-    return (this.#tree?.running(hasEnded).length ?? 0) > 0 || !hasEnded;
+    return (this.#tree?.listRunning(hasEnded).length ?? 0) > 0 || !hasEnded;
   }
 }
 
@@ -166,7 +166,7 @@ class ProcessTree {
   readonly #pid: number;
   readonly #marker: string | null;
   /** Start times by pid. Once seen, a process stays in the tree even after its parent exits. */
-  readonly #seen: Map<number, string> = new Map();
+  readonly #startTimeByPid: Map<number, string> = new Map();
 
   /**
    * `marker` is a `NAME=value` unique to these processes' environment, used to find orphans on
@@ -181,7 +181,7 @@ class ProcessTree {
    * The running processes of the tree. `hasEnded` means that the command has exited, so its pid may
    * now belong to an unrelated process.
    */
-  running(hasEnded: boolean): RunningProcess[] {
+  listRunning(hasEnded: boolean): RunningProcess[] {
     const processes = process.platform === "linux" ? listLinux() : listWithPs();
     const ownGroupId = processes.find(({ pid }) => pid === process.pid)?.groupId;
     const tree = new Set(
@@ -189,20 +189,20 @@ class ProcessTree {
         ({ pid, groupId, startTime }) =>
           (pid === this.#pid && !hasEnded) ||
           groupId === this.#pid ||
-          this.#seen.get(pid) === startTime ||
-          (groupId === ownGroupId && this.#isMarked(pid)),
+          this.#startTimeByPid.get(pid) === startTime ||
+          (groupId === ownGroupId && this.#hasMarker(pid)),
       ),
     );
     const children = Map.groupBy(processes, ({ parentPid }) => parentPid);
     // Iterating a Set also visits the entries that the loop adds.
     for (const { pid, startTime } of tree) {
-      this.#seen.set(pid, startTime);
+      this.#startTimeByPid.set(pid, startTime);
       for (const child of children.get(pid) ?? []) tree.add(child);
     }
     return [...tree];
   }
 
-  #isMarked(pid: number): boolean {
+  #hasMarker(pid: number): boolean {
     return this.#marker !== null && readProcFile(pid, "environ").split("\0").includes(this.#marker);
   }
 }
@@ -220,7 +220,7 @@ function listLinux(): RunningProcess[] {
     const text = readProcFile(pid, "stat");
     // The program's name may contain spaces and parentheses, so count fields from its end.
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-    return ifRunning(pid, fields, fields[19] ?? "");
+    return parseIfRunning(pid, fields, fields[19] ?? "");
   });
 }
 
@@ -231,11 +231,11 @@ function listWithPs(): RunningProcess[] {
   const text = orElse(() => execFileSync("ps", args, { encoding: "utf8", env }), "");
   return text.split("\n").flatMap((line) => {
     const [pid, ...fields] = line.trim().split(/\s+/u);
-    return ifRunning(Number(pid), fields, fields.slice(3).join(" "));
+    return parseIfRunning(Number(pid), fields, fields.slice(3).join(" "));
   });
 }
 
-function ifRunning(
+function parseIfRunning(
   pid: number,
   [state = "", parent, group]: readonly string[],
   startTime: string,

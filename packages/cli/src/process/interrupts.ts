@@ -7,9 +7,11 @@ const REASONS = { SIGINT: "interrupted", SIGTERM: "terminated" } as const;
 /** Handles Ctrl-C and SIGTERM on behalf of the running command. */
 export function installInterrupts(): Interrupts {
   const controller = new AbortController();
-  let isClaimed = false;
+  let commandHandlesAbort = false;
   const onSignal = (signal: "SIGINT" | "SIGTERM"): void => {
-    if (!isClaimed || controller.signal.aborted) process.exit(exitCodeOf(REASONS[signal]));
+    if (!commandHandlesAbort || controller.signal.aborted) {
+      process.exit(exitCodeOf(REASONS[signal]));
+    }
     if (signal === "SIGINT") {
       process.stderr.write("\nInterrupted: cleaning up. Press Ctrl-C again to stop at once.\n");
     }
@@ -19,10 +21,10 @@ export function installInterrupts(): Interrupts {
   process.on("SIGTERM", onSignal);
   return {
     claim: () => {
-      isClaimed = true;
+      commandHandlesAbort = true;
       return controller.signal;
     },
-    leaveToCommand: () => {
+    removeHandlers: () => {
       process.off("SIGINT", onSignal);
       process.off("SIGTERM", onSignal);
     },

@@ -34,21 +34,21 @@ const PARTIAL_MAX_MS = 250;
 
 /** Collects the faults that a recording shows. Spans of one kind never overlap. */
 export class FaultSpans {
-  readonly #ended: FaultSpan[] = [];
-  readonly #open = new Map<FaultKind, Fault & { readonly fromMs: number }>();
+  readonly #endedSpans: FaultSpan[] = [];
+  readonly #openSpans = new Map<FaultKind, Fault & { readonly fromMs: number }>();
   readonly #absences: Absences = new Map();
 
   get count(): number {
-    return this.#ended.length;
+    return this.#endedSpans.length;
   }
 
   observe(cluster: ClusterState, atMs: number): void {
     for (const link of cluster.links.values()) this.#trackAbsence(link, atMs);
     for (const kind of FAULT_KINDS) {
       const fault = currentFault(kind, cluster, this.#absences);
-      if (this.#open.get(kind)?.text === fault?.text) continue;
+      if (this.#openSpans.get(kind)?.text === fault?.text) continue;
       const fromMs = this.#end(kind, fault, atMs);
-      if (fault !== null) this.#open.set(kind, { ...fault, fromMs });
+      if (fault !== null) this.#openSpans.set(kind, { ...fault, fromMs });
     }
   }
 
@@ -69,22 +69,22 @@ export class FaultSpans {
 
   /** Ends the open span of this kind. Returns when the span of `next` begins. */
   #end(kind: FaultKind, next: Fault | null, atMs: number): number {
-    const open = this.#open.get(kind);
-    const lastEndMs = this.#ended.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
+    const open = this.#openSpans.get(kind);
+    const lastEndMs = this.#endedSpans.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
     // Backdate the span to the node's last reply, because its silence is noticed only after the
     // election that it causes.
     if (open === undefined) return Math.max(lastEndMs, next?.sinceMs ?? atMs);
-    this.#open.delete(kind);
+    this.#openSpans.delete(kind);
     const isTransition = next !== null || lastEndMs === open.fromMs;
     if (isTransition && atMs - open.fromMs < PARTIAL_MAX_MS) return open.fromMs;
-    this.#ended.push({ ...open, kind, toMs: atMs });
+    this.#endedSpans.push({ ...open, kind, toMs: atMs });
     return atMs;
   }
 
   /** All spans in the order of their starts. Those that are still open end at `endMs`. */
-  until(endMs: number): FaultSpan[] {
-    const open = [...this.#open].map(([kind, fault]) => ({ ...fault, kind, toMs: endMs }));
-    return [...this.#ended, ...open].toSorted((a, b) => a.fromMs - b.fromMs);
+  listUntil(endMs: number): FaultSpan[] {
+    const open = [...this.#openSpans].map(([kind, fault]) => ({ ...fault, kind, toMs: endMs }));
+    return [...this.#endedSpans, ...open].toSorted((a, b) => a.fromMs - b.fromMs);
   }
 }
 

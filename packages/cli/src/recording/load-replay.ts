@@ -36,5 +36,11 @@ export async function loadReplay(chunks: Input, name: string, wantedMs: number):
   const warning = history.isFull
     ? `only ${from} to ${to} is loaded; --at opens another part`
     : null;
-  return { clusterName, past: history, episodes, first: initialMoment ?? last, warning };
+  return {
+    clusterName,
+    rewindBuffer: history,
+    episodes,
+    initialMoment: initialMoment ?? last,
+    warning,
+  };
 }

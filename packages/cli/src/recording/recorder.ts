@@ -33,8 +33,8 @@ export class Recorder {
   readonly #file: number;
   readonly #addresses = new Map<string, string>();
   /** Nodes that do not show this user their traces. Asking again would only fill the audit log. */
-  readonly #denied = new Set<string>();
-  readonly #failed = new AbortController();
+  readonly #deniedNodes = new Set<string>();
+  readonly #writeFailure = new AbortController();
 
   /** Replaces the file at `path`. */
   constructor(client: QuorateClient, path: string) {
@@ -45,7 +45,7 @@ export class Recorder {
 
   /** Records until `end` aborts. The file is durable on return. */
   async run(clusterName: string, end: AbortSignal): Promise<void> {
-    const signal = AbortSignal.any([end, this.#failed.signal]);
+    const signal = AbortSignal.any([end, this.#writeFailure.signal]);
     const traces = new Map<string, Promise<void>>();
     const recordInput = (input: DashInput): void => {
       this.#write(`${JSON.stringify({ kind: "input", atMs: nowMs(), input })}\n`);
@@ -56,7 +56,7 @@ export class Recorder {
       // One reader per node, using the address that it last reported from.
       this.#addresses.set(report.status.nodeId, address);
       const id = report.status.nodeId;
-      if (!traces.has(id)) traces.set(id, this.#follow(id, signal));
+      if (!traces.has(id)) traces.set(id, this.#pollTrace(id, signal));
     };
     this.#write(
       `${JSON.stringify({ kind: "recording", version: RECORDING_VERSION, clusterName, atMs: nowMs() })}\n`,
@@ -68,7 +68,7 @@ export class Recorder {
     }
     streams.stop();
     await Promise.all(traces.values());
-    this.#failed.signal.throwIfAborted();
+    this.#writeFailure.signal.throwIfAborted();
     if (fstatSync(this.#file).isFile()) {
       withFileErrors(this.#path, "written", () => fsyncSync(this.#file));
     }
@@ -78,7 +78,7 @@ export class Recorder {
     closeSync(this.#file);
   }
 
-  async #follow(id: string, signal: AbortSignal): Promise<void> {
+  async #pollTrace(id: string, signal: AbortSignal): Promise<void> {
     let last: TracePage | null = null;
     for (let pagesAfterEnd = 0; pagesAfterEnd < LAST_PAGES_MAX;) {
       const hadEnded = signal.aborted;
@@ -86,7 +86,7 @@ export class Recorder {
       last = page ?? last;
       if (hadEnded) pagesAfterEnd += 1;
       if (page?.hasMore === true) continue;
-      if (hadEnded || this.#denied.has(id)) return;
+      if (hadEnded || this.#deniedNodes.has(id)) return;
       await sleep(POLL_MS);
     }
   }
@@ -103,18 +103,18 @@ export class Recorder {
       if (error.code === "invalid" || error.code === "permissionDenied") {
         this.refusals.set(id, error.message);
       }
-      if (error.code === "permissionDenied") this.#denied.add(id);
+      if (error.code === "permissionDenied") this.#deniedNodes.add(id);
       return null;
     }
   }
 
   #write(line: string | Uint8Array): void {
-    if (this.#failed.signal.aborted) return;
+    if (this.#writeFailure.signal.aborted) return;
     try {
       writeFileSync(this.#file, line);
       this.bytes += Buffer.byteLength(line);
     } catch (error) {
-      this.#failed.abort(fileFailure(this.#path, "written", error));
+      this.#writeFailure.abort(fileFailure(this.#path, "written", error));
     }
   }
 }

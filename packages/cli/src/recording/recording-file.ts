@@ -42,9 +42,9 @@ export async function* readRecording(
 ): AsyncGenerator<RecordedState> {
   let last: RecordedState | null = null;
   let damage: CommandError | null = null;
-  let number = 0;
+  let lineNumber = 0;
   for await (const text of decodeLines(chunks, LINE_LENGTH_MAX)) {
-    number += 1;
+    lineNumber += 1;
     if (text.trim() === "") continue;
     if (damage !== null) throw damage;
     if (last === null) {
@@ -60,7 +60,7 @@ export async function* readRecording(
           error instanceof Error ? error.message : "",
           "the lines before it are a valid recording on their own",
         ];
-        damage = new CommandError("failed", `line ${number} of ${name} is damaged`, { why });
+        damage = new CommandError("failed", `line ${lineNumber} of ${name} is damaged`, { why });
       }
       episodes?.addClusterState(last);
       yield last;

@@ -68,7 +68,7 @@ export function timelineChart(run: RunSummary): string {
   const roles = nodes.flatMap(([id, periods], row) => {
     const position = { y: top + row * CHART.row, height: CHART.row - 4 };
     const bars = periods.map((period, at) => {
-      const toMs = periods[at + 1]?.atMs ?? run.last.atMs;
+      const toMs = periods[at + 1]?.atMs ?? run.finalState.atMs;
       return bar(run, { ...position, ...roleLabels(period), fromMs: period.atMs, toMs });
     });
     return [`<text y="${position.y + 15}">${escapeMarkup(id)}</text>`, ...bars];
@@ -129,14 +129,16 @@ export function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample,
   return chart(run, CHART.height, [shade, ...scale, ...lines]);
 }
 
-function xOf({ last }: RunSummary, atMs: number): number {
+function xOf({ finalState }: RunSummary, atMs: number): number {
   return Math.round(
-    CHART.left + (CHART.width * (atMs - last.startMs)) / Math.max(1, last.atMs - last.startMs),
+    CHART.left +
+      (CHART.width * (atMs - finalState.startMs)) /
+        Math.max(1, finalState.atMs - finalState.startMs),
   );
 }
 
 function chart(run: RunSummary, height: number, marks: readonly string[]): string {
-  const { startMs, atMs } = run.last;
+  const { startMs, atMs } = run.finalState;
   const axis = timeTicks(atMs - startMs).map(({ value, label }) => {
     const x = xOf(run, startMs + value);
     return `<path d="M${x} 0V${height + 3}" stroke="${GRID_COLOUR}"/><text x="${x}" y="${height + 16}" text-anchor="middle">${label}</text>`;

@@ -17,7 +17,7 @@ export interface Sample {
 
 /** The data that a report shows. */
 export interface RunSummary {
-  readonly last: RecordedState;
+  readonly finalState: RecordedState;
   readonly rolePeriods: readonly RolePeriod[];
   readonly faults: readonly FaultSpan[];
   /** By term, whatever order they were reported in. */
@@ -29,7 +29,7 @@ export interface RunSummary {
   }[];
   readonly samples: readonly Sample[];
   /** The cluster states for which the report draws the nodes' logs. */
-  readonly moments: readonly ClusterMoment[];
+  readonly statesToDraw: readonly ClusterMoment[];
 }
 
 /**
@@ -49,13 +49,13 @@ export async function summarize(
   const elections: RunSummary["elections"][number][] = [];
   const faults = new FaultSpans();
   const samples: Sample[] = [];
-  const moments: ClusterMoment[] = [];
+  const statesToDraw: ClusterMoment[] = [];
   const dueMs = chosenMs.toSorted((a, b) => a - b);
   let last: RecordedState | null = null;
   for await (const now of recording) {
     const before = (last ?? now).cluster;
     const { timeline, report } = now.cluster;
-    const sinceMs = now.atMs - now.startMs;
+    const elapsedMs = now.atMs - now.startMs;
     if (timeline.rolePeriods !== before.timeline.rolePeriods) {
       for (const period of timeline.rolePeriods) {
         if (!rolePeriods.has(period)) rolePeriods.set(period, backdated(period, now));
@@ -66,12 +66,12 @@ export async function summarize(
     elections.push(...electionsIn(now));
     const isNewLeader =
       timeline.leaderPeriods !== before.timeline.leaderPeriods && report.leader !== null;
-    if (chosenMs.length === 0 && isNewLeader && moments.length + dueMs.length < MOMENTS_MAX) {
-      dueMs.push(sinceMs + AFTER_ELECTION_MS);
+    if (chosenMs.length === 0 && isNewLeader && statesToDraw.length + dueMs.length < MOMENTS_MAX) {
+      dueMs.push(elapsedMs + AFTER_ELECTION_MS);
     }
     if (isDue(now, dueMs)) {
       dueMs.shift();
-      moments.push(now);
+      statesToDraw.push(now);
     }
     rejectTooLong(rolePeriods.size + samples.length + faults.count);
     last = now;
@@ -80,10 +80,10 @@ export async function summarize(
     last,
     {
       rolePeriods: [...rolePeriods.values()],
-      faults: faults.until(last?.atMs ?? 0),
+      faults: faults.listUntil(last?.atMs ?? 0),
       elections: inTermOrder(elections),
       samples,
-      moments,
+      statesToDraw,
     },
     chosenMs,
   );
@@ -140,17 +140,20 @@ function rejectTooLong(dataPoints: number): void {
 }
 
 function finishSummary(
-  last: RecordedState | null,
-  partial: Omit<RunSummary, "last">,
+  finalState: RecordedState | null,
+  partial: Omit<RunSummary, "finalState">,
   chosenMs: readonly number[],
 ): RunSummary {
-  if (last === null) throw new CommandError("failed", "the recording is empty");
-  rejectTimePastEnd(last, Math.max(0, ...chosenMs));
-  const hasAllChosenMoments = chosenMs.length > 0 && partial.moments.length === chosenMs.length;
+  if (finalState === null) throw new CommandError("failed", "the recording is empty");
+  rejectTimePastEnd(finalState, Math.max(0, ...chosenMs));
+  const hasAllChosenMoments =
+    chosenMs.length > 0 && partial.statesToDraw.length === chosenMs.length;
   return {
     ...partial,
-    last,
-    moments: hasAllChosenMoments ? partial.moments : [...partial.moments, last],
+    finalState,
+    statesToDraw: hasAllChosenMoments
+      ? partial.statesToDraw
+      : [...partial.statesToDraw, finalState],
   };
 }
 

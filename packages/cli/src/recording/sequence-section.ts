@@ -129,12 +129,12 @@ function laneMarkup(
 
 function badge(middle: number, top: number, state: NodeSnapshot, widthMax = Infinity): string {
   const text = roleText(state);
-  const wanted = Math.round(text.length * SIZE.character) + 12;
-  const width = Math.min(wanted, Math.floor(widthMax));
+  const naturalWidth = Math.round(text.length * SIZE.character) + 12;
+  const width = Math.min(naturalWidth, Math.floor(widthMax));
   // In the first lane, a wide badge would cover the time.
   const x = Math.max(middle, SIZE.gutter + 1 + width / 2);
   const squeezed =
-    width < wanted ? ` textLength="${width - 6}" lengthAdjust="spacingAndGlyphs"` : "";
+    width < naturalWidth ? ` textLength="${width - 6}" lengthAdjust="spacingAndGlyphs"` : "";
   return `<rect x="${x - width / 2}" y="${top + 3}" width="${width}" height="18" rx="9" fill="${ROLE_COLOURS[state.role]}"/><text x="${x}" y="${top + 16}" text-anchor="middle" font-size="11"${squeezed}>${escaped(text)}</text>`;
 }
 

@@ -33,9 +33,11 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
   line();
   for (const text of warningLines(assessment)) line(printer.paint("warning", text));
   line();
-  const isBegun = survivors.some(({ phase }) => phase !== "member");
+  const hasRecoveryBegun = survivors.some(({ phase }) => phase !== "member");
   line(
-    isBegun ? "A recovery has begun. To finish it, run:" : "Nothing was changed. To recover, run:",
+    hasRecoveryBegun
+      ? "A recovery has begun. To finish it, run:"
+      : "Nothing was changed. To recover, run:",
   );
   if (printer.format !== "json") printer.bytes(`  ${nextCommand}\n`);
   printer.document("RecoveryPlan", {
@@ -87,7 +89,7 @@ function describePlan({ plan, source: { log } }: Assessment): string {
   const uncommittedNote =
     uncommittedCount === 0
       ? ""
-      : `\nIt keeps the last ${entries(uncommittedCount)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
+      : `\nIt keeps the last ${formatEntryCount(uncommittedCount)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
   return `found a new lineage on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${uncommittedNote}`;
 }
 
@@ -97,7 +99,7 @@ function describeRisks({ survivors, source, plan }: Assessment): string[] {
     .filter(({ divergentEntries }) => divergentEntries > 0)
     .map(
       ({ log, divergentEntries }) =>
-        `the last ${entries(divergentEntries)} of ${log.id}, from another leader than the best log's`,
+        `the last ${formatEntryCount(divergentEntries)} of ${log.id}, from another leader than the best log's`,
     );
   const damaged = survivors
     .filter(({ log }) => (log.damagedUpTo ?? 0) > source.log.lastLogIndex)
@@ -124,6 +126,6 @@ function warningLines({ plan }: Assessment): string[] {
   ];
 }
 
-function entries(count: number): string {
+function formatEntryCount(count: number): string {
   return count === 1 ? "entry" : `${count} entries`;
 }

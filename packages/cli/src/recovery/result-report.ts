@@ -3,7 +3,7 @@ import type { RecoveryResult } from "@quorate/wire/recovery";
 import { isoTime } from "../access/access-text.ts";
 import { jsonCount } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
-import { pastedSteps } from "../shell/pasted-steps.ts";
+import { formatForPasting } from "../shell/pasted-steps.ts";
 
 interface ResultOptions {
   readonly isLocal: boolean;
@@ -49,7 +49,9 @@ export function printResult(
     printer.hints.rewrite(step),
   );
   if (nextCommands.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
-  for (const step of isLocal ? pastedSteps(nextCommands) : nextCommands) printer.line(`  ${step}`);
+  for (const step of isLocal ? formatForPasting(nextCommands) : nextCommands) {
+    printer.line(`  ${step}`);
+  }
   printer.document("RecoveryResult", {
     clusterId,
     plan: plan.id,

@@ -38,7 +38,7 @@ export async function runArchiveJob<Result>(
   const ended = new AbortController();
   const options = { environment: context.environment, signal: ended.signal };
   let parent: Promise<ArchiveTarget> | undefined;
-  const reader = new Reader(
+  const reader = new ArchiveReader(
     await openTarget(location, options),
     () => (parent ??= openTarget(posix.dirname(location), options)),
   );
@@ -71,7 +71,7 @@ export async function runArchiveJob<Result>(
   });
 }
 
-class Reader {
+class ArchiveReader {
   readBytes = 0;
   /** The first read error. It matters only if the helper needed that object. */
   failure: Error | null = null;
@@ -85,9 +85,9 @@ class Reader {
   }
 
   async serve({ id, method, name }: ArchiveCall): Promise<ArchiveReply> {
-    const isOutside = name.startsWith("..");
+    const isInParentFolder = name.startsWith("..");
     try {
-      const value = await (isOutside
+      const value = await (isInParentFolder
         ? this.#read(await this.#openParent(), method, name.slice("../".length))
         : this.#read(this.#target, method, name));
       if (value instanceof Uint8Array) this.readBytes += value.length;
@@ -96,7 +96,7 @@ class Reader {
       // A denial outside the path that the user has named counts as a missing object, because the
       // credentials may cover only that path.
       const isAbsent =
-        isTargetFailure(error, "missing") || (isOutside && isTargetFailure(error, "denied"));
+        isTargetFailure(error, "missing") || (isInParentFolder && isTargetFailure(error, "denied"));
       // A denial, or any read error on a local disk, is reported as damage to the object. Other
       // errors from a bucket may be temporary, so they are not.
       const isPermanent = isTargetFailure(error, "denied") || !isTargetUrl(this.#target.location);

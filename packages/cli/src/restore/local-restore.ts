@@ -38,7 +38,7 @@ export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: 
 /** @throws CommandError `localConflict` unless `up` may go on with this existing cluster. */
 export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;
-  const fresh = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
+  const freshCommand = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
   // The backup is needed again only if no node has been initialized from it. Once one has, the
   // others finish by themselves.
   if (file.restoreFrom !== undefined && backup === null && countInitializedNodes(file) === 0) {
@@ -46,7 +46,7 @@ export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgumen
       why: ["nothing was started"],
       try: [
         `quorate up --name ${name} --from ${quoteForShell(file.restoreFrom)}${file.restorePoint ?? ""}`,
-        `${fresh}   (an empty cluster)`,
+        `${freshCommand}   (an empty cluster)`,
       ],
     });
   }

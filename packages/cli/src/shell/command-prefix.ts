@@ -5,7 +5,7 @@ import type { Environment } from "./environment.ts";
 import { quoteForShell } from "./shell-word.ts";
 
 const PROGRAM = "quorate";
-const LOCAL_PROGRAMS = join("node_modules", ".bin");
+const PROJECT_BIN_FOLDER = join("node_modules", ".bin");
 
 /** How this process was started. */
 export interface Invocation {
@@ -32,7 +32,7 @@ export function detectCommandPrefix(invocation: Invocation): string {
 function searchPathOf(environment: Environment): string[] {
   const folders = (environment["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
   const isInsideNpm = environment["npm_command"] !== undefined;
-  return isInsideNpm ? folders.filter((folder) => !folder.endsWith(LOCAL_PROGRAMS)) : folders;
+  return isInsideNpm ? folders.filter((folder) => !folder.endsWith(PROJECT_BIN_FOLDER)) : folders;
 }
 
 /**
@@ -54,7 +54,7 @@ function runsScript(path: string, script: string): boolean {
  */
 function belongsToProject(workingDirectory: string, script: string): boolean {
   for (let folder = workingDirectory; ; folder = dirname(folder)) {
-    if (existsSync(join(folder, LOCAL_PROGRAMS, PROGRAM))) return isBelow(script, folder);
+    if (existsSync(join(folder, PROJECT_BIN_FOLDER, PROGRAM))) return isBelow(script, folder);
     if (folder === dirname(folder)) return false;
   }
 }

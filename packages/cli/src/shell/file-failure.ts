@@ -62,17 +62,17 @@ function explain(path: string, code: string): Explanation | null {
 
 /** Explains a permission error. The usual cause is a cluster that was once started with sudo. */
 function explainPermissions(path: string): Explanation {
-  const user = process.geteuid?.() ?? null;
+  const uid = process.geteuid?.() ?? null;
   const nearestPath = findNearestOwner(path);
   const inspect = [`ls -ld ${quoteForShell(nearestPath?.path ?? path)}`];
-  if (user === null || nearestPath === null || nearestPath.owner === user) {
+  if (uid === null || nearestPath === null || nearestPath.owner === uid) {
     return { why: "this user does not have permission", try: inspect };
   }
   const { owner } = nearestPath;
   return {
-    why: `${nearestPath.path} belongs to user ${owner}, but you are user ${user}: run the command as user ${owner}`,
-    try: maySuggestChown(nearestPath.path, user)
-      ? [`sudo chown -R ${user} ${quoteForShell(nearestPath.path)}`]
+    why: `${nearestPath.path} belongs to user ${owner}, but you are user ${uid}: run the command as user ${owner}`,
+    try: maySuggestChown(nearestPath.path, uid)
+      ? [`sudo chown -R ${uid} ${quoteForShell(nearestPath.path)}`]
       : inspect,
   };
 }
@@ -106,13 +106,13 @@ function pathIn(error: Error): string | null {
  * inaccessible path may still hold data, so no remedy deletes anything. Other errors are returned
  * unchanged.
  *
- * @param doing Completes "<path> cannot be …": `read`, `written`, …
+ * @param action Completes "<path> cannot be …": `read`, `written`, …
  */
-export function fileFailure(path: string, doing: string, error: unknown): unknown {
+export function fileFailure(path: string, action: string, error: unknown): unknown {
   const code = systemCode(error);
   if (code === null || !(error instanceof Error)) return error;
   const explanation = explain(pathIn(error) ?? path, code);
-  return new CommandError("failed", `${path} cannot be ${doing}`, {
+  return new CommandError("failed", `${path} cannot be ${action}`, {
     why: [error.message, ...(explanation === null ? [] : [explanation.why])],
     try: explanation?.try ?? [],
     cause: error,
@@ -120,24 +120,24 @@ export function fileFailure(path: string, doing: string, error: unknown): unknow
 }
 
 /** Runs `work`, converting its errors with {@link fileFailure}. */
-export function withFileErrors<Result>(path: string, doing: string, work: () => Result): Result {
+export function withFileErrors<Result>(path: string, action: string, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    throw fileFailure(path, doing, error);
+    throw fileFailure(path, action, error);
   }
 }
 
 /** Like {@link withFileErrors}, but returns null if the path does not exist. */
 export function withFileErrorsOrNull<Result>(
   path: string,
-  doing: string,
+  action: string,
   work: () => Result,
 ): Result | null {
   try {
     return work();
   } catch (error) {
     if (isPathMissing(error)) return null;
-    throw fileFailure(path, doing, error);
+    throw fileFailure(path, action, error);
   }
 }

@@ -2,7 +2,7 @@ import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 
 import { type Credentials, readCredentials, RequestError } from "@quorate/client/lib";
-import { dialerFor, isClusterKey, isContents } from "@quorate/client/credentials";
+import { dialerFor, isClusterKey, isFileContents } from "@quorate/client/credentials";
 import { isIdentifier } from "@quorate/wire";
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import { decodeFile, parseLenientJson } from "@quorate/wire/text";
@@ -18,9 +18,9 @@ import { type Environment, environmentValue } from "../shell/environment.ts";
 /** How a command connects to its target. */
 interface Access {
   readonly settings: ConnectionSettings;
-  readonly known: Pick<
+  readonly targetFields: Pick<
     Target,
-    "clusterKey" | "clusterId" | "members" | "isAutoJoin" | "credentialsRule"
+    "clusterKey" | "clusterId" | "members" | "isAutoJoin" | "credentialsSource"
   >;
 }
 
@@ -56,10 +56,15 @@ function loadCredentials(file: CredentialsSource): Credentials {
  * Null for a pipe or for inline credentials.
  */
 function rereadablePath({ path }: CredentialsSource): string | null {
-  return !isContents(path) && statSync(withHome(path)).isFile() ? resolve(withHome(path)) : null;
+  return !isFileContents(path) && statSync(withHome(path)).isFile()
+    ? resolve(withHome(path))
+    : null;
 }
 
-function targetDetails(cluster: LocalCluster | null, config: DaemonConfig | null): Access["known"] {
+function targetDetails(
+  cluster: LocalCluster | null,
+  config: DaemonConfig | null,
+): Access["targetFields"] {
   const clusterKey = config?.clusterKey ?? cluster?.keyPath ?? null;
   const clusterId = cluster?.file.clusterId ?? config?.clusterId ?? null;
   return {
@@ -90,7 +95,7 @@ export class AccessFiles {
     const { config, credentials } = this.#context.options;
     for (const file of [config, credentials]) {
       if (file?.isFromFlag !== (from === "flags")) continue;
-      const { endpoints } = file === config ? this.#read(file) : loadCredentials(file);
+      const { endpoints } = file === config ? this.#readConfig(file) : loadCredentials(file);
       if (endpoints.length > 0) return { endpoints, rule: `from ${file.source}` };
     }
     return null;
@@ -101,19 +106,21 @@ export class AccessFiles {
     const config = this.#configFor(cluster);
     const credentialsSource = this.#chooseCredentials(cluster, config);
     const details = targetDetails(cluster, config);
-    if (credentialsSource === null) return { settings: this.#withLogin(false), known: details };
+    if (credentialsSource === null) {
+      return { settings: this.#withLogin(false), targetFields: details };
+    }
     const credentials = loadCredentials(credentialsSource);
     const path = rereadablePath(credentialsSource);
-    const known = {
+    const targetFields = {
       ...(credentials.clusterId === null ? {} : { clusterId: credentials.clusterId }),
       ...details,
       ...(path !== null && isClusterKey(credentials) ? { clusterKey: path } : {}),
-      credentialsRule: `from ${credentialsSource.source}`,
+      credentialsSource: `from ${credentialsSource.source}`,
     };
-    return { settings: this.#withLogin(path ?? credentials), known };
+    return { settings: this.#withLogin(path ?? credentials), targetFields };
   }
 
-  #read(file: FileOption): DaemonConfig {
+  #readConfig(file: FileOption): DaemonConfig {
     return (this.#config ??= readDaemonConfig(file, this.#context.environment));
   }
 
@@ -121,9 +128,9 @@ export class AccessFiles {
   #configFor(cluster: LocalCluster | null): DaemonConfig | null {
     const { config, credentials } = this.#context.options;
     if (config === null) return null;
-    if (config.isFromFlag) return this.#read(config);
+    if (config.isFromFlag) return this.#readConfig(config);
     if (cluster !== null) return null;
-    const daemonConfig = this.#read(config);
+    const daemonConfig = this.#readConfig(config);
     const credentialsClusterId =
       credentials?.isFromFlag === true ? loadCredentials(credentials).clusterId : null;
     return credentialsClusterId === null ||

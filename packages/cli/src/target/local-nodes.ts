@@ -14,7 +14,7 @@ import { CommandError } from "../shell/errors.ts";
 import { type ClusterLock, lockCluster } from "../local-cluster/folders/cluster-lock.ts";
 import type { LocalCluster, LocalNodeState } from "../local-cluster/local-cluster.ts";
 import { lastRoles } from "../local-cluster/folders/last-role.ts";
-import { replacedError } from "../local-cluster/folders/node-data.ts";
+import { supersededDataError } from "../local-cluster/folders/node-data.ts";
 import { needsRoles, selectNodes } from "./node-selector.ts";
 
 export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
@@ -54,7 +54,7 @@ export function targetOf(cluster: LocalCluster): Target {
     endpoints: cluster.nodes().map((node) => node.address),
     rule: `the local cluster "${cluster.name}"`,
     cluster,
-    ...(cluster.keyPath === null ? {} : { credentialsRule: "from the local cluster's key" }),
+    ...(cluster.keyPath === null ? {} : { credentialsSource: "from the local cluster's key" }),
   };
 }
 
@@ -62,7 +62,7 @@ interface SelectionRequest {
   readonly cluster: LocalCluster;
   readonly selectors: readonly string[];
   /** States that the command can act on. */
-  readonly states: readonly LocalNodeState[];
+  readonly eligibleStates: readonly LocalNodeState[];
   /** Null: no selector needs a role. */
   readonly monitor: ClusterMonitor | null;
 }
@@ -83,7 +83,7 @@ export async function resolveNodes(
   context: CommandContext,
   request: SelectionRequest,
 ): Promise<NodeId[]> {
-  const { cluster, selectors, states, monitor } = request;
+  const { cluster, selectors, eligibleStates, monitor } = request;
   const isKnown = (report: ClusterReport): true | null =>
     areRolesKnown(report, selectors) ? true : null;
   if (needsRoles(selectors)) await monitor?.until(isKnown, context.options.timeoutMs, null);
@@ -93,26 +93,31 @@ export async function resolveNodes(
     state: node.state,
     role: roleOf(report, node.id),
   }));
-  return selectNodes({ selectors, nodes, states, pick: (count) => randomInt(Math.max(1, count)) });
+  return selectNodes({
+    selectors,
+    nodes,
+    eligibleStates,
+    randomIndex: (count) => randomInt(Math.max(1, count)),
+  });
 }
 
 /** Resolves selectors among nodes that cannot reply. `leader` and `follower` mean their last role. */
 export function selectByLastRole(
   cluster: LocalCluster,
   selectors: readonly string[],
-  wanted: "down" | "paused",
+  wantedState: "down" | "paused",
 ): NodeId[] {
   const localNodes = cluster.nodes();
   const roles = lastRoles(
-    needsRoles(selectors) ? localNodes.filter(({ state }) => state === wanted) : [],
+    needsRoles(selectors) ? localNodes.filter(({ state }) => state === wantedState) : [],
   );
   const order = [...roles.keys()];
   const nodes = localNodes.map(({ id, state }) => ({ id, state, role: roles.get(id) ?? null }));
   return selectNodes({
     selectors,
     nodes: nodes.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id)),
-    states: [wanted],
-    pick: (count) => randomInt(Math.max(1, count)),
+    eligibleStates: [wantedState],
+    randomIndex: (count) => randomInt(Math.max(1, count)),
   });
 }
 
@@ -135,23 +140,25 @@ export async function reportCatchUp(
   ids: readonly NodeId[],
   signal: AbortSignal | null,
 ): Promise<ClusterReport> {
-  const began = performance.now();
+  const startedAtMs = performance.now();
   const { printer, options } = context;
   const catchUp = new CatchUpTracker();
-  const nodesWithReplacedData = ({ nodes }: ClusterReport): NodeId[] =>
+  const nodesWithSupersededData = ({ nodes }: ClusterReport): NodeId[] =>
     nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
   const check = (report: ClusterReport): ClusterReport | null =>
-    nodesWithReplacedData(report).length > 0 ||
+    nodesWithSupersededData(report).length > 0 ||
     (catchUp.isDone(report, ids) && monitor.hasObservedAll())
       ? report
       : null;
   const limits = { stallMs: options.timeoutMs, totalMs: null };
-  const { found } = await monitor.untilOrStalled(check, limits, signal);
-  const report = found ?? monitor.report();
-  const [replaced] = nodesWithReplacedData(report);
-  if (replaced !== undefined) throw replacedError(replaced, cluster.node(replaced).dataDirectory);
-  const took = formatDuration(performance.now() - began);
-  if (found === null) {
+  const { result } = await monitor.untilOrStalled(check, limits, signal);
+  const report = result ?? monitor.report();
+  const [supersededId] = nodesWithSupersededData(report);
+  if (supersededId !== undefined) {
+    throw supersededDataError(supersededId, cluster.node(supersededId).dataDirectory);
+  }
+  const took = formatDuration(performance.now() - startedAtMs);
+  if (result === null) {
     printer.line(`${printer.paint("warning", "!")} not caught up after ${took}`);
   } else {
     const commit = report.leader?.commitIndex ?? 0;

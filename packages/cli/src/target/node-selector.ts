@@ -18,9 +18,9 @@ interface Selection {
    * The states that the command can act on. A keyword selector, such as `random`, matches only
    * nodes in these states. A node id matches in any state.
    */
-  readonly states: readonly LocalNodeState[];
+  readonly eligibleStates: readonly LocalNodeState[];
   /** Returns a random integer in [0, `count`). */
-  readonly pick: (count: number) => number;
+  readonly randomIndex: (count: number) => number;
 }
 
 const KEYWORDS = ["leader", "follower", "random", "all"] as const;
@@ -39,23 +39,27 @@ export function needsRoles(selectors: readonly string[]): boolean {
 export function selectNodes(selection: Selection): NodeId[] {
   const chosen: NodeId[] = [];
   for (const selector of selection.selectors) {
-    for (const id of chooseOne(selector, selection, chosen)) {
+    for (const id of resolveSelector(selector, selection, chosen)) {
       if (!chosen.includes(id)) chosen.push(id);
     }
   }
   return chosen;
 }
 
-function chooseOne(selector: string, selection: Selection, chosen: readonly NodeId[]): NodeId[] {
+function resolveSelector(
+  selector: string,
+  selection: Selection,
+  chosen: readonly NodeId[],
+): NodeId[] {
   if (selection.nodes.some((node) => node.id === selector)) return [selector];
   if (
     selector === "follower" &&
     selection.nodes.length === 1 &&
     selection.nodes[0]?.role === "leader"
   ) {
-    throw noFollower();
+    throw noFollowerError();
   }
-  const eligible = selection.nodes.filter((node) => selection.states.includes(node.state));
+  const eligible = selection.nodes.filter((node) => selection.eligibleStates.includes(node.state));
   const unselected = eligible.filter(
     ({ id }) => !chosen.includes(id) && !selection.selectors.includes(id),
   );
@@ -64,12 +68,12 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
       return eligible.map((node) => node.id);
     case "leader":
     case "follower":
-      return firstWithRole(unselected, selector, selection.states);
+      return firstWithRole(unselected, selector, selection.eligibleStates);
     case "random":
       return [
         orNotFound(
-          unselected[selection.pick(unselected.length)],
-          `no node is ${selection.states[0]}`,
+          unselected[selection.randomIndex(unselected.length)],
+          `no node is ${selection.eligibleStates[0]}`,
         ),
       ];
     default:
@@ -80,7 +84,7 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
 function firstWithRole(
   nodes: readonly SelectableNode[],
   role: Role,
-  states: Selection["states"],
+  states: Selection["eligibleStates"],
 ): NodeId[] {
   const found = nodes.find((node) => node.role === role);
   const what = states.includes("running")
@@ -94,7 +98,7 @@ function orNotFound(node: SelectableNode | undefined, what: string): NodeId {
   throw new CommandError("notFound", what, { try: ["quorate status", "quorate ps"] });
 }
 
-export function noFollower(): CommandError {
+export function noFollowerError(): CommandError {
   return new CommandError("notFound", "there is no follower: this cluster has only one node", {
     try: ["quorate add-node"],
   });

@@ -9,14 +9,14 @@ import {
   balancerOf,
   connectToObserved,
 } from "../cluster/observation/balanced-endpoint.ts";
-import { explainDenial, roleNeeded } from "../connection/denial.ts";
-import { isReduced, statusOf } from "../cluster/health/node-health.ts";
+import { explainDenial, missingRoleError } from "../connection/denial.ts";
+import { isRedacted, statusOf } from "../cluster/health/node-health.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cuts.ts";
 import { requestEach, rulesAt } from "../cluster/health/link-cuts.ts";
-import { noFollower } from "./node-selector.ts";
+import { noFollowerError } from "./node-selector.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "./resolve-target.ts";
@@ -50,7 +50,7 @@ export async function observeTarget(
 export async function observeForFaults(context: CommandContext): Promise<ObservedCluster> {
   const observed = await observeTarget(context);
   const statuses = observed.report.nodes.flatMap((node) => statusOf(node) ?? []);
-  if (statuses.some(isReduced)) throw roleNeeded("fault injection", "faults");
+  if (statuses.some(isRedacted)) throw missingRoleError("fault injection", "faults");
   return observed;
 }
 
@@ -108,7 +108,7 @@ function pickMember(
     random: unselected[randomInt(Math.max(1, unselected.length))],
   }[name];
   if (picked !== undefined) return picked.id;
-  if (name === "follower" && ids.length === 1) throw noFollower();
+  if (name === "follower" && ids.length === 1) throw noFollowerError();
   const what = name === "random" ? "reachable" : `a ${name}`;
   throw new CommandError("notFound", `no eligible node is currently ${what}`, {
     try: ["quorate status", "quorate why"],
@@ -196,7 +196,7 @@ export function sendCuts(
 }
 
 /** The members that replied to the status query. */
-export function reachable({ nodes, report }: ObservedCluster): NodeAddress[] {
+export function reachableMembers({ nodes, report }: ObservedCluster): NodeAddress[] {
   const answering = report.nodes.filter(({ answer }) => answer.kind === "answered");
   return nodes.filter(({ id }) => answering.some((node) => node.id === id));
 }

@@ -23,22 +23,22 @@ interface FailedRequest {
 
 const DIAGNOSIS_TIMEOUT_MS = 300;
 
-interface Failure {
+interface FailureHandling {
   /** Null if it depends on whether the request may have taken effect. */
-  readonly exit: ExitReason | null;
+  readonly exitReason: ExitReason | null;
   /** Whether the request itself is the cause, and not the cluster's health. */
-  readonly isByRequest: boolean;
+  readonly isCausedByRequest: boolean;
   /** Suggested next steps. */
   readonly try?: readonly string[];
 }
 
-const DEPENDS_ON_OUTCOME: Failure = { exit: null, isByRequest: false };
-const REJECTED: Failure = { exit: "failed", isByRequest: false };
-const BAD_REQUEST: Failure = { exit: "failed", isByRequest: true };
-const NOT_FOUND: Failure = { exit: "notFound", isByRequest: true };
-const CONDITION_FALSE: Failure = { exit: "conditionFalse", isByRequest: true };
+const DEPENDS_ON_OUTCOME: FailureHandling = { exitReason: null, isCausedByRequest: false };
+const REJECTED: FailureHandling = { exitReason: "failed", isCausedByRequest: false };
+const BAD_REQUEST: FailureHandling = { exitReason: "failed", isCausedByRequest: true };
+const NOT_FOUND: FailureHandling = { exitReason: "notFound", isCausedByRequest: true };
+const CONDITION_FALSE: FailureHandling = { exitReason: "conditionFalse", isCausedByRequest: true };
 
-const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
+const HANDLING_BY_CODE: Readonly<Record<RequestError["code"], FailureHandling>> = {
   notLeader: DEPENDS_ON_OUTCOME,
   noLeader: DEPENDS_ON_OUTCOME,
   leadershipLost: DEPENDS_ON_OUTCOME,
@@ -103,20 +103,20 @@ const REMEDIES: { readonly [Reason in ErrorReason]?: readonly string[] } = {
 };
 
 function remediesOf({ code, reason }: RequestError): readonly string[] {
-  return (reason === undefined ? undefined : REMEDIES[reason]) ?? FAILURES[code].try ?? [];
+  return (reason === undefined ? undefined : REMEDIES[reason]) ?? HANDLING_BY_CODE[code].try ?? [];
 }
 
 /** Whether the state of the other nodes has nothing to do with the failure. */
 function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
   if (outcome === "unknown") return false;
   if (reason === "invalidTarget" || reason === "tooManyLeases") return true;
-  return FAILURES[code].isByRequest;
+  return HANDLING_BY_CODE[code].isCausedByRequest;
 }
 
 /** Maps a failed request to its exit reason. */
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
-  const { exit } = FAILURES[error.code];
-  if (exit !== null) return exit;
+  const { exitReason } = HANDLING_BY_CODE[error.code];
+  if (exitReason !== null) return exitReason;
   // The outcome is unknown even if no node can be reached any more: one may have received the write
   // before it went down.
   if (isWrite && error.outcome === "unknown") return "outcomeUnknown";
@@ -206,10 +206,11 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
     ...(isUninitialized(report) ? ["quorate init"] : []),
     ...(isUnreachable ? firstSteps(target) : []),
   ];
-  const waits = reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
+  const statusCommands =
+    reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
   return new CommandError(reason, failureMessage(reason, failed, report), {
     why: facts,
-    try: [...repairs, ...waits],
+    try: [...repairs, ...statusCommands],
     cause: error,
   });
 }

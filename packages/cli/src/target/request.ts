@@ -32,13 +32,13 @@ export async function sendRequestTo<T>(
       ? {}
       : { timeoutMs: context.options.timeoutMs }),
   });
-  const began = performance.now();
+  const startedAtMs = performance.now();
   try {
     return await send(client);
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
     traceAttempts(context, target, error);
-    const tookMs = performance.now() - began;
+    const tookMs = performance.now() - startedAtMs;
     const { explainFailure } = await import("./request-failure.ts");
     throw await explainFailure({ error, target, tookMs, isWrite: request.isWrite });
   } finally {

@@ -7,9 +7,9 @@ import { openAllClusters } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/folders/state-directory.ts";
-import { connectWith, markClusterSlow } from "../connection/connection-settings.ts";
+import { setConnectionSettings, markClusterSlow } from "../connection/connection-settings.ts";
 import { AccessFiles } from "./access-files.ts";
-import { DEFAULT_RULE } from "./unreachable.ts";
+import { DEFAULT_ENDPOINT_SOURCE } from "./unreachable.ts";
 
 /** The name of the cluster that `quorate up` creates by default. */
 export const CLUSTER_NAME_DEFAULT = "demo";
@@ -36,7 +36,7 @@ export function parseEndpoints(text: string, source: string): string[] {
  * Adds `--name` to suggested commands, unless the cluster is the only local one and has the default
  * name.
  */
-export function nameInHints(context: CommandContext, name: string): void {
+export function addClusterNameToHints(context: CommandContext, name: string): void {
   const isDefault = name === CLUSTER_NAME_DEFAULT;
   const otherClusterNames = listClusterNames(context.stateRoot).filter((known) => known !== name);
   if (!isDefault || otherClusterNames.length > 0) context.printer.hints.setCluster(name);
@@ -47,7 +47,7 @@ function isRunning(cluster: LocalCluster): boolean {
 }
 
 function openNamed(context: CommandContext, name: string): LocalCluster {
-  nameInHints(context, name);
+  addClusterNameToHints(context, name);
   const cluster = LocalCluster.open(context.stateRoot, name);
   if (cluster !== null) return cluster;
   // A directory of that name may remain, holding files that a purge did not recognize.
@@ -81,7 +81,7 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
   const [chosen] = candidates;
   if (chosen === undefined && unreadable[0] !== undefined) throw unreadable[0].error;
   if (candidates.length <= 1) {
-    if (chosen !== undefined) nameInHints(context, chosen.name);
+    if (chosen !== undefined) addClusterNameToHints(context, chosen.name);
     return chosen ?? null;
   }
   const names = candidates.map((cluster) => cluster.name);
@@ -109,7 +109,7 @@ function findLocalCluster(context: CommandContext): LocalCluster | null {
  */
 export function connectAsOwner({ keyPath, file }: LocalCluster): void {
   if (file.slow === true) markClusterSlow();
-  connectWith({ credentials: keyPath ?? false });
+  setConnectionSettings({ credentials: keyPath ?? false });
 }
 
 /** The local cluster, for commands that need one. */
@@ -142,12 +142,12 @@ export function resolveTarget(context: CommandContext): Target {
   const files = new AccessFiles(context);
   const target = chooseTarget(context, files);
   context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.rule}`);
-  const { settings, known } = files.accessTo(target.cluster);
-  if (known.credentialsRule !== undefined) {
-    context.printer.trace(`credentials: ${known.credentialsRule}`);
+  const { settings, targetFields } = files.accessTo(target.cluster);
+  if (targetFields.credentialsSource !== undefined) {
+    context.printer.trace(`credentials: ${targetFields.credentialsSource}`);
   }
-  connectWith(settings);
-  return { ...target, ...known };
+  setConnectionSettings(settings);
+  return { ...target, ...targetFields };
 }
 
 function chooseTarget(context: CommandContext, files: AccessFiles): Target {
@@ -161,7 +161,7 @@ function chooseTarget(context: CommandContext, files: AccessFiles): Target {
   if (cluster !== null) return localTarget(cluster);
   return {
     endpoints: [DEFAULT_ENDPOINT],
-    rule: DEFAULT_RULE,
+    rule: DEFAULT_ENDPOINT_SOURCE,
     cluster: null,
   };
 }

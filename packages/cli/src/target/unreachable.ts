@@ -8,11 +8,12 @@ import { CommandError } from "../shell/errors.ts";
  * The text that error messages give as the source of the endpoint, when none was given and there is
  * no local cluster.
  */
-export const DEFAULT_RULE = "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
+export const DEFAULT_ENDPOINT_SOURCE =
+  "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
 
 /** Suggestions for a new user, who has probably not started a cluster yet. */
 export function firstSteps({ rule }: Target): string[] {
-  return rule === DEFAULT_RULE ? ["quorate up"] : [];
+  return rule === DEFAULT_ENDPOINT_SOURCE ? ["quorate up"] : [];
 }
 
 /** The error if no node answers and at least one denies the command. Otherwise null. */
@@ -43,7 +44,7 @@ export function noReplyError(target: Target, report: ClusterReport): CommandErro
     const why = nodesWithoutData.map(({ name, text }) => `${name} ${text}`);
     return new CommandError("unreachable", "no member answers", { why, try: ["quorate status"] });
   }
-  const isLocal = target.cluster !== null || target.rule === DEFAULT_RULE;
+  const isLocal = target.cluster !== null || target.rule === DEFAULT_ENDPOINT_SOURCE;
   const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {
     why: [`endpoints: ${target.rule}`],

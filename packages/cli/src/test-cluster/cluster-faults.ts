@@ -18,7 +18,7 @@ export class ClusterFaults {
   readonly #daemons: readonly TestDaemon[];
   readonly #client: QuorateClient;
   /** One side of the partition. Empty: there is none. */
-  #side: readonly string[] = [];
+  #partitionSide: readonly string[] = [];
 
   constructor(daemons: readonly TestDaemon[], client: QuorateClient) {
     this.#daemons = daemons;
@@ -50,17 +50,17 @@ export class ClusterFaults {
   }
 
   async kill(node: string): Promise<string> {
-    const daemon = await this.#find(node);
+    const daemon = await this.#resolveDaemon(node);
     await daemon.end("SIGKILL");
     return daemon.id;
   }
 
   async shutDown(node: string): Promise<void> {
-    await (await this.#find(node)).shutDown();
+    await (await this.#resolveDaemon(node)).shutDown();
   }
 
   async restart(node: string): Promise<string> {
-    const daemon = await this.#find(node);
+    const daemon = await this.#resolveDaemon(node);
     await daemon.shutDown();
     await daemon.start(this.#client);
     await this.#sendCuts([daemon]);
@@ -68,7 +68,7 @@ export class ClusterFaults {
   }
 
   async pause(node: string): Promise<string> {
-    const daemon = await this.#find(node);
+    const daemon = await this.#resolveDaemon(node);
     daemon.setPaused(true);
     return daemon.id;
   }
@@ -80,7 +80,7 @@ export class ClusterFaults {
         `a paused node has no role: pass resume() the id that pause() resolved with (paused: ${paused.length > 0 ? paused.join(", ") : "none"})`,
       );
     }
-    const daemon = await this.#find(node);
+    const daemon = await this.#resolveDaemon(node);
     daemon.setPaused(false);
     // Resend the link cuts, because the partition may have changed while the node was paused.
     await this.#sendCuts([daemon]);
@@ -92,7 +92,9 @@ export class ClusterFaults {
     // Followers are chosen last, from the nodes that no other argument names.
     for (const isFollower of [false, true]) {
       for (const [at, node] of nodes.entries()) {
-        if ((node === "follower") === isFollower) side[at] = (await this.#find(node, side)).id;
+        if ((node === "follower") === isFollower) {
+          side[at] = (await this.#resolveDaemon(node, side)).id;
+        }
       }
     }
     if (side.length === 0 || new Set(side).size === this.#daemons.length) {
@@ -100,13 +102,13 @@ export class ClusterFaults {
         'a partition needs two sides: name some of the nodes, as in partition("leader")',
       );
     }
-    this.#side = [...new Set(side)];
+    this.#partitionSide = [...new Set(side)];
     await this.#sendCuts(this.#running());
     return side;
   }
 
   async heal(): Promise<void> {
-    this.#side = [];
+    this.#partitionSide = [];
     await this.#sendCuts(this.#running());
   }
 
@@ -134,14 +136,14 @@ export class ClusterFaults {
   }
 
   #areConnected(one: string, other: string): boolean {
-    return this.#side.includes(one) === this.#side.includes(other);
+    return this.#partitionSide.includes(one) === this.#partitionSide.includes(other);
   }
 
   /**
    * Resolves a node id, `leader` or `follower` to its daemon. `follower` picks a running node that
    * is on the leader's side of any partition and is not in `taken`.
    */
-  async #find(node: string, taken: readonly string[] = []): Promise<TestDaemon> {
+  async #resolveDaemon(node: string, taken: readonly string[] = []): Promise<TestDaemon> {
     const id = ROLES.includes(node) ? await this.leader() : node;
     const found =
       node === "follower"
@@ -159,8 +161,10 @@ export class ClusterFaults {
   }
 
   async #sendCuts(daemons: readonly TestDaemon[]): Promise<void> {
-    const rest = this.#daemons.map(({ id }) => id).filter((id) => !this.#side.includes(id));
-    const cuts = cutsBetween([this.#side, rest]);
+    const rest = this.#daemons
+      .map(({ id }) => id)
+      .filter((id) => !this.#partitionSide.includes(id));
+    const cuts = cutsBetween([this.#partitionSide, rest]);
     const deadlineMs = performance.now() + START_TIMEOUT_MS;
     const send = async (daemon: TestDaemon): Promise<void> => {
       for (;;) {
@@ -190,7 +194,7 @@ export class ClusterFaults {
     const remedies = this.#daemons.flatMap(({ id, state }) =>
       state === "running" ? [] : [`${state === "down" ? "restart" : "resume"}("${id}")`],
     );
-    if (this.#side.length > 0) remedies.push("heal()");
+    if (this.#partitionSide.length > 0) remedies.push("heal()");
     if (remedies.length === 0) return SEE_THE_LOG;
     return `A majority must be running and connected. Try ${remedies.join(", ")}`;
   }

@@ -53,7 +53,7 @@ class EnvReader {
   }
 
   read(): DecodedKeys {
-    for (let text = this.#next(); text !== null; text = this.#next()) {
+    for (let text = this.#nextLine(); text !== null; text = this.#nextLine()) {
       if (BLANK_OR_COMMENT.test(text)) continue;
       const line = this.#linesRead;
       try {
@@ -70,7 +70,7 @@ class EnvReader {
     return { keys: [...this.#keys.values()], notes };
   }
 
-  #next(): string | null {
+  #nextLine(): string | null {
     this.#linesRead += 1;
     return this.#lines[this.#linesRead - 1] ?? null;
   }
@@ -82,7 +82,8 @@ class EnvReader {
     const rest = text.slice(start[0].length);
     const quote = rest.trimStart().charAt(0);
     const pattern = QUOTED[quote];
-    let value = pattern === undefined ? unquoted(rest) : this.#quoted(rest.trimStart(), pattern);
+    let value =
+      pattern === undefined ? parseUnquoted(rest) : this.#readQuoted(rest.trimStart(), pattern);
     if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#warn("variable", line);
     if (quote === '"') {
       if (value.includes("\\\\")) this.#warn("backslash", line);
@@ -93,10 +94,10 @@ class EnvReader {
   }
 
   /** Reads from the quote that `first` begins with to its closing quote, on this or a later line. */
-  #quoted(first: string, pattern: RegExp): string {
+  #readQuoted(first: string, pattern: RegExp): string {
     const quote = first.charAt(0);
     const parts: string[] = [];
-    for (let text: string | null = first.slice(1); text !== null; text = this.#next()) {
+    for (let text: string | null = first.slice(1); text !== null; text = this.#nextLine()) {
       const [inside = null] = pattern.exec(text) ?? [];
       parts.push(inside ?? text);
       if (inside === null) continue;
@@ -114,7 +115,7 @@ class EnvReader {
   }
 }
 
-function unquoted(text: string): string {
+function parseUnquoted(text: string): string {
   const [value = ""] = text.split(/\s#/u, 1);
   if (!value.includes("#")) return value.trim();
   // Reject a `#` inside an unquoted value as ambiguous: Node and dotenv end the value there, but a

@@ -30,11 +30,11 @@ export interface ExportSink {
  */
 export class ExportFile implements ExportSink {
   /** What an earlier run wrote, or null for a new export. */
-  readonly existing: PartialExport | null;
+  readonly previousExport: PartialExport | null;
   readonly #file: string;
   readonly #handle: FileHandle;
   /** The temporary name. Null if the target is not a regular file, or is already complete. */
-  readonly #partial: string | null;
+  readonly #tempPath: string | null;
 
   private constructor(
     file: string,
@@ -43,8 +43,8 @@ export class ExportFile implements ExportSink {
   ) {
     this.#file = file;
     this.#handle = opened.handle;
-    this.#partial = opened.partial;
-    this.existing = existing;
+    this.#tempPath = opened.partial;
+    this.previousExport = existing;
   }
 
   /** @throws CommandError. */
@@ -88,7 +88,7 @@ export class ExportFile implements ExportSink {
 
   /** The file that holds the lines until the export is complete. */
   get path(): string {
-    return this.#partial ?? this.#file;
+    return this.#tempPath ?? this.#file;
   }
 
   async write(text: string): Promise<void> {
@@ -98,15 +98,15 @@ export class ExportFile implements ExportSink {
   /** Syncs the file and gives it its final name. */
   async complete(): Promise<void> {
     await withExportErrors(this.#file, async () => {
-      if (this.#partial === null) return;
+      if (this.#tempPath === null) return;
       await this.#handle.sync();
-      await rename(toFsPath(this.#partial), toFsPath(this.#file));
+      await rename(toFsPath(this.#tempPath), toFsPath(this.#file));
     });
   }
 
   /** Removes the temporary file, for an export that wrote no keys. */
   async discard(): Promise<void> {
-    if (this.#partial !== null) await rm(toFsPath(this.#partial), { force: true });
+    if (this.#tempPath !== null) await rm(toFsPath(this.#tempPath), { force: true });
   }
 
   async close(): Promise<void> {
@@ -197,7 +197,7 @@ const LINE_END = 10;
 
 /** Scans a file that may be truncated. @throws CommandError `usage` if it is not an export. */
 async function readPartialExport(file: string, handle: FileHandle): Promise<PartialExport> {
-  const { first, last, lines } = await findLines(handle);
+  const { first, last, lineCount } = await findLines(handle);
   const head = first === null ? null : await lineAt(file, handle, first);
   if (head?.kind !== "head" || last === null) {
     throw new CommandError("usage", `${file} is not the beginning of an export`, {
@@ -211,7 +211,7 @@ async function readPartialExport(file: string, handle: FileHandle): Promise<Part
     revision: head.revision,
     prefix: head.prefix,
     lastKey: end.kind === "key" ? end.key : null,
-    count: isComplete ? end.count : lines - 1,
+    count: isComplete ? end.count : lineCount - 1,
     isComplete,
     sizeBytes: last.end,
   };
@@ -226,23 +226,23 @@ interface LineSpan {
 interface FoundLines {
   readonly first: LineSpan | null;
   readonly last: LineSpan | null;
-  readonly lines: number;
+  readonly lineCount: number;
 }
 
 async function findLines(handle: FileHandle): Promise<FoundLines> {
   const chunk = Buffer.alloc(CHUNK_BYTES);
   const found: { first: LineSpan | null; last: LineSpan | null } = { first: null, last: null };
-  let lines = 0;
+  let lineCount = 0;
   let start = 0;
   for (let at = 0; ;) {
     const { bytesRead } = await handle.read(chunk, 0, chunk.length, at);
-    if (bytesRead === 0) return { ...found, lines };
+    if (bytesRead === 0) return { ...found, lineCount };
     const read = chunk.subarray(0, bytesRead);
     for (let end = read.indexOf(LINE_END); end !== -1; end = read.indexOf(LINE_END, end + 1)) {
       found.last = { start, end: at + end + 1 };
       found.first ??= found.last;
       start = found.last.end;
-      lines += 1;
+      lineCount += 1;
     }
     at += bytesRead;
   }

@@ -22,10 +22,10 @@ export interface InputFlags extends KeyFlags, SourceOptions {
 /** The keys that an import takes from its file. */
 export class ImportInput {
   /** Keys read so far, and the total in the file (null if unknown). */
-  read = 0;
-  total: number | null = null;
+  keysRead = 0;
+  totalKeys: number | null = null;
   /** Keys that were skipped because they had a lease. */
-  leased = 0;
+  skippedLeasedKeys = 0;
   /** The line after the last one that the consumer of {@link keys} has dealt with. */
   nextLine: number;
   readonly #context: CommandContext;
@@ -33,7 +33,7 @@ export class ImportInput {
   readonly #flags: InputFlags;
   readonly #signal: AbortSignal;
   readonly #prefix: Uint8Array;
-  readonly #into: Uint8Array;
+  readonly #destinationPrefix: Uint8Array;
   #stream: NodeJS.ReadableStream | null = null;
   #source: ImportSource | null = null;
   #anyKeyMatchedPrefix = false;
@@ -44,7 +44,7 @@ export class ImportInput {
     this.#flags = flags;
     this.#signal = signal;
     this.#prefix = parseKeyOrEmpty(flags.prefix, flags);
-    this.#into = parseKeyOrEmpty(flags.into, flags);
+    this.#destinationPrefix = parseKeyOrEmpty(flags.into, flags);
     this.nextLine = flags.fromLine;
   }
 
@@ -53,17 +53,19 @@ export class ImportInput {
   }
 
   /** Whether the input is JSON lines, which `--from-line` can resume. */
-  get hasLines(): boolean {
+  get isJsonLines(): boolean {
     return this.#source?.kind === "lines";
   }
 
   /** What the user should check. Complete once all keys have been read. */
   get notes(): string[] {
     const notes = this.#source?.kind === "document" ? [...this.#source.notes] : [];
-    if (this.leased > 0) {
-      notes.push(`skipped ${this.leased} keys that had a lease: add --leased to import them`);
+    if (this.skippedLeasedKeys > 0) {
+      notes.push(
+        `skipped ${this.skippedLeasedKeys} keys that had a lease: add --leased to import them`,
+      );
     }
-    if (this.read > 0 && !this.#anyKeyMatchedPrefix) {
+    if (this.keysRead > 0 && !this.#anyKeyMatchedPrefix) {
       notes.push("no key of the input begins with --prefix: to add a prefix to them, use --into");
     }
     return notes;
@@ -79,10 +81,10 @@ export class ImportInput {
     this.#checkFlags();
     if (source.kind === "lines" && !isRegularFile(this.#file)) return;
     for await (const key of source.keys) {
-      this.read += 1;
-      if (startsWith(key.key, this.#prefix)) this.#renamed(key);
+      this.keysRead += 1;
+      if (startsWith(key.key, this.#prefix)) this.#withDestinationPrefix(key);
     }
-    [this.total, this.read] = [this.read, 0];
+    [this.totalKeys, this.keysRead] = [this.keysRead, 0];
     if (source.kind === "lines") this.#source = await this.#openSource();
   }
 
@@ -90,8 +92,8 @@ export class ImportInput {
   async *keys(): AsyncGenerator<NumberedKey> {
     for await (const key of this.#source?.keys ?? []) {
       this.#signal.throwIfAborted();
-      this.read += 1;
-      if (this.#isWanted(key)) yield this.#renamed(key);
+      this.keysRead += 1;
+      if (this.#isWanted(key)) yield this.#withDestinationPrefix(key);
       this.nextLine = key.line + 1;
     }
   }
@@ -111,7 +113,7 @@ export class ImportInput {
     if (this.#flags.flatten && this.format !== "json") {
       throw new CommandError("usage", `--flatten is for ${IMPORT_FORMATS.json}, but ${input}`);
     }
-    if (this.#flags.fromLine > 1 && !this.hasLines) {
+    if (this.#flags.fromLine > 1 && !this.isJsonLines) {
       throw new CommandError("usage", `--from-line is for JSON lines, but ${input}`, {
         why: ["without it, import skips the keys that already have the right value"],
       });
@@ -123,13 +125,13 @@ export class ImportInput {
     this.#anyKeyMatchedPrefix = true;
     if (line < this.#flags.fromLine) return false;
     if (!isLeased || this.#flags.leased) return true;
-    this.leased += 1;
+    this.skippedLeasedKeys += 1;
     return false;
   }
 
-  #renamed(key: NumberedKey): NumberedKey {
-    if (this.#into.length === 0) return key;
-    const name = Buffer.concat([this.#into, key.key]);
+  #withDestinationPrefix(key: NumberedKey): NumberedKey {
+    if (this.#destinationPrefix.length === 0) return key;
+    const name = Buffer.concat([this.#destinationPrefix, key.key]);
     if (name.length <= KEY_MAX_BYTES) return { ...key, key: name };
     const size = `${name.length} bytes, but the limit is ${KEY_MAX_BYTES}`;
     throw new CommandError("usage", `with --into, a key has ${size}`);

@@ -66,11 +66,11 @@ export type ImportSource =
  */
 export async function openSource(input: Input, options: SourceOptions): Promise<ImportSource> {
   const { format = "quorate" } = options;
-  const { firstLine, all } = await peek(input);
+  const { firstLine, wholeInput } = await peek(input);
   if (format === "quorate" && firstLine !== null && isExportLine(firstLine)) {
-    return { kind: "lines", keys: readKeys(all) };
+    return { kind: "lines", keys: readKeys(wholeInput) };
   }
-  return { kind: "document", ...decodeDocument(await readLines(all), options) };
+  return { kind: "document", ...decodeDocument(await readLines(wholeInput), options) };
 }
 
 /**
@@ -90,7 +90,7 @@ function isExportLine(line: string): boolean {
  * Returns the first non-blank line (null if it cannot be decoded or is too long for an export), and
  * a stream that still yields the whole input.
  */
-async function peek(input: Input): Promise<{ firstLine: string | null; all: Input }> {
+async function peek(input: Input): Promise<{ firstLine: string | null; wholeInput: Input }> {
   const rest = input[Symbol.asyncIterator]();
   const peekedChunks: (Uint8Array | string)[] = [];
   // This iterator has no `return` method, so breaking out of a loop over it keeps the input open.
@@ -124,7 +124,7 @@ async function peek(input: Input): Promise<{ firstLine: string | null; all: Inpu
     if (!(error instanceof EncodingError)) throw error;
   }
   rejectBinaryFile(peekedChunks);
-  return { firstLine, all: replayInput() };
+  return { firstLine, wholeInput: replayInput() };
 }
 
 /**

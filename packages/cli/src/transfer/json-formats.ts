@@ -100,10 +100,10 @@ export function decodeRecords(document: unknown): DecodedKeys {
  * Decodes the output of `etcdctl get -w json`, which omits every field that is empty or 0. Its
  * 64-bit lease ids lose digits in `JSON.parse`. That is harmless, because the import only checks
  * whether a key has a lease.
- * @param isForced whether the user passed `--format etcd`. If so, a file in which no key has a
+ * @param isFormatExplicit whether the user passed `--format etcd`. If so, a file in which no key has a
  * value is accepted.
  */
-export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
+export function decodeEtcd(document: unknown, isFormatExplicit: boolean): DecodedKeys {
   if (isObject(document)) {
     const unknownField = Object.keys(document).find((name) => !ETCD_FIELDS.includes(name));
     if (unknownField !== undefined) {
@@ -123,7 +123,7 @@ export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
       Number(lease ?? 0) !== 0,
     ),
   );
-  if (!isForced && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
+  if (!isFormatExplicit && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
     throw ambiguousInput("no key has a value: was the input written with --keys-only?", {
       etcd: "the values really are empty",
     });
@@ -143,11 +143,11 @@ function notEtcdKeysError(why: string): CommandError {
  */
 export function decodeConsul(document: unknown): DecodedKeys {
   const scopes = new Set<string>();
-  let flagged = 0;
+  let keysWithFlags = 0;
   const keys = decodeEntries(document, (entry) => {
     const fields = new Map(Object.entries(entry).map(([name, one]) => [name.toLowerCase(), one]));
     if (!fields.has("value")) throw new InvalidLineError('has no "value"');
-    if (![0, "0"].includes((fields.get("flags") ?? 0) as number)) flagged += 1;
+    if (![0, "0"].includes((fields.get("flags") ?? 0) as number)) keysWithFlags += 1;
     scopes.add(JSON.stringify([fields.get("partition"), fields.get("namespace")]));
     const value = decodeBase64Field("value", fields.get("value") ?? "");
     // A key that a Consul session holds is treated as a leased key.
@@ -165,7 +165,9 @@ export function decodeConsul(document: unknown): DecodedKeys {
   }
   const folders = keys.filter(({ key, value }) => value.length === 0 && key.at(-1) === 0x2f).length;
   const notes = [
-    flagged > 0 ? [`Consul's flags are not imported: ${formatCount(flagged, "key")} had some`] : [],
+    keysWithFlags > 0
+      ? [`Consul's flags are not imported: ${formatCount(keysWithFlags, "key")} had some`]
+      : [],
     folders > 0 ? [`folders become keys with an empty value: the input has ${folders}`] : [],
   ];
   return { keys, notes: notes.flat() };
@@ -186,7 +188,7 @@ export function decodePlainJson(text: string, flatten: boolean): DecodedKeys {
     throw new CommandError("usage", 'the input is not a JSON object such as {"a": "1"}');
   }
   const keys = new Map<string, NumberedKey>();
-  let nested = 0;
+  let nestedObjectCount = 0;
   /** For each open object, the prefix of its keys. */
   const prefixes = [""];
   let previous = "{";
@@ -204,13 +206,15 @@ export function decodePlainJson(text: string, flatten: boolean): DecodedKeys {
       first = next();
       if (flatten && first === "{") prefixes.push(`${name}/`);
       else add(keys, name, valueText(first, next));
-      if (!flatten && first === "{") nested += 1;
+      if (!flatten && first === "{") nestedObjectCount += 1;
     }
     previous = flatten ? first : token;
   }
   const advice = "add --flatten for one key per field";
   const notes =
-    nested > 0 ? [`stored as JSON: ${formatCount(nested, "nested object")}; ${advice}`] : [];
+    nestedObjectCount > 0
+      ? [`stored as JSON: ${formatCount(nestedObjectCount, "nested object")}; ${advice}`]
+      : [];
   return { keys: [...keys.values()], notes };
 }
 

@@ -40,16 +40,16 @@ export class KeyWriter {
   /** Number of keys that were skipped because they already existed. */
   #unchanged = 0;
   /** Number of keys that were skipped because their lease had ended. */
-  expired = 0;
+  expiredCount = 0;
   readonly #client: QuorateClient;
   readonly #ifAbsent: boolean;
   /**
    * The batches that were sent and have not succeeded, in input order. Failed ones stay, so that
-   * {@link firstMissing} can report where to resume.
+   * {@link firstUnwrittenLine} can report where to resume.
    */
   readonly #inFlight: Map<Batch, Promise<void>> = new Map();
   /** The keys in the open and in-flight batches, as Latin-1. */
-  readonly #busyKeys: Set<string> = new Set();
+  readonly #pendingKeys: Set<string> = new Set();
   #openBatch: Batch = { keys: [], bytes: 0 };
   /**
    * Whether the last batch found existing keys, in which case the next one reads before it writes.
@@ -70,7 +70,7 @@ export class KeyWriter {
   }
 
   /** The first line that may not be in the store, or null if all added keys are. */
-  get firstMissing(): number | null {
+  get firstUnwrittenLine(): number | null {
     const [oldest = this.#openBatch] = this.#inFlight.keys();
     return oldest.keys[0]?.line ?? null;
   }
@@ -81,53 +81,53 @@ export class KeyWriter {
   async add(key: NumberedKey): Promise<void> {
     const name = key.key.toString("latin1");
     // If a key appears twice, the later line must win, so wait for the earlier write.
-    if (this.#busyKeys.has(name)) await this.end();
-    this.#busyKeys.add(name);
+    if (this.#pendingKeys.has(name)) await this.flush();
+    this.#pendingKeys.add(name);
     const bytes = key.key.length + key.value.length;
     if (this.#openBatch.keys.length > 0 && this.#openBatch.bytes + bytes > BATCH_BYTES) {
-      await this.#send();
+      await this.#sendWithBackpressure();
     }
     this.#openBatch.keys.push(key);
     this.#openBatch.bytes += bytes;
-    if (this.#openBatch.keys.length === BATCH_KEYS) await this.#send();
+    if (this.#openBatch.keys.length === BATCH_KEYS) await this.#sendWithBackpressure();
   }
 
   /** Resolves once all added keys are in the store. @throws as `add`. */
-  async end(): Promise<void> {
-    await this.settle();
+  async flush(): Promise<void> {
+    await this.flushWithoutThrowing();
     this.#throwFailure();
   }
 
   /** Sends the open batch, unless an earlier one failed, and waits for all batches in flight. */
-  async settle(): Promise<void> {
-    if (this.#failure === null) this.#begin();
+  async flushWithoutThrowing(): Promise<void> {
+    if (this.#failure === null) this.#sendOpenBatch();
     await Promise.all(this.#inFlight.values());
   }
 
-  async #send(): Promise<void> {
-    this.#begin();
+  async #sendWithBackpressure(): Promise<void> {
+    this.#sendOpenBatch();
     while (this.#inFlight.size >= IN_FLIGHT_MAX && this.#failure === null) {
       await Promise.race(this.#inFlight.values());
     }
     this.#throwFailure();
   }
 
-  #begin(): void {
+  #sendOpenBatch(): void {
     const batch = this.#openBatch;
     if (batch.keys.length === 0) return;
     this.#openBatch = { keys: [], bytes: 0 };
-    this.#inFlight.set(batch, this.#put(batch));
+    this.#inFlight.set(batch, this.#writeBatch(batch));
   }
 
   #throwFailure(): void {
     if (this.#failure !== null) throw this.#failure.error;
   }
 
-  async #put(batch: Batch): Promise<void> {
+  async #writeBatch(batch: Batch): Promise<void> {
     try {
       await this.#writeUnexpired(batch.keys);
       this.#inFlight.delete(batch);
-      for (const { key } of batch.keys) this.#busyKeys.delete(key.toString("latin1"));
+      for (const { key } of batch.keys) this.#pendingKeys.delete(key.toString("latin1"));
     } catch (error) {
       this.#failure ??= { error };
     }
@@ -151,7 +151,7 @@ export class KeyWriter {
       }
       if (expiredLeases.size === 0) throw error;
       const unexpired = keys.filter(({ lease }) => !expiredLeases.has(lease));
-      this.expired += keys.length - unexpired.length;
+      this.expiredCount += keys.length - unexpired.length;
       await this.#writeUnexpired(unexpired);
     }
   }

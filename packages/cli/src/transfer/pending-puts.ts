@@ -40,7 +40,7 @@ export async function findPending(
       for (const stored of kvs) diff.add(stored);
     }),
   );
-  return { pending: diff.missing, someExist: diff.unseen.length < keys.length };
+  return { pending: diff.pendingPuts, someExist: diff.unseen.length < keys.length };
 }
 
 /** Compares a batch's keys with the stored records, as those are read. */
@@ -60,7 +60,7 @@ class BatchDiff {
   }
 
   /** The keys to write. Valid once every key of the batch has been looked up. */
-  get missing(): PendingPut[] {
+  get pendingPuts(): PendingPut[] {
     return [...this.#changed, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
   }
 

@@ -41,10 +41,10 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   }
   if (lastLineText === "") throw emptyFile();
   // A truncated line lacks its closing brace.
-  if (lineError !== null && (!reader.isOpen || lastLineText.endsWith("}"))) {
+  if (lineError !== null && (!reader.isInsideExport || lastLineText.endsWith("}"))) {
     throw invalidAt(`line ${line}`, lineError);
   }
-  if (reader.isOpen) throw truncated(line, reader.count);
+  if (reader.isInsideExport) throw truncated(line, reader.count);
 }
 
 /** @param place where the error is, such as `line 3`. */
@@ -83,7 +83,7 @@ function truncated(line: number, count: number): CommandError {
 class LineReader {
   count = 0;
   /** True inside an export: its header has been read, but not yet its final line. */
-  isOpen = false;
+  isInsideExport = false;
 
   read(text: string): ExportLine | InvalidLineError {
     try {
@@ -97,19 +97,19 @@ class LineReader {
 
   /** Checks that the line is valid at this position. Returns null if it is. */
   #checkPosition(line: ExportLine): InvalidLineError | null {
-    const wasOpen = this.isOpen;
+    const wasOpen = this.isInsideExport;
     switch (line.kind) {
       case "key":
         this.count += 1;
         return null;
       case "head":
-        this.isOpen = true;
+        this.isInsideExport = true;
         this.count = 0;
         return wasOpen
           ? new InvalidLineError("starts a new export, but the previous one is truncated")
           : null;
       case "end":
-        this.isOpen = false;
+        this.isInsideExport = false;
         if (!wasOpen) return new InvalidLineError("ends an export that has no header");
         if (line.count === this.count) return null;
         return new InvalidLineError(

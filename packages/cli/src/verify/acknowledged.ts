@@ -3,7 +3,7 @@ import type { KeyValue } from "@quorate/wire";
 /**
  * What is known of one key: its newest acknowledged write, and writes that may have been applied.
  */
-interface KeyLedger {
+interface KeyWrites {
   revision: number;
   /** The value of the newest acknowledged write. Null if that write was a delete. */
   value: string | null;
@@ -23,39 +23,39 @@ export interface Loss {
  * This check uses only revisions, and is independent of the linearizability check.
  */
 export class Acknowledged {
-  readonly #keys = new Map<string, KeyLedger>();
-  #writes = 0;
+  readonly #keys = new Map<string, KeyWrites>();
+  #writeCount = 0;
 
   /** Writes that were acknowledged and had an effect. */
   get writes(): number {
-    return this.#writes;
+    return this.#writeCount;
   }
 
   /** Records that a write of `value` (null for a delete) was acknowledged at `revision`. */
   acknowledged(key: string, value: string | null, revision: number): void {
-    this.#writes += 1;
-    const ledger = this.#ledgerFor(key);
-    if (revision <= ledger.revision) return;
-    ledger.revision = revision;
-    ledger.value = value;
+    this.#writeCount += 1;
+    const keyWrites = this.#writesFor(key);
+    if (revision <= keyWrites.revision) return;
+    keyWrites.revision = revision;
+    keyWrites.value = value;
   }
 
   /** Records a write of `value` (null for a delete) that may take effect at any time, or never. */
   unknown(key: string, value: string | null): void {
-    const ledger = this.#ledgerFor(key);
-    if (value === null) ledger.hasUnknownDelete = true;
-    else ledger.unknownValues.add(value);
+    const keyWrites = this.#writesFor(key);
+    if (value === null) keyWrites.hasUnknownDelete = true;
+    else keyWrites.unknownValues.add(value);
   }
 
   /** Checks the final state of `key`. Returns null if nothing was lost. */
   lossAt(key: string, found: KeyValue | null): Loss | null {
-    const ledger = this.#keys.get(key);
-    if (ledger === undefined) return null;
-    const explanation = explainLoss(ledger, found);
+    const keyWrites = this.#keys.get(key);
+    if (keyWrites === undefined) return null;
+    const explanation = explainLoss(keyWrites, found);
     return explanation === null ? null : { key, explanation };
   }
 
-  #ledgerFor(key: string): KeyLedger {
+  #writesFor(key: string): KeyWrites {
     const known = this.#keys.get(key);
     if (known !== undefined) return known;
     const created = {
@@ -69,8 +69,8 @@ export class Acknowledged {
   }
 }
 
-function explainLoss(ledger: KeyLedger, found: KeyValue | null): string | null {
-  const { revision, value, unknownValues, hasUnknownDelete } = ledger;
+function explainLoss(keyWrites: KeyWrites, found: KeyValue | null): string | null {
+  const { revision, value, unknownValues, hasUnknownDelete } = keyWrites;
   if (found === null) {
     if (value === null || hasUnknownDelete) return null;
     return `"${value}" was acknowledged at revision ${revision}, but the key is gone`;

@@ -1,6 +1,6 @@
 /** Tracks how long clients wait for an acknowledged write. Times are in ms. */
 export class Availability {
-  readonly #waiting = new Set<{ sinceMs: number; resolve: (tookMs: number) => void }>();
+  readonly #waiters = new Set<{ sinceMs: number; resolve: (tookMs: number) => void }>();
   #lastAcknowledgedMs: number;
   #longestGapMs = 0;
 
@@ -12,9 +12,9 @@ export class Availability {
   acknowledged(callMs: number, returnMs: number): void {
     this.#longestGapMs = Math.max(this.#longestGapMs, returnMs - this.#lastAcknowledgedMs);
     this.#lastAcknowledgedMs = Math.max(this.#lastAcknowledgedMs, returnMs);
-    for (const waiter of this.#waiting) {
+    for (const waiter of this.#waiters) {
       if (waiter.sinceMs > callMs) continue;
-      this.#waiting.delete(waiter);
+      this.#waiters.delete(waiter);
       waiter.resolve(returnMs - waiter.sinceMs);
     }
   }
@@ -26,8 +26,8 @@ export class Availability {
   nextFrom(sinceMs: number): { readonly served: Promise<number>; cancel(): void } {
     const { promise, resolve } = Promise.withResolvers<number>();
     const waiter = { sinceMs, resolve };
-    this.#waiting.add(waiter);
-    return { served: promise, cancel: () => this.#waiting.delete(waiter) };
+    this.#waiters.add(waiter);
+    return { served: promise, cancel: () => this.#waiters.delete(waiter) };
   }
 
   /** The longest time without an acknowledged write, from the start to `untilMs`. */

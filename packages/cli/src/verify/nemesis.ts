@@ -19,7 +19,7 @@ export interface FaultRecord {
    * The time from injecting the fault until writes resumed, that is, until a newly started write
    * was acknowledged. Null if none was.
    */
-  servedAfterMs: number | null;
+  writesResumedAfterMs: number | null;
   /** From healing until all nodes followed one leader and had caught up; null on timeout. */
   caughtUpAfterMs: number | null;
 }
@@ -28,7 +28,7 @@ export interface NemesisOptions {
   readonly kinds: readonly FaultKind[];
   readonly target: FaultTarget;
   /** The seeded random source. */
-  readonly dice: Dice;
+  readonly random: Dice;
   readonly availability: Availability;
   /** Called when a fault takes effect or is missed, and again when it is healed. */
   readonly onRecord: (record: FaultRecord, stage: "tried" | "healed") => void;
@@ -76,10 +76,10 @@ export class Nemesis {
   async run(durationMs: number, signal: AbortSignal): Promise<void> {
     const endMs = performance.now() + durationMs;
     try {
-      await this.#pause(QUIET_MS, endMs, signal);
+      await this.#sleepRandom(QUIET_MS, endMs, signal);
       while (performance.now() < endMs - SHORTEST_ROUND_MS && !signal.aborted) {
         await this.#round(durationMs, endMs, signal);
-        await this.#pause(QUIET_MS, endMs, signal);
+        await this.#sleepRandom(QUIET_MS, endMs, signal);
       }
     } finally {
       await this.heal();
@@ -96,13 +96,13 @@ export class Nemesis {
 
   /** Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster serves again. */
   async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
-    const { dice, kinds } = this.#options;
+    const { random, kinds } = this.#options;
     const maxHoldMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
-    const first = this.#kinds.next(dice);
+    const first = this.#kinds.next(random);
     const records = [await this.#inject(first, signal)];
-    if (kinds.length > 1 && dice.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
+    if (kinds.length > 1 && random.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
       await this.#hold(first, maxHoldMs / 2, endMs, signal);
-      const second = this.#kinds.next(dice);
+      const second = this.#kinds.next(random);
       if (second === first) this.#kinds.putBack(second);
       else records.push(await this.#inject(second, signal));
     }
@@ -112,8 +112,8 @@ export class Nemesis {
   }
 
   async #inject(kind: FaultKind, signal: AbortSignal): Promise<FaultRecord> {
-    const { target, dice, availability, onRecord } = this.#options;
-    const context: FaultContext = { target, dice, signal };
+    const { target, random, availability, onRecord } = this.#options;
+    const context: FaultContext = { target, random, signal };
     const beganMs = performance.now();
     // Start timing before the injection, because writes may resume before the fault is confirmed.
     const nextWrite = availability.nextFrom(beganMs);
@@ -126,7 +126,7 @@ export class Nemesis {
       event,
       atMs: beganMs - this.#startedMs,
       heldMs: null,
-      servedAfterMs: null,
+      writesResumedAfterMs: null,
       caughtUpAfterMs: null,
     };
     if (event.kind === "missed") {
@@ -134,7 +134,7 @@ export class Nemesis {
       this.#kinds.putBack(kind);
     } else {
       void nextWrite.served.then((tookMs) => {
-        record.servedAfterMs = tookMs;
+        record.writesResumedAfterMs = tookMs;
       });
     }
     this.records.push(record);
@@ -155,7 +155,7 @@ export class Nemesis {
         { ...CATCH_UP_LIMITS, stallMs: scaleIfSlow(CATCH_UP_LIMITS.stallMs) },
         signal,
       )
-      .then(({ found }) => found, ignoreAbort(signal));
+      .then(({ result }) => result, ignoreAbort(signal));
     if (signal.aborted) return;
     for (const record of records) {
       record.caughtUpAfterMs = isCaughtUp === null ? null : performance.now() - healedMs;
@@ -171,16 +171,16 @@ export class Nemesis {
     signal: AbortSignal,
   ): Promise<void> {
     const max = Math.max(holdMs.min, Math.min(holdMs.max, maxHoldMs));
-    await this.#pause({ min: Math.min(holdMs.min, max), max }, endMs, signal);
+    await this.#sleepRandom({ min: Math.min(holdMs.min, max), max }, endMs, signal);
   }
 
   /** Sleeps for a random time in the range, but not past the end of the run. */
-  async #pause(
+  async #sleepRandom(
     { min, max }: { readonly min: number; readonly max: number },
     endMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const wantedMs = scaleIfSlow(this.#options.dice.between(min, max));
+    const wantedMs = scaleIfSlow(this.#options.random.between(min, max));
     const waitMs = Math.min(wantedMs, endMs - performance.now());
     if (waitMs <= 0 || signal.aborted) return;
     await sleep(waitMs, undefined, { signal }).catch(ignoreAbort(signal));

@@ -79,7 +79,7 @@ export class OperationRunner {
   /** A linearizable read. A failed read has no effect, so it is not recorded. */
   async get(key: string, options: { readonly endpoint?: string }): Promise<ReadResult> {
     const callMs = performance.now();
-    const answer = await settle(this.#options.client.get(key, options));
+    const answer = await resultOrError(this.#options.client.get(key, options));
     const times = { callMs, returnMs: performance.now() };
     if (answer instanceof RequestError) return { outcome: "failed", found: null };
     const { found, appliedIndex } = answer;
@@ -99,7 +99,7 @@ export class OperationRunner {
     const { client, acknowledged } = this.#options;
     const op = { kind: "put", key, value, ...condition(ifRevision) } as const;
     const callMs = performance.now();
-    const answer = await settle(client.put(key, value, { ifRevision }));
+    const answer = await resultOrError(client.put(key, value, { ifRevision }));
     const times = { callMs, returnMs: performance.now() };
     if (answer instanceof RequestError) return this.#recordFailure(times, op, answer);
     const { revision, index, created } = answer;
@@ -121,7 +121,7 @@ export class OperationRunner {
     const { client, acknowledged } = this.#options;
     const op = { kind: "delete", key, ...condition(ifRevision) } as const;
     const callMs = performance.now();
-    const answer = await settle(client.delete(key, { ifRevision }));
+    const answer = await resultOrError(client.delete(key, { ifRevision }));
     const times = { callMs, returnMs: performance.now() };
     if (answer instanceof RequestError) return this.#recordFailure(times, op, answer);
     const { revision, index, deleted } = answer;
@@ -182,7 +182,7 @@ function indexField(index: number | undefined): { index?: number } {
   return index === undefined ? {} : { index };
 }
 
-async function settle<T>(request: Promise<T>): Promise<T | RequestError> {
+async function resultOrError<T>(request: Promise<T>): Promise<T | RequestError> {
   try {
     return await request;
   } catch (error) {

@@ -16,7 +16,7 @@ export function faultLine(record: FaultRecord, stage: "tried" | "healed"): strin
     record.caughtUpAfterMs === null
       ? "did NOT catch up"
       : `caught up ${formatDuration(record.caughtUpAfterMs)} later`;
-  const writesResumedMs = record.servedAfterMs;
+  const writesResumedMs = record.writesResumedAfterMs;
   const writeStatus =
     writesResumedMs === null
       ? "no write yet"
@@ -47,7 +47,7 @@ function statsByKind(faults: readonly FaultRecord[]): FaultStats[] {
       happened: happened.length,
       missed: records.length - happened.length,
       shapes: [...new Set(happened.map(({ event }) => event.shape))].toSorted(),
-      servedMaxMs: largest(happened.map(({ servedAfterMs }) => servedAfterMs)),
+      servedMaxMs: largest(happened.map(({ writesResumedAfterMs }) => writesResumedAfterMs)),
       catchUpMaxMs: largest(happened.map(({ caughtUpAfterMs }) => caughtUpAfterMs)),
     };
   });
@@ -60,7 +60,7 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
   const lines = [
     `operations  ${counts.operations} in ${formatDuration(workloadMs)}: ${counts.ok} ok ` +
       `(${perSecond}/s), ${counts.failed} failed, ${counts.unknown} unknown`,
-    `writes      ${report.writes} acknowledged on ${report.keys} keys; ` +
+    `writes      ${report.acknowledgedWriteCount} acknowledged on ${report.keys} keys; ` +
       `longest gap ${formatDuration(report.longestGapMs)}`,
     ...statsByKind(report.faults).map(kindLine),
   ];
@@ -107,7 +107,7 @@ function faultFields(record: FaultRecord): JsonValue {
     nodes: event.kind === "happened" ? event.nodes : [],
     atUs: microseconds(record.atMs),
     heldUs: microseconds(record.heldMs),
-    servedAfterUs: microseconds(record.servedAfterMs),
+    servedAfterUs: microseconds(record.writesResumedAfterMs),
     levelAfterUs: microseconds(record.caughtUpAfterMs),
   };
 }
@@ -125,7 +125,7 @@ export function verifyFields(report: VerifyReport): Record<string, JsonValue> {
     },
     operations: { ...counts },
     durationUs: microseconds(report.workloadMs),
-    acknowledgedWrites: report.writes,
+    acknowledgedWrites: report.acknowledgedWriteCount,
     keys: report.keys,
     lost: report.readBack.losses.map(({ key, explanation }) => ({ key, explanation })),
     longestGapUs: microseconds(report.longestGapMs),

@@ -45,7 +45,7 @@ export interface VerifyReport extends Evidence {
   readonly problems: readonly Problem[];
   readonly checkMs: number;
   /** The number of writes that were acknowledged and had an effect. */
-  readonly writes: number;
+  readonly acknowledgedWriteCount: number;
   /** The number of keys that were used. */
   readonly keys: number;
   /** The longest time without an acknowledged write. */
@@ -95,7 +95,7 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
     verdict,
     readBack: read,
     comparison,
-    faultsWanted: options.faults.map(({ name }) => name),
+    requestedFaults: options.faults.map(({ name }) => name),
     faults,
     counts: workload.counts,
     workloadMs,
@@ -106,7 +106,7 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
   if (problems.length === 0) await removeKeys(client, workload.usedKeys);
   const { writes } = workload.acknowledged;
   const keys = workload.usedKeys.length;
-  return { ...evidence, problems, checkMs, longestGapMs, writes, keys };
+  return { ...evidence, problems, checkMs, longestGapMs, acknowledgedWriteCount: writes, keys };
 }
 
 interface WorkloadRun {
@@ -134,7 +134,7 @@ async function workUnderFaults(options: VerifyOptions, history: HistoryFile): Pr
   const nemesis = new Nemesis({
     kinds: options.faults,
     target,
-    dice: new Dice(`faults/${seed}`),
+    random: new Dice(`faults/${seed}`),
     availability,
     onRecord: options.onFault,
   });
@@ -184,7 +184,7 @@ export interface Evidence {
   readonly readBack: ReadBack;
   readonly comparison: Comparison;
   /** The names of the requested fault kinds. */
-  readonly faultsWanted: readonly string[];
+  readonly requestedFaults: readonly string[];
   readonly faults: readonly FaultRecord[];
   readonly counts: WorkloadCounts;
   /** How long the workload ran. */
@@ -267,8 +267,8 @@ function findStateProblems({ readBack: read, comparison }: Evidence): Problem[] 
   return problems;
 }
 
-function findFaultProblems({ faultsWanted, faults }: Evidence): Problem[] {
-  const missing = faultsWanted.flatMap((kind): Problem[] => {
+function findFaultProblems({ requestedFaults, faults }: Evidence): Problem[] {
+  const missing = requestedFaults.flatMap((kind): Problem[] => {
     const tried = faults.filter((record) => record.kind === kind);
     if (tried.some(({ event }) => event.kind === "happened")) return [];
     const why = tried.map(({ event }) => (event.kind === "missed" ? event.why : "")).at(-1);

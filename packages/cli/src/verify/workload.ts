@@ -16,7 +16,7 @@ import {
  * The rate limiter drops operations that are overdue by more than this, so that no burst follows an
  * outage.
  */
-const CATCH_UP_MS = 100;
+const OVERDUE_MAX_MS = 100;
 
 const HOT_KEYS = 4;
 const COLD_KEYS = 200;
@@ -164,7 +164,7 @@ export class Workload {
         await options.room?.();
         await pacer.waitForTurn();
         if (this.#stopping.signal.aborted) break;
-        const outcomes = await runRandomStep({ runner, dice: random, keys: this.keys, client });
+        const outcomes = await runRandomStep({ runner, random: random, keys: this.keys, client });
         for (const outcome of outcomes) {
           this.#counts.operations += 1;
           this.#counts[outcome] += 1;
@@ -181,7 +181,7 @@ export class Workload {
 interface StepContext {
   readonly runner: OperationRunner;
   /** The seeded random source. */
-  readonly dice: Dice;
+  readonly random: Dice;
   readonly keys: KeySpace;
   readonly client: WorkloadClient;
 }
@@ -208,42 +208,42 @@ const WRONG_REVISION_FRACTION = 0.2;
 
 /** Does the next step, which has one or two operations. Returns the outcome of each. */
 async function runRandomStep(context: StepContext): Promise<OperationOutcome[]> {
-  let left = context.dice.below(100);
+  let remainingWeight = context.random.below(100);
   for (const [share, step] of MIX) {
-    if (left < share) return await step(context);
-    left -= share;
+    if (remainingWeight < share) return await step(context);
+    remainingWeight -= share;
   }
   return [];
 }
 
-function readKey({ runner, dice, client }: StepContext, key: string): Promise<ReadResult> {
-  const endpoint = dice.chance(PINNED_FRACTION) ? dice.pick(client.endpoints) : undefined;
+function readKey({ runner, random, client }: StepContext, key: string): Promise<ReadResult> {
+  const endpoint = random.chance(PINNED_FRACTION) ? random.pick(client.endpoints) : undefined;
   return runner.get(key, endpoint === undefined ? {} : { endpoint });
 }
 
 async function read(context: StepContext): Promise<OperationOutcome[]> {
-  const { outcome } = await readKey(context, context.keys.register(context.dice));
+  const { outcome } = await readKey(context, context.keys.register(context.random));
   return [outcome];
 }
 
-async function write({ runner, dice, keys }: StepContext): Promise<OperationOutcome[]> {
-  return [await runner.put(keys.register(dice), runner.newValue(), null)];
+async function write({ runner, random, keys }: StepContext): Promise<OperationOutcome[]> {
+  return [await runner.put(keys.register(random), runner.newValue(), null)];
 }
 
-async function remove({ runner, dice, keys }: StepContext): Promise<OperationOutcome[]> {
-  return [await runner.delete(keys.register(dice), null)];
+async function remove({ runner, random, keys }: StepContext): Promise<OperationOutcome[]> {
+  return [await runner.delete(keys.register(random), null)];
 }
 
 async function writeOnCondition(context: StepContext): Promise<OperationOutcome[]> {
-  const { runner, dice, keys } = context;
-  const key = keys.register(dice);
+  const { runner, random, keys } = context;
+  const key = keys.register(random);
   const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
   const currentRevision = found?.modRevision ?? 0;
-  const revision = dice.chance(WRONG_REVISION_FRACTION)
-    ? Math.max(0, currentRevision - 1 - dice.below(3))
+  const revision = random.chance(WRONG_REVISION_FRACTION)
+    ? Math.max(0, currentRevision - 1 - random.below(3))
     : currentRevision;
-  const isDelete = dice.chance(0.2);
+  const isDelete = random.chance(0.2);
   const writeOutcome = isDelete
     ? await runner.delete(key, revision)
     : await runner.put(key, runner.newValue(), revision);
@@ -252,8 +252,8 @@ async function writeOnCondition(context: StepContext): Promise<OperationOutcome[
 
 /** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
 async function increment(context: StepContext): Promise<OperationOutcome[]> {
-  const { runner, dice, keys } = context;
-  const key = keys.counter(dice);
+  const { runner, random, keys } = context;
+  const key = keys.counter(random);
   const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
   const count = found === null ? 0 : Number.parseInt(textOf(found.value), 10);
@@ -263,8 +263,8 @@ async function increment(context: StepContext): Promise<OperationOutcome[]> {
 
 /** Appends to a list. Each value holds the whole list, so a lost append stays visible. */
 async function append(context: StepContext): Promise<OperationOutcome[]> {
-  const { runner, dice, keys } = context;
-  const key = keys.chain(dice);
+  const { runner, random, keys } = context;
+  const key = keys.chain(random);
   const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
   const chain = found === null ? [] : textOf(found.value).split(",");
@@ -294,7 +294,7 @@ class Pacer {
   async waitForTurn(): Promise<void> {
     if (this.#intervalMs === 0) return;
     const now = performance.now();
-    this.#nextMs = Math.max(this.#nextMs + this.#intervalMs, now - CATCH_UP_MS);
+    this.#nextMs = Math.max(this.#nextMs + this.#intervalMs, now - OVERDUE_MAX_MS);
     if (this.#nextMs > now) await sleep(this.#nextMs - now);
   }
 }
@@ -321,10 +321,12 @@ export class KeySpace {
     return this.#use(`hot-${this.#generation()}-${random.below(HOT_KEYS)}`);
   }
 
+  /** Picks a key whose value is a counter. */
   counter(random: Dice): string {
     return this.#use(`count-${this.#generation()}-${random.below(COUNTERS)}`);
   }
 
+  /** Picks a key whose value is a list that clients append to. */
   chain(random: Dice): string {
     const number = random.below(CHAINS);
     return this.#use(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);

@@ -229,13 +229,13 @@ export function whyReadOnly(evidence: Evidence): Answer {
       facts,
     };
   }
-  const writers = statusesIn(report)
+  const writableNodes = statusesIn(report)
     .filter((node) => canWrite(node) && node.leaderId === nodeId)
     .map((node) => node.nodeId);
   const isReadOnly =
     report.health === "noQuorum" ||
     !canWrite(leader) ||
-    safeLosses(votingGroups(report.members), writers) < 0;
+    safeLosses(votingGroups(report.members), writableNodes) < 0;
   return {
     isSo: isReadOnly,
     verdict: isReadOnly

@@ -32,7 +32,7 @@ test("load generator: at a fixed rate, latency is measured from a request's sche
   const load = new Load({ clients: 1, total: 5, ratePerSecond: 1_000_000, signal });
   const { latencies } = await load.run(() => Promise.resolve((nowMs += 2)));
   // The last one was due with the first, and ended behind all others.
-  assert.ok(latencies.at(1) >= 5 * 2 - 0.1);
+  assert.ok(latencies.quantile(1) >= 5 * 2 - 0.1);
 });
 
 test("load generator: counts failed requests and keeps the first error", async () => {
@@ -50,7 +50,7 @@ test("Latencies: percentiles are accurate to within 0.2%", () => {
   const latencies = new Latencies();
   for (let ms = 1; ms <= 1_000; ms++) latencies.add(ms);
   for (const share of [0.5, 0.9, 0.99]) {
-    assert.ok(Math.abs(latencies.at(share) / (share * 1_000) - 1) < 0.002, String(share));
+    assert.ok(Math.abs(latencies.quantile(share) / (share * 1_000) - 1) < 0.002, String(share));
   }
-  assert.equal(new Latencies().at(0.5), 0);
+  assert.equal(new Latencies().quantile(0.5), 0);
 });

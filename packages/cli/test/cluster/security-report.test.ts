@@ -6,7 +6,10 @@ import { readCredentials, serializeCredentials } from "@quorate/client/lib";
 import { createClusterKey, issueUserCertificate } from "@quorate/wire/pki";
 import { describeSecurity, reportSecurity } from "../../src/cluster/health/security-report.ts";
 import { ownExpiryWarnings } from "../../src/cluster/reports/security-lines.ts";
-import { connectWith, withOwnConnections } from "../../src/connection/connection-settings.ts";
+import {
+  setConnectionSettings,
+  withConnectionScope,
+} from "../../src/connection/connection-settings.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";
 
 const DAY_MS = 86_400_000;
@@ -73,8 +76,8 @@ test("security: the CLI warns before its own certificate or the cluster's CA exp
   const { ca, cert, key, record } = await issueUserCertificate(clusterKey, { name: "shop" });
   const fields = { clusterId: "prod", endpoints: [], ca, certificate: cert, key };
   const warningsAt = (nowMs: number): Promise<string> =>
-    withOwnConnections(() => {
-      connectWith({ credentials: readCredentials(serializeCredentials(fields)) });
+    withConnectionScope(() => {
+      setConnectionSettings({ credentials: readCredentials(serializeCredentials(fields)) });
       return ownExpiryWarnings(nowMs)
         .map(({ text }) => text.split(" on ")[0])
         .join("; ");

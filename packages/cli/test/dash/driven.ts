@@ -12,7 +12,7 @@ export function driven(options: Partial<DashboardOptions> = {}) {
     clusterName: "demo",
     hint: (text) => text,
     readOnly: false,
-    hasKeys: true,
+    hasKeyboard: true,
     localActions: null,
     write: () => done,
     runCommand: (words) => {
@@ -32,7 +32,7 @@ export function driven(options: Partial<DashboardOptions> = {}) {
   }
   cluster.report();
   const press = (...keys: string[]) => {
-    for (const key of keys) dashboard.point({ key });
+    for (const key of keys) dashboard.handleMouse({ key });
     return dashboard.model();
   };
   const lines = () =>

@@ -52,7 +52,7 @@ function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenMo
     permissions: LOCAL,
     clusterName: "demo",
     hint: (text) => text,
-    hasKeys: true,
+    hasKeyboard: true,
   };
 }
 

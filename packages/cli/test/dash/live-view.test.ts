@@ -295,7 +295,7 @@ test("live view: without --slow, the dashboard requests no traces and draws no a
   assert.match(press("o").ui.message?.text ?? "", /up --slow/u);
   dashboard.onChange(() => asked.push("a frame"));
   traces.poll(dashboard.cluster);
-  dashboard.animate(100, traces.isFollowing);
+  dashboard.animate(100, traces.isPolling);
   assert.deepEqual([asked, press().moment], [[], null]);
 });
 

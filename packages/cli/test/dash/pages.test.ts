@@ -58,7 +58,7 @@ test("dashboard: a command shows its effect before it runs, and is refused when 
   dashboard.paste("body");
   assert.equal(dashboard.commandsEnded, null);
   press("space");
-  for (const { keys } of KEYMAP.browse.filter(({ changes }) => changes)) {
+  for (const { keys } of KEYMAP.browse.filter(({ changesCluster }) => changesCluster)) {
     assert.match(press(...keys).ui.message?.text ?? "", /frozen/u);
     assert.match(driven({ readOnly: true }).press(...keys).ui.message?.text ?? "", /read-only/u);
   }

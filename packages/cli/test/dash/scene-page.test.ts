@@ -46,7 +46,7 @@ function animatedScene(nodes: readonly Partial<SceneNode>[], more: Partial<Scene
     nodes.length,
     Object.fromEntries(nodes.map((node, at) => [`n${at + 1}`, node])),
   );
-  return { ...scene, links: [], isMoving: true, ...more };
+  return { ...scene, links: [], isAnimated: true, ...more };
 }
 
 function request(from: string, to: string, label: string, progress = 0.5): SceneMessage {
@@ -133,7 +133,13 @@ const PAGES = {
   "both-majorities": animatedScene(
     [
       withLog(JOINT, 4, {
-        tally: { of: "copies", index: 5, count: 2, needed: 2, inNew: { count: 2, needed: 3 } },
+        tally: {
+          of: "copies",
+          index: 5,
+          count: 2,
+          needed: 2,
+          inNewConfig: { count: 2, needed: 3 },
+        },
       }),
       withLog(JOINT, 4),
       withLog(START, 4),
@@ -231,7 +237,7 @@ test("live view: random cluster states fit random screen sizes, with the caption
   fc.assert(
     fc.property(anyScene, logs, sizes, (scene, entries, size) => {
       const nodes = scene.nodes.map((node, at) => ({ ...node, ...withLog(entries[at] ?? [], at) }));
-      const lines = draw({ ...scene, nodes, isMoving: true }, size);
+      const lines = draw({ ...scene, nodes, isAnimated: true }, size);
       assert.equal(lines.length, size.rows + 1);
       assert.ok(lines.includes(" The sentence."));
       for (const line of lines) {

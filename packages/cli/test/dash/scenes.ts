@@ -18,7 +18,7 @@ export function sceneOf(
     lastIndex: 1047,
     commitIndex: 1045,
     note: null,
-    isFocus: false,
+    isFocused: false,
     ...changes[id],
   }));
   const links = nodes.flatMap(({ id: from, role }) =>
@@ -57,7 +57,7 @@ const UNTIMED = { electionTimer: null } as const;
 /** The situations that the diagram must tell apart. */
 export const SCENES: Readonly<Record<string, Scene>> = {
   single: sceneOf(1),
-  three: sceneOf(3, { n2: { isFocus: true }, "n1>n3": { perSecond: 1840 } }),
+  three: sceneOf(3, { n2: { isFocused: true }, "n1>n3": { perSecond: 1840 } }),
   faults: sceneOf(5, {
     "n1>n2": { delayMs: 50 },
     "n2>n1": { delayMs: 50 },
@@ -127,7 +127,7 @@ function anyNode(id: string, ids: readonly string[]): fc.Arbitrary<SceneNode> {
     lastIndex: anyNumber,
     commitIndex: anyNumber,
     note: fc.option(anyText, { freq: 2 }),
-    isFocus: fc.boolean(),
+    isFocused: fc.boolean(),
   });
 }
 

@@ -80,7 +80,7 @@ test("dashboard: re-creating the cluster clears the selected key, the timeline b
   cluster.report(cluster.ids, { incarnation: "new", bootId: "new" });
   const { ui, lookups } = press();
   assert.deepEqual(
-    [ui.page, ui.selectedKey, ui.mark, ui.confirmation, lookups.keys],
+    [ui.page, ui.selectedKey, ui.markedMoment, ui.confirmation, lookups.keys],
     ["keys", null, null, null, null],
   );
 });

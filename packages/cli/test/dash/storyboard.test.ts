@@ -6,12 +6,12 @@ import { failoverRecording, replayOf } from "../playback/recorded-failover.ts";
 import { driven } from "./driven.ts";
 
 test("a failover's animation shows the old leader, every step in order, and then the new leader", async () => {
-  const { past, episodes } = await replayOf(failoverRecording());
+  const { rewindBuffer, episodes } = await replayOf(failoverRecording());
   const election = await episodes.find("election", Infinity);
   if (typeof election === "string") assert.fail(election);
-  const model = driven({ hasKeys: false }).dashboard.model();
+  const model = driven({ hasKeyboard: false }).dashboard.model();
   const size = { columns: 120, rows: 36 };
-  const { frames, still } = storyboard({ past, election, model, size, ascii: false });
+  const { frames, still } = storyboard({ rewindBuffer, election, model, size, ascii: false });
   assert.ok(frames.every(({ lines, durationMs }) => lines.length === 36 && durationMs > 0));
   const screens = frames.map(({ lines }) => stripVTControlCharacters(lines.join("\n")));
   const steps = screens.map((screen) => Number(/Step (\d+) of/u.exec(screen)?.[1] ?? 0));

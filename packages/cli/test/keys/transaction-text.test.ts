@@ -8,7 +8,7 @@ import { readTransaction, type ParsedTransaction } from "../../src/keys/transact
 
 function read(text: string): Promise<ParsedTransaction> {
   return readTransaction(Readable.from(text.split("\n")), {
-    announce: () => undefined,
+    showPrompt: () => undefined,
     mustReachEnd: true,
   });
 }

@@ -10,7 +10,7 @@ import { addSimulation } from "../../src/lab/film/simulated-film.ts";
 import { COURSE, STORIES } from "../../src/lab/stories/index.ts";
 
 const DAY_MS = 86_400_000;
-const PLAYING = { isStepped: false, endsByItself: false };
+const PLAYING = { waitsForEnter: false, endsByItself: false };
 
 async function simulated(name: string): Promise<FilmEditor> {
   const film = new FilmEditor(name, "A question");
@@ -38,7 +38,7 @@ function fastForward(player: StoryPlayer): void {
 }
 
 test("Raft demo: without the current-term commit rule, Figure 8 shows an old-term entry being committed and then overwritten", () => {
-  const [n1, n2] = figure8.steps.at(-1)?.momentAt(1).scene.nodes ?? [];
+  const [n1, n2] = figure8.steps.at(-1)?.frameAt(1).scene.nodes ?? [];
   assert.deepEqual(
     [n1?.commitIndex, n1?.workings?.log[1]?.term, n2?.workings?.log[1]?.term],
     [2, 2, 3],
@@ -46,7 +46,7 @@ test("Raft demo: without the current-term commit rule, Figure 8 shows an old-ter
 });
 
 test("Raft demo: with the current-term commit rule off, the Figure 8 captions say that an old-term entry is committed by replica count", () => {
-  const moments = figure8.steps.map(({ momentAt }) => momentAt(1));
+  const moments = figure8.steps.map(({ frameAt }) => frameAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);
   assert.match(sentences, /lacks the rule.*n1 commits entry 2 of term 2 by counting/u);
@@ -78,7 +78,7 @@ test("Raft demo: a membership change without joint consensus ends with two leade
   const { steps } = await simulated("naive-change");
   const leaders = steps
     .at(-1)
-    ?.momentAt(1)
+    ?.frameAt(1)
     .scene.nodes.filter(({ role }) => role === "leader");
   assert.deepEqual(
     leaders?.map(({ term }) => term),
@@ -87,8 +87,8 @@ test("Raft demo: a membership change without joint consensus ends with two leade
 });
 
 test("Raft demo: vote requests are shown in one step, and the replies in the next", () => {
-  const labels = figure8.steps.slice(1, 3).map(({ momentAt }) =>
-    momentAt(1)
+  const labels = figure8.steps.slice(1, 3).map(({ frameAt }) =>
+    frameAt(1)
       .scene.messages.map(({ label }) => label)
       .join(),
   );
@@ -136,7 +136,7 @@ test("Raft demo player: + speeds up playback, and - slows it down", () => {
 });
 
 test("Raft demo player: --step waits for Enter before each new caption and at the end", async () => {
-  const player = new StoryPlayer(figure8, { ...PLAYING, isStepped: true });
+  const player = new StoryPlayer(figure8, { ...PLAYING, waitsForEnter: true });
   for (const caption of [/First part/u, /Second part/u]) {
     fastForward(player);
     assert.match(screenOf(player), caption);

@@ -38,7 +38,7 @@ for (const [writer, asWritten] of WRITERS) {
     const cluster = opened(moved, "demo");
     assert.equal(cluster.file.directory, join(moved, "demo"));
     assert.equal(cluster.node("n1").dataLost, false);
-    cluster.claim();
+    cluster.prepareForChange();
     assert.deepEqual(opened(moved, "demo").location, { ...cluster.location, isRecorded: true });
   });
 
@@ -49,7 +49,7 @@ for (const [writer, asWritten] of WRITERS) {
     cpSync(join(stateRoot, "demo"), join(stateRoot, "backup"), { recursive: true });
     assert.equal(kindOf(stateRoot, "demo"), "own");
     assert.throws(
-      () => opened(stateRoot, "backup").claim(),
+      () => opened(stateRoot, "backup").prepareForChange(),
       (error: Error & { readonly code: string; readonly why: readonly string[] }) => {
         assert.equal(error.code, "localConflict");
         assert.match(error.message, /"backup" is a copy: .*\/demo$/u);
@@ -93,7 +93,7 @@ for (const [writer, asWritten] of WRITERS) {
     asWritten(stateRoot, "demo");
     cpSync(directory, join(stateRoot, "backup"), { recursive: true });
     rmSync(directory, { recursive: true });
-    opened(stateRoot, "backup").claim();
+    opened(stateRoot, "backup").prepareForChange();
     assert.equal(kindOf(stateRoot, "backup"), "own");
   });
 }
@@ -111,9 +111,12 @@ test("when two copies of a deleted cluster folder exist, starting the cluster is
   const { directory } = storeCluster(stateRoot, "demo");
   for (const name of ["one", "two"]) cpSync(directory, join(stateRoot, name), { recursive: true });
   rmSync(directory, { recursive: true });
-  assert.throws(() => opened(stateRoot, "one").claim(), /\/one and .*\/two hold the same cluster/u);
+  assert.throws(
+    () => opened(stateRoot, "one").prepareForChange(),
+    /\/one and .*\/two hold the same cluster/u,
+  );
   renameSync(join(stateRoot, "two"), join(temporaryFolder(context), "two"));
-  opened(stateRoot, "one").claim();
+  opened(stateRoot, "one").prepareForChange();
 });
 
 test("a symlink to a cluster folder opens that cluster under its real name", (context) => {

@@ -14,14 +14,14 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import {
   findFailures,
   LOG_FILE_MAX_BYTES,
-  LogFollower,
+  LogTailer,
   nodeLogPath,
   openNodeLog,
   readLogTail,
 } from "../../src/local-cluster/folders/node-log.ts";
 
 /** The lines that were appended since the last read. */
-function readNewLines(follower: LogFollower): string[] {
+function readNewLines(follower: LogTailer): string[] {
   const lines: string[] = [];
   follower.readNew((line) => lines.push(line));
   return lines;
@@ -30,11 +30,11 @@ function readNewLines(follower: LogFollower): string[] {
 test("following a node's log file: a half-written last line is returned only once the line is complete", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   writeFileSync(path, "one\ntwo\nthree\nhalf");
-  const follower = new LogFollower(path);
-  assert.deepEqual(follower.newest(2), ["two", "three"]);
+  const follower = new LogTailer(path);
+  assert.deepEqual(follower.readLastLines(2), ["two", "three"]);
   assert.deepEqual(readNewLines(follower), []);
   appendFileSync(path, " a line\nfive\n");
-  assert.deepEqual(follower.newest(1), ["three"], "what came later is read later");
+  assert.deepEqual(follower.readLastLines(1), ["three"], "what came later is read later");
   assert.deepEqual(readNewLines(follower), ["half a line", "five"]);
   assert.deepEqual(readLogTail(path, 0), []);
   assert.deepEqual(readLogTail(`${path}.missing`, 5), []);
@@ -43,8 +43,8 @@ test("following a node's log file: a half-written last line is returned only onc
 test("node log: each line is read exactly once across a log rotation", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   writeFileSync(path, "one\ntwo\n");
-  const reader = new LogFollower(path);
-  const late = new LogFollower(path);
+  const reader = new LogTailer(path);
+  const late = new LogTailer(path);
   appendFileSync(path, "three\n");
   copyFileSync(path, `${path}.1`);
   assert.deepEqual(readLogTail(path, 9), ["one", "two", "three"]);
@@ -52,7 +52,7 @@ test("node log: each line is read exactly once across a log rotation", (context)
   truncateSync(path, 0);
   appendFileSync(path, '{"again":"now","msg":"starting"}\nfour\n');
   assert.deepEqual(readNewLines(reader), ["four"]);
-  assert.deepEqual(late.newest(9), ["one", "two"]);
+  assert.deepEqual(late.readLastLines(9), ["one", "two"]);
   assert.deepEqual(readNewLines(late), ["three", "four"], "what it missed is in the part before");
   assert.deepEqual(readLogTail(path, 2), ["three", "four"]);
 });

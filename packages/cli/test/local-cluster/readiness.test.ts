@@ -21,12 +21,12 @@ async function waitFor(
   writeFileSync(join(dataDirectory, "starting.json"), JSON.stringify(told));
   const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
-  const observe = () => localNode({ address, port, state, pid: process.pid, dataDirectory });
+  const getReport = () => localNode({ address, port, state, pid: process.pid, dataDirectory });
   const target = { address, clusterId: null, nodeId: "n1" };
   const exited = new Promise<never>(() => undefined);
   const { signal } = new AbortController();
   const limits = { stallMs: 60_000, totalMs: null, detachIfSlow: false, signal };
-  return awaitReady({ target, exited, observe }, { ...limits, ...wait }).catch(
+  return awaitReady({ target, exited, getReport }, { ...limits, ...wait }).catch(
     (error: unknown) => error,
   );
 }

@@ -108,7 +108,7 @@ for (const left of ["", '{"formatVersion": 2, "clus']) {
     writeFileSync(path, left);
     const [cluster] = openAllClusters(stateRoot).clusters;
     assert.deepEqual(cluster?.file, file);
-    cluster.claim();
+    cluster.prepareForChange();
     assert.match(readFileSync(path, "utf8"), /"clusterId": "demo-0123456789ab"/u);
   });
 

@@ -102,15 +102,15 @@ test("election replay: gives a reason for every role change and refused vote und
     await simulate(seed, { parts: { createCore } });
     for (const trace of all) {
       const traces = new ClusterTraces();
-      for (const line of Buffer.from(trace.whole()).toString().trimEnd().split("\n")) {
+      for (const line of Buffer.from(trace.readAll()).toString().trimEnd().split("\n")) {
         traces.addLine(line);
       }
       assert.deepEqual([...traces.problems], []);
-      for (const { fact } of traces.records.flatMap(({ elections }) => elections)) {
+      for (const { fact } of traces.records.flatMap(({ electionEvents }) => electionEvents)) {
         if (fact.kind === "turn") assert.doesNotMatch(fact.sentence, /is now a/u, `seed ${seed}`);
         if (fact.kind !== "send" || !("voteGranted" in fact.message)) continue;
-        assert.equal(fact.reason === null, fact.message.voteGranted, `seed ${seed}`);
-        if (fact.reason !== null) refusals += 1;
+        assert.equal(fact.refusalReason === null, fact.message.voteGranted, `seed ${seed}`);
+        if (fact.refusalReason !== null) refusals += 1;
       }
     }
   }

@@ -51,7 +51,7 @@ class EpisodesFixture {
       if (isBusy && leader !== undefined) this.real.write(leader);
       this.real.run(20);
       this.#report();
-      this.episodes.observe();
+      this.episodes.onClusterChange();
       await new Promise(setImmediate);
     }
   }
@@ -152,7 +152,7 @@ test("dashboard: can replay the last election and the last write, even when open
   }
   real.run(50);
   assert.deepEqual(
-    real.read().records.flatMap(({ elections }) => elections),
+    real.read().records.flatMap(({ electionEvents }) => electionEvents),
     [],
   );
   const trace = real.traces.get(leader) ?? assert.fail(leader);

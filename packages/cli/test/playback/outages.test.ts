@@ -16,7 +16,7 @@ function absenceOfN1(traced: string[]) {
   outages.note(state as unknown as ClusterState, 1100);
   const step = { message: { from: "n1", to: "n2" }, states: new Map(traced.map((id) => [id, {}])) };
   const episode = { atMs: 1000, wonAtMs: 1010, steps: [step], gaps: [] };
-  return outages.annotate(episode as unknown as Episode).absences?.get("n1");
+  return outages.annotate(episode as unknown as Episode).unavailableNodes?.get("n1");
 }
 
 test("election replay: a node that exited after transferring leadership is drawn as down only if that node's trace is missing", () => {
@@ -37,7 +37,10 @@ test("election replay: a killed leader is drawn as killed, even if it first appe
   note("down", [{ id: "n1", killedAtMs: 1030 }], 1900);
   const episode = { atMs: 1002, wonAtMs: 1050, steps: [{ down: ["n1"], states: new Map() }] };
   const missing = [{ nodeId: "n1" }, { nodeId: "n2" }];
-  const { absences, gaps } = outages.annotate({ ...episode, gaps: missing } as unknown as Episode);
-  assert.equal(absences?.get("n1")?.condition, "killed");
+  const { unavailableNodes, gaps } = outages.annotate({
+    ...episode,
+    gaps: missing,
+  } as unknown as Episode);
+  assert.equal(unavailableNodes?.get("n1")?.condition, "killed");
   assert.deepEqual(gaps, [{ nodeId: "n2" }]);
 });

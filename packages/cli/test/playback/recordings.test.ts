@@ -21,9 +21,9 @@ for (const [name, killed] of [
   ["failover-179b542", "n2"],
 ] as const) {
   test(`recording ${name}: the replay finds the latest election and write at a given time`, async () => {
-    const { episodes, past } = await replayOf(failoverRecording(name));
+    const { episodes, rewindBuffer } = await replayOf(failoverRecording(name));
     const changeMs =
-      past.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;
+      rewindBuffer.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;
     const failover = episodeOf(await episodes.find("election", changeMs));
     assert.equal(failover.title, "n1 wins term 2");
     assert.deepEqual(failover.nodes, ["n1", "n2", "n3"]);

@@ -32,7 +32,15 @@ function trace(
     configuration: configurationOf({ voters: NODES }),
   } as const;
   const span = { fromTerm: 1, toTerm: 1, isSlow: false, fromMs: aheadMs, toMs: endMs + aheadMs };
-  return { nodeId, elections: [event], writes: [], events: [], spans: [span], skewMs: 0, aheadMs };
+  return {
+    nodeId,
+    electionEvents: [event],
+    writeEvents: [],
+    events: [],
+    spans: [span],
+    skewMs: 0,
+    aheadMs,
+  };
 }
 
 /** The election lasts until 1,100 ms. No message reveals that n2's clock is ahead. */
@@ -41,7 +49,7 @@ function gapsIfFirstTraceEndsAt(endMs: number): string[] {
     trace("n1", { eventMs: 1000, endMs, aheadMs: 0 }),
     trace("n2", { eventMs: 1100, endMs: 1150, aheadMs: 150 }),
   ];
-  const lanes = new Map(records.map(({ nodeId, elections }) => [nodeId, elections]));
+  const lanes = new Map(records.map(({ nodeId, electionEvents }) => [nodeId, electionEvents]));
   const { order, shifts } = causalOrder(lanes, records);
   const coverage = new Coverage({ records, problems: new Map() }, "election", order, shifts);
   return coverage.findGaps(NODES).map(({ text }) => text);

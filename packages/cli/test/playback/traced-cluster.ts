@@ -152,7 +152,7 @@ export class TracedCluster {
   ): ClusterTraces {
     const traces = new ClusterTraces();
     for (const id of ids) {
-      const text = Buffer.from(this.traces.get(id)?.whole() ?? []).toString();
+      const text = Buffer.from(this.traces.get(id)?.readAll() ?? []).toString();
       for (const line of text.trimEnd().split("\n")) traces.addLine(edit(line));
     }
     traces.estimateSkew(this.nowMs);
@@ -182,11 +182,11 @@ export class TracedCluster {
     const { cluster } = this;
     this.views.get(id)?.push(cluster.view(id));
     for (const { from, to, message } of cluster.network.splice(0)) this.#post(from, to, message);
-    if (!cluster.hasWrite(id) || this.#writing.has(id)) return;
+    if (!cluster.hasPendingWrite(id) || this.#writing.has(id)) return;
     this.#writing.add(id);
     this.#later(4, () => {
       this.#writing.delete(id);
-      if (!cluster.hasWrite(id)) return;
+      if (!cluster.hasPendingWrite(id)) return;
       cluster.finishWrite(id);
       this.#after(id);
     });
@@ -197,7 +197,7 @@ export class TracedCluster {
     const { delayMaxMs = 2, lossRate = 0, delayMinMs = 1, slowMs = delayMinMs } = this.#options;
     const posted = { from, to, message };
     this.sent.push({ ...posted, atMs: this.nowMs });
-    if (message.type === "InstallSnapshot") this.traces.get(from)?.chunkSent(to, message);
+    if (message.type === "InstallSnapshot") this.traces.get(from)?.recordChunkSent(to, message);
     if (this.random.chance(lossRate) || this.drops(message)) return;
     const freeMs = this.#linkFreeMs.get(from + to) ?? 0;
     const atMs = Math.max(freeMs, this.nowMs + slowMs + this.random.below(delayMaxMs));

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { pastedSteps } from "../../src/shell/pasted-steps.ts";
+import { formatForPasting } from "../../src/shell/pasted-steps.ts";
 import { blocksOf, PAGES } from "../system/manual.ts";
 import { runHere, TODAY } from "../system/run-here.ts";
 
@@ -90,7 +90,7 @@ test("the manual's rolling restarts wait for a healthy cluster before and after 
 test("a block of shell steps printed by the CLI stops at the first failing step", (t) => {
   const cwd = temporaryFolder(t);
   const steps = ["scp a host:", "ssh host systemctl restart quorate", "quorate key retire"];
-  const block = pastedSteps(steps).join("\n");
+  const block = formatForPasting(steps).join("\n");
   assert.deepEqual(callsOf(cwd, block), steps);
   assertStops(cwd, block);
 });

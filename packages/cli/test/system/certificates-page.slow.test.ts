@@ -220,6 +220,6 @@ test(`${PAGE}: a cluster moves to TLS and rotates its key without losing concurr
   const stored = (await operator.admin("get shop/ --prefix --keys-only")).stdout.split(/\n+/u);
   const acknowledged = [...plaintext.acknowledged, ...writer.acknowledged];
   assert.deepEqual(stored.filter((key) => key !== "").toSorted(), acknowledged.toSorted());
-  const logs = cluster.nodes.map((node) => node.printed).join("");
+  const logs = cluster.nodes.map((node) => node.output).join("");
   assert.doesNotMatch(logs + operator.printed, /PRIVATE KEY|MIGHAgEAM/u);
 });

@@ -101,10 +101,10 @@ test("a local cluster serves the etcd API", async (t) => {
         const [key, value] = [bytes(`batch/${line}`), bytes("")];
         await writer.add({ kind: "key", key, value, line, lease, isLeased: lease !== null });
       }
-      await writer.end();
+      await writer.flush();
       const { kvs } = await client.list({ prefix: "batch/" });
       assert.deepEqual(
-        [writer.expired, kvs.map(({ lease }) => lease)],
+        [writer.expiredCount, kvs.map(({ lease }) => lease)],
         [1, [null, "ffffffffffffff01"]],
       );
     },

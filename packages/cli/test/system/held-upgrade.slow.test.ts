@@ -101,8 +101,8 @@ for (const { release, held, refusal } of RELEASES) {
       await writer.advance();
       await site.assertSameState(writer);
       await n3.end("SIGTERM");
-      n3.launch({ program: released.quorated, mayEnd: true });
-      await n3.awaitEnd();
+      n3.launch({ program: released.quorated, mayExit: true });
+      await n3.waitForExit();
       assert.match(n3.outputTail, new RegExp(`has format 11.*reads up to ${held}`, "u"));
 
       const count = await writer.stop();
@@ -147,7 +147,7 @@ class Site {
     const key = serializeClusterKey(await createClusterKey("prod"));
     writeFileSync(join(folder, "key"), key, { mode: 0o600 });
     for (const node of nodes) {
-      node.members = members;
+      node.initialCluster = members;
       node.launch({ program });
     }
     return new Site(folder, nodes);

@@ -41,7 +41,7 @@ test("the history, del and revert commands work against a real node", async (con
       environment: { XDG_STATE_HOME: temporaryFolder(context), NO_COLOR: "1" },
       commandPrefix: "quorate",
       script: "",
-      interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
+      interrupts: { claim: () => new AbortController().signal, removeHandlers: () => undefined },
     });
     return { code, text };
   };

@@ -43,7 +43,7 @@ test("quorate init: the same daemon flags bootstrap a secure cluster, restart it
   mkdirSync(join(n1.dataDirectory, "lost+found"), { recursive: true });
 
   for (const node of nodes) {
-    node.members = members;
+    node.initialCluster = members;
     node.launch();
   }
   await Promise.all(

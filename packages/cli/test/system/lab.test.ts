@@ -38,13 +38,13 @@ for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === 
     await using daemons = await Daemons.reserve();
     const film = new FilmEditor(story.name, story.question);
     await new RecordingStoryRunner(daemons, film, t.signal).run(story);
-    const labels = film.steps.flatMap(({ momentAt }) =>
-      momentAt(1).scene.messages.map(({ label }) => label),
+    const labels = film.steps.flatMap(({ frameAt }) =>
+      frameAt(1).scene.messages.map(({ label }) => label),
     );
     assert.notDeepEqual(labels, []);
     assert.equal(labels.includes("PreVote"), daemons.setup.preVotes === "shown");
     assert.equal(await Promise.race([daemons.killedFromOutside, Promise.resolve(null)]), null);
-    const [victim = ""] = daemons.up;
+    const [victim = ""] = daemons.runningIds;
     daemons.processOf(victim).signal("SIGKILL");
     assert.equal(await daemons.killedFromOutside, victim);
   });

@@ -52,7 +52,7 @@ class Site {
       this.nodes.push(new Daemon({ id, address: `127.0.0.1:${port}`, ...files, flags }));
     }
     const members = this.nodes.map(({ id, address }) => `${id}=${address}`).join(",");
-    for (const node of this.nodes) node.members = members;
+    for (const node of this.nodes) node.initialCluster = members;
     const settings = {
       "cluster-id": "prod",
       "initial-cluster": members,

@@ -46,7 +46,7 @@ export async function runHere(
   input: string | Uint8Array = "",
 ): Promise<Ended> {
   const [stdout, stderr] = [new Collector(), new Collector()];
-  const interrupts = { claim: () => new AbortController().signal, leaveToCommand: () => undefined };
+  const interrupts = { claim: () => new AbortController().signal, removeHandlers: () => undefined };
   const stdin = Readable.from([Buffer.from(input)]);
   const code = await program(args, { ...around, stdin, stdout, stderr, interrupts });
   return { code, stdout: String(stdout), stderr: String(stderr) };

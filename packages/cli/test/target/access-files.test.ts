@@ -58,7 +58,7 @@ async function choose(
 
 async function rulesOf(args: readonly string[], variables: object = {}): Promise<string> {
   const { target, stderr } = await choose(args, variables);
-  return target === undefined ? stderr : `${target.rule}; ${target.credentialsRule}`;
+  return target === undefined ? stderr : `${target.rule}; ${target.credentialsSource}`;
 }
 
 test("--config supplies the members, the cluster ID and a key path relative to the configuration file", async () => {

@@ -12,8 +12,16 @@ const NODES: readonly SelectableNode[] = [
   { id: "n5", state: "down", role: null },
 ];
 
-function select(selectors: readonly string[], states: readonly LocalNodeState[] = ["running"]) {
-  return selectNodes({ selectors, nodes: NODES, states, pick: (count) => count - 1 });
+function select(
+  selectors: readonly string[],
+  eligibleStates: readonly LocalNodeState[] = ["running"],
+) {
+  return selectNodes({
+    selectors,
+    nodes: NODES,
+    eligibleStates,
+    randomIndex: (count) => count - 1,
+  });
 }
 
 test("selectors: a node name selects that node in any state", () => {

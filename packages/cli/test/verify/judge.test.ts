@@ -29,7 +29,7 @@ const KILLED: FaultRecord = {
   event: { kind: "happened", shape: "leader", nodes: ["n1"], text: "killed n1", proof: "gone" },
   atMs: 1,
   heldMs: 1,
-  servedAfterMs: 1,
+  writesResumedAfterMs: 1,
   caughtUpAfterMs: 1,
 };
 
@@ -37,7 +37,7 @@ const PASSED: Evidence = {
   verdict: LINEARIZABLE,
   readBack: { losses: [], unread: [] },
   comparison: { kind: "equal", lastApplied: 9, revision: 8 },
-  faultsWanted: ["kill"],
+  requestedFaults: ["kill"],
   faults: [KILLED],
   counts: { operations: 100, ok: 100, failed: 0, unknown: 0 },
   workloadMs: 1_000,
@@ -99,8 +99,8 @@ test("quorate verify: a run fails with a reason if a requested fault never took 
     kind: "pause",
     event: { kind: "missed", shape: "leader", why: "there is currently no leader" },
   } as const;
-  const faultsWanted = ["kill", "pause", "partition"];
-  const problems = findProblems({ ...PASSED, faultsWanted, faults: [KILLED, missed] });
+  const requestedFaults = ["kill", "pause", "partition"];
+  const problems = findProblems({ ...PASSED, requestedFaults, faults: [KILLED, missed] });
   assert.deepEqual(
     problems.map(({ code, text }) => `${code}: ${text}`),
     [

@@ -20,7 +20,7 @@ test("quorate verify: the recovery time after a fault is recorded even if a writ
   const fault: FaultKind = {
     name: "quick",
     holdMs: { min: 1, max: 1 },
-    isPossible: () => true,
+    checkSupported: () => true,
     inject: () => {
       const callMs = realTimeMs();
       availability.acknowledged(callMs, callMs + 5);
@@ -31,12 +31,16 @@ test("quorate verify: the recovery time after a fault is recorded even if a writ
   };
   const nemesis = new Nemesis({
     kinds: [fault],
-    target: { nodes: [], cluster: null, allowsCuts: false, monitor, client },
-    dice: new Dice("1"),
+    target: { nodes: [], cluster: null, allowsNetworkFaults: false, monitor, client },
+    random: new Dice("1"),
     availability,
     onRecord: () => undefined,
   });
   await nemesis.run(10_000, controller.signal);
   const [record] = nemesis.records;
-  assert.ok(record !== undefined && record.servedAfterMs !== null && record.servedAfterMs >= 5);
+  assert.ok(
+    record !== undefined &&
+      record.writesResumedAfterMs !== null &&
+      record.writesResumedAfterMs >= 5,
+  );
 });

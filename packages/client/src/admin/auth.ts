@@ -114,12 +114,12 @@ export class Auth {
     return orRejected(() => {
       const password: unknown = options;
       if (typeof password === "string") throw invalidError("options: expected { password }");
-      const passed = new PassedOptions(options, ADD_USER_OPTIONS);
-      const roles = passed.get("roles") ?? [];
+      const passedOptions = new PassedOptions(options, ADD_USER_OPTIONS);
+      const roles = passedOptions.get("roles") ?? [];
       if (!Array.isArray(roles)) throw invalidError("roles: expected an array of role names");
       const grants = roles.map((role: unknown) => ({ kind: "grantRole", user, role }));
-      const add = { kind: "addUser", user, password: passed.get("password") };
-      return this.#change([add, ...grants], passed);
+      const add = { kind: "addUser", user, password: passedOptions.get("password") };
+      return this.#change([add, ...grants], passedOptions);
     });
   }
 
@@ -144,9 +144,9 @@ export class Auth {
   ): Promise<AuthChangeResult> {
     const changes = [{ kind: "revokeCertificate", user, serial }] as const;
     accessChangesArgument(changes);
-    const passed = new PassedOptions(options, [...LIMIT_OPTIONS, "ownCa"]);
-    const remaining = this.#remainingOptions(passed);
-    if (!passed.flag("ownCa", false)) {
+    const passedOptions = new PassedOptions(options, [...LIMIT_OPTIONS, "ownCa"]);
+    const remaining = this.#remainingOptions(passedOptions);
+    if (!passedOptions.flag("ownCa", false)) {
       const found = (await this.info(remaining())).users.find(({ name }) => name === user);
       if (found !== undefined && certificateStanding(found, serial) === "unknown") {
         throw invalidError(
@@ -217,27 +217,30 @@ export class Auth {
    * Returns a function that gives the request options with the time that remains, so that several
    * requests share one timeout.
    */
-  #remainingOptions(passed: PassedOptions): () => RequestOptions {
-    const remaining = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
+  #remainingOptions(passedOptions: PassedOptions): () => RequestOptions {
+    const remaining = limitsLeft(
+      this.#calls.context.platform.stack,
+      this.#calls.limitsOf(passedOptions),
+    );
     return () => toRequestOptions(remaining());
   }
 
-  async #change(changes: unknown, passed: PassedOptions): Promise<AuthChangeResult> {
+  async #change(changes: unknown, passedOptions: PassedOptions): Promise<AuthChangeResult> {
     const checked = accessChangesArgument(changes);
     const request = callRequest("ChangeAccess", {
       verb: "change of users or roles",
       fields: () => ({ changes: checked }),
       read: ({ accessRevision }) => ({ accessRevision }),
     });
-    let limits = this.#calls.limitsOf(passed);
-    if (checked.some(({ kind }) => kind === "requireTls") && !passed.flag("force", false)) {
+    let limits = this.#calls.limitsOf(passedOptions);
+    if (checked.some(({ kind }) => kind === "requireTls") && !passedOptions.flag("force", false)) {
       const remaining = limitsLeft(this.#calls.context.platform.stack, limits);
       const client = await this.#findPlaintextClient(limits);
       if (client !== null) {
         const who = `plaintext clients, such as ${client}: give them credentials`;
         // Without `force`, only warn: programs written for release 0.3 do not pass that option, and
         // expect the change to succeed.
-        if (passed.get("force") === false) {
+        if (passedOptions.get("force") === false) {
           throw invalidError(`requiring TLS would lock out ${who}, or pass force`);
         }
         this.#calls.context.platform.warn?.(`requiring TLS locks out ${who}`);

@@ -144,7 +144,7 @@ export class LinkSubscription implements Subscription, ClientResource {
   }
 
   cancel(): void {
-    if (this.#end()) this.#request.abandon();
+    if (this.#markEnded()) this.#request.abandon();
   }
 
   /** The client was closed. No handler is called. */
@@ -193,10 +193,10 @@ export class LinkSubscription implements Subscription, ClientResource {
   }
 
   #disconnect(error: ConnectionError | AnswerError): void {
-    if (this.#end()) this.#handlers.onDisconnect(error);
+    if (this.#markEnded()) this.#handlers.onDisconnect(error);
   }
 
-  #end(): boolean {
+  #markEnded(): boolean {
     if (this.#ended) return false;
     this.#ended = true;
     this.#calls.remove(this);

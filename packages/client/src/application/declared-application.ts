@@ -18,7 +18,7 @@ import { RefusalError } from "./refusal-error.ts";
 import { StateTransaction } from "./state-transaction.ts";
 
 export interface Handler {
-  readonly check: Check<unknown>;
+  readonly validateInput: Check<unknown>;
   readonly run: (state: unknown, input: unknown, context?: HandlerContext) => unknown;
 }
 
@@ -118,9 +118,9 @@ export class DeclaredApplication implements TypedApplication {
    * already applied, the client must get the result stored in its session.
    */
   #validateBeforePropose(command: Uint8Array): Uint8Array {
-    const checked = this.#check("command", command);
-    if ("handler" in checked) return command;
-    if (checked.length <= REJECTION_MAX_BYTES) return checked;
+    const callOrErrorReply = this.#parseCall("command", command);
+    if ("handler" in callOrErrorReply) return command;
+    if (callOrErrorReply.length <= REJECTION_MAX_BYTES) return callOrErrorReply;
     return encodeTypedReply("invalid", `the call of "${readCallName(command)}" is not valid`);
   }
 
@@ -128,7 +128,7 @@ export class DeclaredApplication implements TypedApplication {
    * Looks up the call's handler and validates its argument. Returns an encoded error reply if the
    * name or the argument is invalid.
    */
-  #check(kind: "command" | "query", call: Uint8Array): CheckedCall | Uint8Array {
+  #parseCall(kind: "command" | "query", call: Uint8Array): CheckedCall | Uint8Array {
     const name = readCallName(call);
     const handler = this.#declaration[kind].get(name);
     if (handler === undefined) {
@@ -141,7 +141,7 @@ export class DeclaredApplication implements TypedApplication {
     try {
       const input = requireSynchronous(
         "schema",
-        handler.check(limitInput(readCallInput(call, name))),
+        handler.validateInput(limitInput(readCallInput(call, name))),
       );
       // Deep-copy the validated input, because it may share objects with the schema, such as a
       // default value.
@@ -152,9 +152,9 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   #call(kind: "command" | "query", call: Uint8Array, context?: HandlerContext): Uint8Array | null {
-    const checked = this.#check(kind, call);
-    if (!("handler" in checked)) return checked;
-    const { name, handler, input } = checked;
+    const callOrErrorReply = this.#parseCall(kind, call);
+    if (!("handler" in callOrErrorReply)) return callOrErrorReply;
+    const { name, handler, input } = callOrErrorReply;
     const transaction = new StateTransaction(kind);
     try {
       const result = requireSynchronous(

@@ -36,9 +36,12 @@ function define(declaration: Declaration): unknown {
     if (args.some((one) => types.isAsyncFunction(one) || types.isGeneratorFunction(one))) {
       throw new TypeError(`${label} must be synchronous`);
     }
-    const check =
+    const validateInput =
       args.length > 1 ? validatorArgument(args[0] as Validator<unknown>) : expectNothing;
-    return define({ ...declaration, [kind]: new Map(declaration[kind]).set(name, { check, run }) });
+    return define({
+      ...declaration,
+      [kind]: new Map(declaration[kind]).set(name, { validateInput, run }),
+    });
   };
   return Object.assign(() => new DeclaredApplication(declaration), {
     command: (name: string, ...args: unknown[]) => add("command", name, args),

@@ -10,7 +10,7 @@ const LINES_PER_MINUTE = 20;
  */
 export class FailureLog {
   #minute = 0;
-  #count = 0;
+  #failuresThisMinute = 0;
 
   note(reply: Uint8Array, { index, timeMs }: HandlerContext): void {
     const status = readReplyStatus(reply);
@@ -18,11 +18,11 @@ export class FailureLog {
     // Rate-limit by the entry's timestamp rather than the local clock, so that all members log the
     // same entries and their output can be compared.
     const minute = Math.floor(timeMs / 60_000);
-    this.#count = minute === this.#minute ? this.#count + 1 : 1;
+    this.#failuresThisMinute = minute === this.#minute ? this.#failuresThisMinute + 1 : 1;
     this.#minute = minute;
-    if (this.#count > LINES_PER_MINUTE) return;
+    if (this.#failuresThisMinute > LINES_PER_MINUTE) return;
     const rateLimitNote =
-      this.#count === LINES_PER_MINUTE ? " (no more are logged for this minute)" : "";
+      this.#failuresThisMinute === LINES_PER_MINUTE ? " (no more are logged for this minute)" : "";
     console.error(
       `application: log index ${index}: ${JSON.stringify(readReplyValue(reply))}${rateLimitNote}`,
     );

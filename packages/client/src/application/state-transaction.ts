@@ -15,19 +15,19 @@ export class StateTransaction implements StateAccess {
   readonly originals: Map<unknown, object> = new Map();
   readonly #views = new Map<unknown, object>();
   /**
-   * "Foreign" objects: those that the handler supplied and stored in the state. They are not copied
-   * until it returns, since it may still change them.
+   * The objects that the handler supplied and stored in the state. They are not copied until it
+   * returns, since it may still change them.
    */
-  readonly #foreign = new Set<unknown>();
-  /** The keys and array ranges of the state in which foreign objects may be stored. */
+  readonly #handlerObjects = new Set<unknown>();
+  /** The keys and array ranges of the state in which the handler's objects may be stored. */
   readonly #writtenKeys: [container: object, key: unknown][] = [];
   readonly #writtenRanges = new Map<unknown[], [start: number, end: number]>();
   readonly #undo = new UndoLog();
   /**
-   * Changes to foreign objects are undone even after a commit, because such an object may be a
-   * constant of the application's module.
+   * Changes to the handler's own objects are undone even after a commit, because such an object may
+   * be a constant of the application's module.
    */
-  readonly #foreignUndos: UndoLog[] = [];
+  readonly #handlerObjectUndos: UndoLog[] = [];
   #mode: "command" | "query" | "closed";
 
   constructor(mode: "command" | "query") {
@@ -36,7 +36,7 @@ export class StateTransaction implements StateAccess {
 
   view(value: unknown): unknown {
     if (isScalar(value)) return value;
-    if (this.#foreign.has(value)) return this.#viewForeign(value);
+    if (this.#handlerObjects.has(value)) return this.#viewHandlerObject(value);
     let view = this.#views.get(value);
     if (view === undefined) {
       // Dates and byte arrays are copied instead of proxied, because native code does not accept a
@@ -56,7 +56,7 @@ export class StateTransaction implements StateAccess {
 
   set(container: object, key: unknown, value: unknown): void {
     this.#writer().set(container, key, this.#unwrap(value));
-    if (this.#foreign.has(this.original(value))) this.#writtenKeys.push([container, key]);
+    if (this.#handlerObjects.has(this.original(value))) this.#writtenKeys.push([container, key]);
   }
 
   delete(container: object, key: unknown): boolean {
@@ -94,51 +94,51 @@ export class StateTransaction implements StateAccess {
   rollBack(): void {
     this.#mode = "closed";
     this.#undo.rollBack();
-    this.#restoreForeign();
+    this.#restoreHandlerObjects();
   }
 
   /**
-   * Replaces the foreign objects in the state with copies. @throws TypeError if one cannot be
-   * copied. A rollback is then still possible.
+   * Replaces the handler's objects in the state with copies.
+   * @throws TypeError if one cannot be copied. A rollback is then still possible.
    */
   commit(): void {
-    if (this.#foreign.size === 0) return;
+    if (this.#handlerObjects.size === 0) return;
     for (const [array, [start, end]] of this.#writtenRanges) {
       for (let at = start; at < Math.min(end, array.length); at += 1) {
-        if (this.#foreign.has(array[at])) this.#writtenKeys.push([array, at]);
+        if (this.#handlerObjects.has(array[at])) this.#writtenKeys.push([array, at]);
       }
     }
     const written = new Map<object, Map<unknown, unknown>>();
     for (const [container, key] of this.#writtenKeys) {
       const value = asEntries(container).get(key);
-      if (!this.#foreign.has(value)) continue;
+      if (!this.#handlerObjects.has(value)) continue;
       written.set(
         container,
         (written.get(container) ?? new Map<unknown, unknown>()).set(key, value),
       );
     }
-    // Copy all foreign objects in one pass, so that an object that is stored in two places remains
-    // one object.
-    const cells = flatten([...written.values()], {
+    // Copy all the handler's objects in one pass, so that an object that is stored in two places
+    // remains one object.
+    const flattened = flatten([...written.values()], {
       originals: this.originals,
-      keepsOriginal: (original) => !this.#foreign.has(original),
+      keepsOriginal: (original) => !this.#handlerObjects.has(original),
     });
-    const copies = unflatten(cells) as Map<unknown, unknown>[];
+    const copies = unflatten(flattened) as Map<unknown, unknown>[];
     for (const [at, container] of [...written.keys()].entries()) {
       for (const [key, copy] of copies[at] ?? []) asEntries(container).set(key, copy);
     }
-    this.#restoreForeign();
+    this.#restoreHandlerObjects();
   }
 
-  #viewForeign(value: unknown): unknown {
+  #viewHandlerObject(value: unknown): unknown {
     if (typeof value !== "object" || value === null || this.originals.has(value)) return value;
     if (dataKind(value) === null) return value;
     const known = this.#views.get(value);
     if (known !== undefined) return known;
     const undo = new UndoLog();
-    this.#foreignUndos.push(undo);
-    this.#foreign.add(value);
-    const view = isDateOrBytes(value) ? value : createProxy(value, this.#foreignAccess(undo));
+    this.#handlerObjectUndos.push(undo);
+    this.#handlerObjects.add(value);
+    const view = isDateOrBytes(value) ? value : createProxy(value, this.#handlerObjectAccess(undo));
     this.#views.set(value, view);
     // A Date or a byte array has no proxy to intercept changes, so save its contents for the undo
     // now.
@@ -148,24 +148,24 @@ export class StateTransaction implements StateAccess {
   }
 
   /**
-   * Access to a foreign object. Views that are stored in it are not unwrapped, because the handler
-   * can also read that object without a proxy.
+   * Access to an object that the handler supplied. Views that are stored in it are not unwrapped,
+   * because the handler can also read that object without a proxy.
    */
-  #foreignAccess(undo: UndoLog): StateAccess {
+  #handlerObjectAccess(undo: UndoLog): StateAccess {
     return {
-      view: (value) => this.#viewForeign(value),
+      view: (value) => this.#viewHandlerObject(value),
       original: (value) => this.original(value),
       set: (...change) => this.#writer(undo).set(...change),
       delete: (...change) => this.#writer(undo).delete(...change),
       splice: (...change) =>
         this.#writer(undo)
           .splice(...change)
-          .map((item) => this.#viewForeign(item)),
+          .map((item) => this.#viewHandlerObject(item)),
     };
   }
 
-  #restoreForeign(): void {
-    for (const undo of this.#foreignUndos.toReversed()) {
+  #restoreHandlerObjects(): void {
+    for (const undo of this.#handlerObjectUndos.toReversed()) {
       try {
         undo.rollBack();
       } catch {
@@ -177,7 +177,7 @@ export class StateTransaction implements StateAccess {
 
   #unwrap(value: unknown): unknown {
     const original = this.originals.get(value);
-    if (original === undefined && !isScalar(value)) this.#foreign.add(value);
+    if (original === undefined && !isScalar(value)) this.#handlerObjects.add(value);
     return original ?? value;
   }
 

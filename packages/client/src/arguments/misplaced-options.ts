@@ -2,21 +2,25 @@ import { invalidArgument } from "./invalid-argument.ts";
 import { type Fields, unsupported } from "./option-rules.ts";
 
 /**
- * Rejects the properties `names` in `fields`, because they belong in the argument `other`. A
- * property that `other` has with the same value is accepted, because a program may pass one object
+ * Rejects the properties `names` in `fields`, because they belong in the argument `intendedArgument`. A
+ * property that `intendedArgument` has with the same value is accepted, because a program may pass one object
  * as both arguments.
  * @throws RequestError `invalid`, whose message ends with `advice`.
  */
 export function rejectMisplaced(
   argument: string,
   fields: unknown,
-  { names, other, advice }: { names: readonly string[]; other: unknown; advice: string },
+  {
+    names,
+    other: intendedArgument,
+    advice,
+  }: { names: readonly string[]; other: unknown; advice: string },
 ): void {
   if (typeof fields !== "object" || fields === null) return;
   for (const name of Object.keys(fields)) {
     const value = (fields as Fields)[name] ?? false;
     if (!names.includes(name) || value === false) continue;
-    if (value === (Object(other) as Fields)[name]) continue;
+    if (value === (Object(intendedArgument) as Fields)[name]) continue;
     throw unsupported(name, advice).error(argument, name);
   }
 }

@@ -27,7 +27,7 @@ import { classifyState } from "./majority-state.ts";
  * The number of chunk requests in flight. Pipelining hides the round-trip time, and the limit
  * bounds memory use on both sides.
  */
-const WINDOW = 4;
+const READS_IN_FLIGHT = 4;
 /**
  * Closing is best effort: the node also releases an open backup when the connection closes, or
  * after a minute.
@@ -85,17 +85,17 @@ export class BackupSaver {
   readonly #calls: ClientCalls;
   readonly #target: BackupTarget;
   readonly #limits: RequestLimits;
-  readonly #isStale: boolean;
-  readonly #content: Pick<OpenBackupRequest, "omitsHistory">;
+  readonly #allowsStale: boolean;
+  readonly #historyOption: Pick<OpenBackupRequest, "omitsHistory">;
   readonly #endpoint: string | null;
   readonly #onProgress: (progress: BackupProgress) => void;
   /** Nodes whose transfer has failed. They are tried last. */
-  readonly #failed: string[] = [];
+  readonly #failedEndpoints: string[] = [];
   /**
    * Endpoints whose state differed from another node's at the last status poll, with no majority to
    * show which is right.
    */
-  #disputed: readonly string[] = [];
+  #disputedEndpoints: readonly string[] = [];
   #transfer: BackupTransfer | null = null;
 
   /** @throws RequestError `invalid`. */
@@ -116,9 +116,9 @@ export class BackupSaver {
     const endpoint = passed.get("endpoint");
     this.#calls = calls;
     this.#target = target;
-    this.#content = keepsHistory ? {} : { omitsHistory: true };
+    this.#historyOption = keepsHistory ? {} : { omitsHistory: true };
     this.#limits = calls.limitsOf(passed);
-    this.#isStale = passed.oneOf("consistency", ["linearizable", "stale"]) === "stale";
+    this.#allowsStale = passed.oneOf("consistency", ["linearizable", "stale"]) === "stale";
     this.#endpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
     this.#onProgress = onProgress as (progress: BackupProgress) => void;
     if (this.#endpoint !== null) calls.context.nodes.trust(this.#endpoint);
@@ -139,10 +139,11 @@ export class BackupSaver {
       } catch (error) {
         const endpoint = await this.#close(false);
         // Chunks that were already passed to a callback cannot be taken back.
-        const mayRestart = typeof target === "string" && this.#failed.length < RESTARTS_MAX;
+        const mayRestart =
+          typeof target === "string" && this.#failedEndpoints.length < RESTARTS_MAX;
         const isNodeFailure = error instanceof RequestError && !FINAL_CODES.has(error.code);
         if (endpoint === null || !mayRestart || !isNodeFailure) throw error;
-        this.#failed.push(endpoint);
+        this.#failedEndpoints.push(endpoint);
       }
     }
   }
@@ -150,7 +151,7 @@ export class BackupSaver {
   #toFile(path: string): Promise<BackupSummary> {
     return storeBackupFile(path, this.#receive(), {
       onProgress: (bytes, totalBytes) => {
-        if (this.#limits.signal?.aborted === true) throw canceled();
+        if (this.#limits.signal?.aborted === true) throw canceledError();
         const endpoint = this.#transfer?.endpoint ?? "";
         this.#onProgress({ stage: "verifying", endpoint, bytes, totalBytes });
       },
@@ -170,7 +171,9 @@ export class BackupSaver {
     const transfer = await this.#open();
     this.#transfer = transfer;
     const { endpoint, estimatedBytes } = transfer;
-    const disputedField = this.#disputed.includes(endpoint) ? { isDisputed: true as const } : {};
+    const disputedField = this.#disputedEndpoints.includes(endpoint)
+      ? { isDisputed: true as const }
+      : {};
     let bytes = 0;
     for await (const chunk of transfer.chunks()) {
       bytes += chunk.length;
@@ -194,11 +197,11 @@ export class BackupSaver {
     const beganMs = stack.nowMs();
     const remainingLimits = limitsLeft(stack, this.#limits);
     for (let round = 1; ; round++) {
-      const { endpoints, failures } = await this.#sources(round, remainingLimits());
+      const { endpoints, failures } = await this.#findSources(round, remainingLimits());
       const refusals: RequestError[] = [];
       for (const endpoint of endpoints) {
         try {
-          const fields = { isStale: this.#isStale, ...this.#content };
+          const fields = { isStale: this.#allowsStale, ...this.#historyOption };
           return await BackupTransfer.open(this.#calls, this.#limits, endpoint, fields);
         } catch (error) {
           if (!(error instanceof RequestError) || FINAL_CODES.has(error.code)) throw error;
@@ -221,7 +224,7 @@ export class BackupSaver {
     }
   }
 
-  async #sources(round: number, remainingLimits: RequestLimits): Promise<BackupSources> {
+  async #findSources(round: number, remainingLimits: RequestLimits): Promise<BackupSources> {
     if (this.#endpoint !== null) return { endpoints: [this.#endpoint], failures: [] };
     // Allow some time for replies even when the deadline is near, so that the final error can say
     // why each node failed.
@@ -233,14 +236,14 @@ export class BackupSaver {
     const limits = { signal: remainingLimits.signal, timeoutMs };
     const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
     const answers = statuses.map(([, status]) => status);
-    this.#disputed = statuses
+    this.#disputedEndpoints = statuses
       .filter(([, status]) => classifyState(status, answers) === "disputed")
       .map(([endpoint]) => endpoint);
     const endpoints = statuses
       .filter(([, status]) => classifyState(status, answers) !== "outvoted")
-      .toSorted(([, a], [, b]) => compareSources(a, b, this.#isStale))
+      .toSorted(([, a], [, b]) => compareSources(a, b, this.#allowsStale))
       .map(([endpoint]) => endpoint);
-    const failedAt = (endpoint: string): number => this.#failed.lastIndexOf(endpoint);
+    const failedAt = (endpoint: string): number => this.#failedEndpoints.lastIndexOf(endpoint);
     return { endpoints: endpoints.toSorted((a, b) => failedAt(a) - failedAt(b)), failures };
   }
 }
@@ -258,7 +261,7 @@ function noSourceError(errors: readonly RequestError[]): RequestError {
   });
 }
 
-function canceled(): RequestError {
+function canceledError(): RequestError {
   const message = "the backup was canceled by its abort signal";
   return new RequestError("canceled", "notApplied", { message });
 }
@@ -339,7 +342,7 @@ class BackupTransfer {
     const reads = new JoinedSignal(this.#limits.signal);
     try {
       for (;;) {
-        while (pending.length < WINDOW) pending.push(this.#read(reads.signal));
+        while (pending.length < READS_IN_FLIGHT) pending.push(this.#read(reads.signal));
         const next = pending.shift();
         if (next === undefined) return;
         const reply = await this.#withIdleTimeout(next);

@@ -66,7 +66,7 @@ class CurrentAttempt implements LinkRequestHandlers {
   readonly isOnOldConnection: boolean;
   request: LinkRequest | null = null;
   /** When to check the node for silence next. Infinity: never. */
-  checkAtMs = Infinity;
+  silenceCheckAtMs = Infinity;
   /** Cancels the leader search or liveness probe. Null: none is running. */
   stopProbing: (() => void) | null = null;
   readonly #call: AttemptOwner;
@@ -83,11 +83,11 @@ class CurrentAttempt implements LinkRequestHandlers {
   }
 
   onReply(reply: ClientReply): void {
-    this.#call.replied(this.endpoint, reply);
+    this.#call.onReply(this.endpoint, reply);
   }
 
   onFailure(error: ConnectionError, sent: boolean): void {
-    this.#call.connectionFailed(this.endpoint, error, sent);
+    this.#call.onConnectionFailed(this.endpoint, error, sent);
   }
 }
 
@@ -102,8 +102,8 @@ export interface CallSpec<Result> {
 }
 
 interface AttemptOwner {
-  replied(endpoint: string, reply: ClientReply): void;
-  connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void;
+  onReply(endpoint: string, reply: ClientReply): void;
+  onConnectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void;
 }
 
 /**
@@ -114,21 +114,21 @@ interface AttemptOwner {
 export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #request: CallRequest<Result>;
   readonly #effect: CallRequest<Result>["effect"];
-  #options: RequestLimits;
+  #limits: RequestLimits;
   readonly #context: CallContext;
   readonly #owner: CallOwner<Result>;
   readonly #trace: RequestTrace | null;
-  readonly #log: AttemptLog = new AttemptLog();
+  readonly #attemptLog: AttemptLog = new AttemptLog();
   /** This call's key in {@link InFlightCalls}. */
   #callId = 0;
   #deadlineMs = Infinity;
   #onAbort: (() => void) | null = null;
   #attempt: CurrentAttempt | null = null;
-  #stopWaiting: (() => void) | null = null;
-  #pause: StackTimer | null = null;
+  #cancelSearch: (() => void) | null = null;
+  #retryTimer: StackTimer | null = null;
   #retryCount = 0;
   /** Endpoints that rejected the request or were abandoned since the last retry. Null: none. */
-  #visited: string[] | null = null;
+  #triedEndpoints: string[] | null = null;
   #lastFailedEndpoint: string | null = null;
   #lastErrorReply: AnswerError | null = null;
   /** Whether an earlier attempt may have taken effect, or still may. */
@@ -139,7 +139,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#context = context;
     this.#request = request;
     this.#effect = effect;
-    this.#options = limits;
+    this.#limits = limits;
     this.#owner = owner;
     this.#trace = trace;
   }
@@ -147,7 +147,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   /** @throws EncodeError if the request cannot be encoded. */
   start(): void {
     const { platform, inFlight } = this.#context;
-    const { timeoutMs, signal } = this.#options;
+    const { timeoutMs, signal } = this.#limits;
     const nowMs = platform.stack.nowMs();
     this.#deadlineMs = nowMs + timeoutMs;
     this.#callId = inFlight.add(this);
@@ -170,12 +170,12 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   get dueMs(): number {
-    return Math.min(this.#deadlineMs, this.#attempt?.checkAtMs ?? Infinity);
+    return Math.min(this.#deadlineMs, this.#attempt?.silenceCheckAtMs ?? Infinity);
   }
 
   wake(nowMs: number): void {
-    const extraMs = this.#options.extraMs?.() ?? 0;
-    if (extraMs > 0) this.#options = limitsAfter(this.#options, 0);
+    const extraMs = this.#limits.extraMs?.() ?? 0;
+    if (extraMs > 0) this.#limits = limitsAfter(this.#limits, 0);
     this.#deadlineMs += extraMs;
     if (this.#deadlineMs <= nowMs) {
       this.#deadlineMs = Infinity;
@@ -185,8 +185,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       stack.soon(() => stack.soon(() => this.#timeOut()));
     }
     const attempt = this.#attempt;
-    if (attempt !== null && attempt.checkAtMs <= nowMs) {
-      attempt.checkAtMs = Infinity;
+    if (attempt !== null && attempt.silenceCheckAtMs <= nowMs) {
+      attempt.silenceCheckAtMs = Infinity;
       // After a blocked event loop, timers run before I/O. Read the sockets before calling the node
       // silent.
       const { stack } = this.#context.platform;
@@ -209,30 +209,30 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #startAttempt(nowMs?: number): void {
-    this.#pause = null;
-    this.#visited = null;
-    const endpoint = this.#request.pinnedTo ?? this.#choose();
+    this.#retryTimer = null;
+    this.#triedEndpoints = null;
+    const endpoint = this.#request.pinnedTo ?? this.#chooseEndpoint();
     if (endpoint !== null) {
       this.#send(endpoint, nowMs);
       return;
     }
     const { search } = this.#context;
-    this.#stopWaiting = search.wait({
+    this.#cancelSearch = search.wait({
       need: this.#request.need,
       avoid: this.#lastFailedEndpoint,
       onFound: (found) => {
-        this.#log.merge(search.answers());
-        this.#stopWaiting = null;
+        this.#attemptLog.merge(search.finishedAttempts());
+        this.#cancelSearch = null;
         this.#send(found);
       },
       onDenied: ({ code, message, cause, attempts }) => {
-        this.#log.merge(attempts);
+        this.#attemptLog.merge(attempts);
         this.#fail(code, this.#currentOutcome(), message, cause);
       },
     });
   }
 
-  #choose(): string | null {
+  #chooseEndpoint(): string | null {
     const { need } = this.#request;
     return need === "any"
       ? this.#context.nodes.anyConnected(this.#lastFailedEndpoint)
@@ -242,7 +242,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
     // Check the signal before sending. A lock's signal checks the lock's deadline whenever
     // `aborted` is read, so this read can itself abort the signal and end the call.
-    if (this.#options.signal?.aborted === true) return;
+    if (this.#limits.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
     const { isConnected: isOnOldConnection } = link;
@@ -251,26 +251,26 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#attempt = attempt;
     const limitMs = this.#attemptLimitMs();
     if (limitMs !== null) {
-      attempt.checkAtMs = beganMs + Math.min(SUSPECT_AFTER_MS, limitMs);
-      inFlight.expect(attempt.checkAtMs, nowMs);
+      attempt.silenceCheckAtMs = beganMs + Math.min(SUSPECT_AFTER_MS, limitMs);
+      inFlight.expect(attempt.silenceCheckAtMs, nowMs);
     }
     attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
   }
 
   #attemptLimitMs(): number | null {
     const effect = this.#effect;
-    const { pinnedTo, attemptBaseMs = this.#options.timeoutMs } = this.#request;
+    const { pinnedTo, attemptBaseMs = this.#limits.timeoutMs } = this.#request;
     if (effect === "write" || pinnedTo !== null) return null;
     const limitMs =
       effect === "read"
         ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
         : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
     // However short the timeout, an attempt on a slow cluster needs several of its round trips.
-    const minMs = this.#context.nodes.isSlow === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
+    const minMs = this.#context.nodes.isSlowMode === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
     return Math.min(Math.max(limitMs, minMs), ATTEMPT_MAX_MS);
   }
 
-  replied(endpoint: string, reply: ClientReply): void {
+  onReply(endpoint: string, reply: ClientReply): void {
     this.#endAttempt();
     if (reply.type === "ErrorReply") {
       this.#onErrorReply(endpoint, reply);
@@ -284,20 +284,20 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
     const message = `unexpected ${reply.type} in reply to the ${this.#request.verb} request`;
     const error = new ConnectionError("protocol", endpoint, { message });
-    this.connectionFailed(endpoint, error, true);
+    this.onConnectionFailed(endpoint, error, true);
   }
 
   #onErrorReply(endpoint: string, reply: ErrorReply): void {
     const error = new AnswerError(reply);
     this.#lastErrorReply = error;
-    this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
+    this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     if (!this.#mayRetry(reply)) {
       this.#fail(reply.code, this.#outcomeOf(reply), reply.message, error);
       return;
     }
     this.#trace?.retry(endpoint, reply.code);
     if (reply.outcome === "unknown") this.#mayHaveEffect = true;
-    (this.#visited ??= []).push(endpoint);
+    (this.#triedEndpoints ??= []).push(endpoint);
     const redirect = this.#redirectTarget(reply) ?? this.#nextReadEndpoint(reply);
     if (redirect !== null) {
       this.#send(redirect);
@@ -331,7 +331,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const endpoint = this.#context.nodes.followRedirect(leaderId, leaderAddress);
     if (endpoint === null) return null;
     if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
-    if (this.#visited?.includes(endpoint) !== true) return endpoint;
+    if (this.#triedEndpoints?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;
   }
@@ -343,27 +343,32 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
     const { nodes } = this.#context;
     const untriedEndpoints = nodes.endpoints.filter(
-      (other) => this.#visited?.includes(other) !== true,
+      (other) => this.#triedEndpoints?.includes(other) !== true,
     );
     return untriedEndpoints[this.#retryCount % untriedEndpoints.length] ?? null;
   }
 
-  connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
+  onConnectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
     const mayBeReachable =
       this.#attempt?.isOnOldConnection === true && error.kind !== "helloRefused";
     this.#endAttempt();
-    this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
+    this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
     this.#lastFailedEndpoint = endpoint;
     if (sent) this.#mayHaveEffect = true;
     if (sent && this.#effect === "write") {
-      const why = `${describe(this.#log)}; the node may have received the ${this.#request.verb}`;
+      const why = `${describe(this.#attemptLog)}; the node may have received the ${this.#request.verb}`;
       this.#fail("connectionLost", "unknown", why, error);
     } else if (this.#request.pinnedTo === null || mayBeReachable) {
       this.#trace?.retry(endpoint, error.kind);
       this.#retry();
     } else {
-      this.#fail(denialCode(error) ?? "unreachable", "notApplied", describe(this.#log), error);
+      this.#fail(
+        denialCode(error) ?? "unreachable",
+        "notApplied",
+        describe(this.#attemptLog),
+        error,
+      );
     }
   }
 
@@ -380,8 +385,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         this.#effect === "read" ? this.#probeLiveness(attempt) : this.#searchForLeader(attempt);
     }
     const nextMs = isSuspect ? limitMs : Math.min(SUSPECT_AFTER_MS, limitMs);
-    attempt.checkAtMs = nowMs + nextMs - silentMs;
-    this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
+    attempt.silenceCheckAtMs = nowMs + nextMs - silentMs;
+    this.#context.inFlight.expect(attempt.silenceCheckAtMs, nowMs);
   }
 
   /**
@@ -455,7 +460,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
           return;
         }
         this.#abandonAttempt(attempt, `no answer, and the leader is now at ${found}`);
-        (this.#visited ??= []).push(endpoint);
+        (this.#triedEndpoints ??= []).push(endpoint);
         this.#send(found);
       },
     });
@@ -467,8 +472,11 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   #scheduleRecheck(attempt: CurrentAttempt): void {
     const nowMs = this.#context.platform.stack.nowMs();
-    attempt.checkAtMs = Math.min(attempt.checkAtMs, nowMs + (nowMs - attempt.beganMs) / 4);
-    this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
+    attempt.silenceCheckAtMs = Math.min(
+      attempt.silenceCheckAtMs,
+      nowMs + (nowMs - attempt.beganMs) / 4,
+    );
+    this.#context.inFlight.expect(attempt.silenceCheckAtMs, nowMs);
   }
 
   #onAttemptTimeout(attempt: CurrentAttempt, limitMs: number): void {
@@ -481,9 +489,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { endpoint, request } = attempt;
     if (request?.sent === true) this.#mayHaveEffect = true;
     request?.abandon();
-    const error = this.#context.nodes.link(endpoint).timedOut(message);
+    const error = this.#context.nodes.link(endpoint).timeoutError(message);
     this.#trace?.retry(endpoint, error.kind);
-    this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
+    this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
     this.#lastFailedEndpoint = endpoint;
     this.#endAttempt();
@@ -497,7 +505,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
     const { stack, random } = this.#context.platform;
     const pauseMs = retryPauseMs(this.#retryCount, random());
-    this.#pause = stack.after(pauseMs, () => this.#startAttempt());
+    this.#retryTimer = stack.after(pauseMs, () => this.#startAttempt());
   }
 
   #endAttempt(): void {
@@ -507,22 +515,24 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #timeOut(): void {
     if (this.#settled) return;
-    const error = this.overdue(this.#options.timeoutMs);
+    const error = this.overdue(this.#limits.timeoutMs);
     this.#settle();
     this.#owner.failed(error);
   }
 
   overdue(timeoutMs: number): RequestError {
     const attempt = this.#attempt;
-    if (this.#stopWaiting !== null) this.#log.merge(this.#context.search.attempts());
+    if (this.#cancelSearch !== null) this.#attemptLog.merge(this.#context.search.attempts());
     if (attempt !== null) {
-      const error = this.#context.nodes.link(attempt.endpoint).timedOut(this.#whyNoAnswer(attempt));
-      this.#log.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
+      const error = this.#context.nodes
+        .link(attempt.endpoint)
+        .timeoutError(this.#whyNoAnswer(attempt));
+      this.#attemptLog.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
     }
     const summary = `${this.#request.verb} gave up after ${timeoutMs} ms`;
     return new RequestError(this.#timeOutCode(), this.#currentOutcome(), {
-      message: `${summary}: ${describe(this.#log)}`,
-      attempts: this.#log.list(),
+      message: `${summary}: ${describe(this.#attemptLog)}`,
+      attempts: this.#attemptLog.list(),
     });
   }
 
@@ -540,7 +550,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
     const { code } = this.#lastErrorReply ?? {};
     if (code !== undefined && REQUEST_ERRORS[code].retry === "later") return code;
-    const wasAnswered = this.#log.list().some(({ error }) => error instanceof AnswerError);
+    const wasAnswered = this.#attemptLog.list().some(({ error }) => error instanceof AnswerError);
     return wasAnswered ? "noLeader" : "unreachable";
   }
 
@@ -552,16 +562,16 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #fail(code: ClientErrorCode, outcome: Outcome, message: string, cause?: unknown): void {
     if (this.#settled) return;
     this.#settle();
-    const attempts = this.#log.list();
+    const attempts = this.#attemptLog.list();
     this.#owner.failed(new RequestError(code, outcome, { message, attempts, cause }));
   }
 
   #settle(): void {
     this.#settled = true;
     this.#context.inFlight.delete(this.#callId);
-    if (this.#onAbort !== null) removeAbortListener(this.#options.signal, this.#onAbort);
-    this.#pause?.cancel();
-    this.#stopWaiting?.();
+    if (this.#onAbort !== null) removeAbortListener(this.#limits.signal, this.#onAbort);
+    this.#retryTimer?.cancel();
+    this.#cancelSearch?.();
     this.#attempt?.request?.abandon();
     this.#endAttempt();
   }

@@ -57,7 +57,7 @@ export interface ClientResource {
  * The interface through which reads, writes, leases and locks make requests. A namespace wraps it
  * to add its key prefix.
  */
-export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyChanged">;
+export type ClientCalls = Omit<CallRunner, "close" | "finishResources" | "historyChanged">;
 
 /**
  * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
@@ -76,7 +76,7 @@ export class CallRunner {
   #unreportedHistoryError: RequestError | null = null;
   #outstanding = 0;
   #outstandingBytes = 0;
-  #checkedAtMs = -Infinity;
+  #deadlinesCheckedAtMs = -Infinity;
   #closed = false;
 
   constructor(context: CallContext, { timeoutMs, isPaced = false, sessions }: ClientCallsOptions) {
@@ -88,7 +88,7 @@ export class CallRunner {
 
   /** Default request timeout, in ms. */
   get timeoutMs(): number {
-    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlow);
+    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlowMode);
   }
 
   /** The highest store revision in any reply. No read may return an older one. */
@@ -117,7 +117,7 @@ export class CallRunner {
   }
 
   /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
-  takeUnreported(): RequestError | null {
+  takeUnreportedError(): RequestError | null {
     const error = this.#unreportedHistoryError;
     this.#unreportedHistoryError = null;
     return error;
@@ -126,7 +126,7 @@ export class CallRunner {
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     const limits = options.limits(this.timeoutMs);
-    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
+    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlowMode !== undefined;
     if (isTimeoutKnown || options.get("timeoutMs") !== null) return limits;
     return { ...limits, extraMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
@@ -138,18 +138,18 @@ export class CallRunner {
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(build(() => null)) : null;
-    if (this.#unreportedHistoryError !== null) return rejected(this.takeUnreported(), trace);
+    if (this.#unreportedHistoryError !== null) return rejected(this.takeUnreportedError(), trace);
     if (limits.signal !== null) this.#checkDeadlines();
     const sessions = this.#sessions;
     return this.#admit(sizeBytes, trace, (owner) => {
       if (sessions === null) {
         const request = build(() => null);
-        this.#begin({ request, effect: request.effect, limits, owner, trace });
+        this.#startCall({ request, effect: request.effect, limits, owner, trace });
       } else {
         const send: SendWrite<Result> = (operation, remaining, writer) => {
           const request = build(operation);
           const isDeduplicated = request.isCommand !== true || sessions.coversCommands;
-          this.#begin({
+          this.#startCall({
             request: isDeduplicated
               ? request
               : withoutDeduplication(
@@ -175,16 +175,16 @@ export class CallRunner {
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(request) : null;
     if (this.#unreportedHistoryError !== null && request.pinnedTo === null) {
-      return rejected(this.takeUnreported(), trace);
+      return rejected(this.takeUnreportedError(), trace);
     }
     return this.#admit(sizeBytes, trace, (owner) =>
-      this.#begin({ request, effect: request.effect, limits, owner, trace }),
+      this.#startCall({ request, effect: request.effect, limits, owner, trace }),
     );
   }
 
   /** Like {@link call}, but exempt from the in-flight limits. For keep-alives. */
   callUnthrottled<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
-    return this.#start(limits, request).promise;
+    return this.#startUnthrottled(limits, request).promise;
   }
 
   /** Registers `resource` to be ended when the client closes. @throws RequestError `closed`. */
@@ -198,7 +198,7 @@ export class CallRunner {
   }
 
   /** Stops the resources that need an open client in order to stop. Null if there are none. */
-  finishParts(): Promise<unknown> | null {
+  finishResources(): Promise<unknown> | null {
     const finishing = [...this.#resources].flatMap((resource) => resource.finish?.() ?? []);
     return finishing.length === 0 ? null : Promise.allSettled(finishing);
   }
@@ -224,8 +224,8 @@ export class CallRunner {
    */
   #checkDeadlines(): void {
     const nowMs = this.context.platform.stack.nowMs();
-    if (nowMs - this.#checkedAtMs < DEADLINE_CHECK_MS) return;
-    this.#checkedAtMs = nowMs;
+    if (nowMs - this.#deadlinesCheckedAtMs < DEADLINE_CHECK_MS) return;
+    this.#deadlinesCheckedAtMs = nowMs;
     for (const resource of this.#resources) resource.checkDeadline?.(nowMs);
   }
 
@@ -234,7 +234,7 @@ export class CallRunner {
       stack: this.context.platform.stack,
       open: () =>
         // No timeout: each write that waits for the session applies its own.
-        this.#start(
+        this.#startUnthrottled(
           { timeoutMs: Infinity, signal: null },
           {
             ...callRequest("OpenSession", {
@@ -246,8 +246,8 @@ export class CallRunner {
           },
         ),
       keepAlive: (sessionId) =>
-        this.#start(
-          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlow), signal: null },
+        this.#startUnthrottled(
+          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlowMode), signal: null },
           callRequest("KeepSession", {
             verb: "session keep-alive",
             fields: () => ({ sessionId }),
@@ -308,7 +308,10 @@ export class CallRunner {
     });
   }
 
-  #start<Result>(limits: RequestLimits, request: CallRequest<Result>): StartedCall<Result> {
+  #startUnthrottled<Result>(
+    limits: RequestLimits,
+    request: CallRequest<Result>,
+  ): StartedCall<Result> {
     const { promise, resolve, reject } = deferred<Result>();
     const trace = isTraced() ? this.#trace(request) : null;
     const owner = {
@@ -322,7 +325,7 @@ export class CallRunner {
       },
     };
     try {
-      const call = this.#begin({ request, effect: request.effect, limits, owner, trace });
+      const call = this.#startCall({ request, effect: request.effect, limits, owner, trace });
       return { call, promise };
     } catch (error) {
       trace?.failed(error);
@@ -335,7 +338,7 @@ export class CallRunner {
   }
 
   /** @throws RequestError `closed`, or `invalid` if the client has no endpoints. */
-  #begin<Result>(spec: CallSpec<Result>): Call<Result> {
+  #startCall<Result>(spec: CallSpec<Result>): Call<Result> {
     if (this.#closed) throw closedError();
     if (spec.request.pinnedTo === null && this.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
@@ -433,9 +436,9 @@ class SessionWrite<Result> implements CallOwner<Result> {
 
   /** Sends the write at once if a session has a free slot. */
   begin(limits: RequestLimits): void {
-    const slot = this.#sessions.takeNow();
+    const slot = this.#sessions.tryTakeSlot();
     if (slot === null) {
-      this.#beginLater().catch((error: unknown) => this.failed(error));
+      this.#waitForSlotAndSend().catch((error: unknown) => this.failed(error));
       return;
     }
     try {
@@ -446,7 +449,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
   }
 
   done(result: Result): void {
-    this.#end();
+    this.#releaseSlot();
     this.#spec.owner.done(result);
   }
 
@@ -455,7 +458,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     // Drop the session before releasing the slot, or the next write would get a slot in the expired
     // session.
     if (isExpired && this.#slot !== null) this.#sessions.forget(this.#slot.session);
-    this.#end();
+    this.#releaseSlot();
     const mayRepeat = isExpired && error.outcome !== "unknown";
     if (
       !mayRepeat ||
@@ -471,8 +474,8 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.begin(this.#limitsLeft());
   }
 
-  async #beginLater(): Promise<void> {
-    const slot = await this.#sessions.take(() => this.#limitsLeft());
+  async #waitForSlotAndSend(): Promise<void> {
+    const slot = await this.#sessions.waitForSlot(() => this.#limitsLeft());
     this.#send(slot, this.#limitsLeft());
   }
 
@@ -481,7 +484,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.#spec.send(() => slot.session.operation(slot.serial), limits, this);
   }
 
-  #end(): void {
+  #releaseSlot(): void {
     if (this.#slot !== null) this.#sessions.release(this.#slot);
     this.#slot = null;
   }

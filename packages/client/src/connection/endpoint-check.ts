@@ -32,7 +32,7 @@ export interface EndpointCheckOptions {
  */
 export class EndpointCheck {
   readonly #options: EndpointCheckOptions;
-  readonly #configured: readonly NodeLink[];
+  readonly #configuredLinks: readonly NodeLink[];
   readonly #onResolved: (chosen: readonly string[]) => void;
   readonly #statuses = new Map<NodeLink, NodeStatus>();
   #beganMs: number | null = null;
@@ -50,7 +50,7 @@ export class EndpointCheck {
     onResolved: (chosen: readonly string[]) => void,
   ) {
     this.#options = options;
-    this.#configured = [...new Set(configured)];
+    this.#configuredLinks = [...new Set(configured)];
     this.#onResolved = onResolved;
   }
 
@@ -60,12 +60,12 @@ export class EndpointCheck {
 
   /** Whether requests must still wait for the check to pass. */
   get isPending(): boolean {
-    return !this.#hasPassed && this.#configured.length > 1;
+    return !this.#hasPassed && this.#configuredLinks.length > 1;
   }
 
   /** The configured endpoints that have no status on their current connection. */
   get linksWithoutStatus(): NodeLink[] {
-    return this.#configured.filter((link) => !this.#statuses.has(link));
+    return this.#configuredLinks.filter((link) => !this.#statuses.has(link));
   }
 
   /** Records the status of a configured endpoint or of a voter's address. */
@@ -86,10 +86,10 @@ export class EndpointCheck {
    *
    * @param hasWaited the caller has already given every endpoint time to reply.
    */
-  judge(hasWaited = false): RequestError | null {
+  evaluate(hasWaited = false): RequestError | null {
     if (this.#hasPassed) return null;
     const { clusterId } = this.#options;
-    const eligible = this.#configured.filter(
+    const eligible = this.#configuredLinks.filter(
       (link) =>
         this.#statuses.has(link) && (clusterId === null || link.nodeHello?.clusterId === clusterId),
     );
@@ -102,7 +102,7 @@ export class EndpointCheck {
       return null;
     }
     const groups = this.#clustersAt(eligible);
-    const endpoints = this.#configured.map(({ endpoint }) => endpoint);
+    const endpoints = this.#configuredLinks.map(({ endpoint }) => endpoint);
     const candidates = groups.filter((group) => !isMisplacedGroup(group, groups.flat(), endpoints));
     const isMixed = candidates.length > 1;
     this.#sawSeveralClusters ||= groups.length > 1;
@@ -128,7 +128,7 @@ export class EndpointCheck {
     const { platform, timeoutMs } = this.#options;
     const nowMs = platform.stack.nowMs();
     this.#beganMs ??= nowMs;
-    const isAgreed = !this.#sawSeveralClusters && 2 * replies > this.#configured.length;
+    const isAgreed = !this.#sawSeveralClusters && 2 * replies > this.#configuredLinks.length;
     return (
       nowMs - this.#beganMs < Math.min(isAgreed ? WAIT_FOR_MINORITY_MS : WAIT_MS, timeoutMs / 4)
     );
@@ -174,7 +174,7 @@ export class EndpointCheck {
       const nonMembers = this.linksWithoutStatus
         .map((link) => link.endpoint)
         .filter((one) => !addresses.has(one));
-      if (2 * nonMembers.length <= this.#configured.length) return null;
+      if (2 * nonMembers.length <= this.#configuredLinks.length) return null;
       return `using the cluster at ${endpoint}, but ${nonMembers.join(", ")} have not replied and are not its members: check the endpoints`;
     }
     return null;

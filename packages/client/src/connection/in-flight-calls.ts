@@ -33,7 +33,7 @@ export class InFlightCalls {
   readonly #calls = new SequenceMap<TimedCall>();
   #lastCallId = 0;
   #timer: StackTimer | null = null;
-  #timerMs = Infinity;
+  #timerDueMs = Infinity;
 
   constructor(stack: NetworkStack) {
     this.#stack = stack;
@@ -52,9 +52,9 @@ export class InFlightCalls {
 
   /** Makes sure that the timer fires by `dueMs`. */
   expect(dueMs: number, nowMs: number): void {
-    if (dueMs >= this.#timerMs) return;
+    if (dueMs >= this.#timerDueMs) return;
     this.#timer?.cancel();
-    this.#timerMs = dueMs;
+    this.#timerDueMs = dueMs;
     // The minimum delay prevents a busy loop while the clock has not advanced.
     const delayMs = Math.max(PAUSE_MIN_MS, dueMs - nowMs);
     this.#timer = afterLong(this.#stack, delayMs, () => this.#wake());
@@ -71,7 +71,7 @@ export class InFlightCalls {
   }
 
   #wake(): void {
-    this.#timerMs = Infinity;
+    this.#timerDueMs = Infinity;
     this.#timer = null;
     const nowMs = this.#stack.nowMs();
     let nextMs = Infinity;

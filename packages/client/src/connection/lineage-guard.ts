@@ -32,7 +32,7 @@ export interface ClusterView {
   expectedNodeId(endpoint: string): NodeId | undefined;
   hasSeenLeader(): boolean;
   /** Whether the endpoints are still being compared, which will decide the lineage. */
-  isChoosing(): boolean;
+  isEndpointCheckPending(): boolean;
   onAccepted(endpoint: string, nodeId: NodeId): void;
   onRejected(endpoint: string): void;
   /** Discards the members and the leader. */
@@ -52,12 +52,12 @@ export class LineageGuard {
    * The configured endpoints. They may determine which cluster the client is bound to, unlike an
    * address that was only asked for its status.
    */
-  readonly #configured: ReadonlySet<string>;
+  readonly #configuredEndpoints: ReadonlySet<string>;
   /**
    * Endpoints that the caller has read from explicitly. They may also determine the client's
    * cluster.
    */
-  readonly #trusted = new Set<string>();
+  readonly #trustedEndpoints = new Set<string>();
   /** Boot ids of the nodes that were already redialed to get a fresh hello (handshake message). */
   readonly #reconnectedBootIds = new Set<string>();
   #lineage: PinnedLineage;
@@ -65,7 +65,7 @@ export class LineageGuard {
   constructor(options: LineageGuardOptions, view: ClusterView) {
     this.#options = options;
     this.#view = view;
-    this.#configured = new Set(options.endpoints);
+    this.#configuredEndpoints = new Set(options.endpoints);
     this.#lineage = new PinnedLineage(options.clusterId);
   }
 
@@ -75,15 +75,15 @@ export class LineageGuard {
 
   /** Lets `endpoint` decide the client's cluster. Returns false if it was already trusted. */
   trust(endpoint: string): boolean {
-    if (this.#trusted.has(endpoint)) return false;
-    this.#trusted.add(endpoint);
+    if (this.#trustedEndpoints.has(endpoint)) return false;
+    this.#trustedEndpoints.add(endpoint);
     return true;
   }
 
   /** Accepts or rejects a connected node by its hello. */
   checkHello(link: NodeLink): void {
-    this.#check(link);
-    this.#followSuccessor(link);
+    this.#acceptOrReject(link);
+    this.#switchIfSuccessor(link);
   }
 
   /**
@@ -95,7 +95,7 @@ export class LineageGuard {
     const { nodeHello } = link;
     if (nodeHello === null || this.#lineage.admitsReply(nodeHello, reply)) return true;
     if (!isForStore(request)) return true;
-    this.#check(link);
+    this.#acceptOrReject(link);
     // Reconnect: the remaining replies on this connection are useless, and another process has
     // probably taken over the address.
     link.reconnect();
@@ -104,7 +104,7 @@ export class LineageGuard {
 
   /** Reconsiders a rejected node in the light of its status. Returns the mismatch that remains, if any. */
   checkStatus(link: NodeLink, status: NodeStatus): Mismatch | null {
-    this.#followSuccessor(link);
+    this.#switchIfSuccessor(link);
     if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
     if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveStaleHello(link)) {
       const { mismatch: unproven } = link;
@@ -112,7 +112,7 @@ export class LineageGuard {
       link.reconnect();
       return unproven;
     }
-    if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
+    if (link.mismatch !== null && status.leaderId !== null) this.#switchIfReplaced(link, status);
     const linkMismatch = link.mismatch;
     if (linkMismatch?.kind === "unproven") link.renewHello();
     return linkMismatch;
@@ -122,24 +122,24 @@ export class LineageGuard {
    * Chooses the lineage again, from the `chosen` endpoints, because the current one may have come
    * from a wrong endpoint. Does nothing if the program has explicitly read from an endpoint.
    */
-  chooseAgain(chosen: readonly string[]): void {
-    if (this.#trusted.size > 0) return;
-    this.#lineage.reopen(this.#options.clusterId);
+  repinFromEndpoints(chosen: readonly string[]): void {
+    if (this.#trustedEndpoints.size > 0) return;
+    this.#lineage.unpin(this.#options.clusterId);
     this.#view.reset();
     const links = this.#view.links();
     // The first link that is checked decides the lineage.
     const chosenLinks = links.filter(({ endpoint }) => chosen.includes(endpoint));
-    for (const link of [...chosenLinks, ...links]) this.#check(link);
+    for (const link of [...chosenLinks, ...links]) this.#acceptOrReject(link);
   }
 
   /** Call after the client has learned the cluster's id, its origin or its members. */
   recheckUnproven(): void {
     for (const link of this.#view.links()) {
-      if (link.mismatch?.kind === "unproven") this.#check(link);
+      if (link.mismatch?.kind === "unproven") this.#acceptOrReject(link);
     }
   }
 
-  #check(link: NodeLink, hasMatchingMembers = false): void {
+  #acceptOrReject(link: NodeLink, hasMatchingMembers = false): void {
     const { endpoint, nodeHello } = link;
     if (nodeHello === null) return;
     const linkMismatch = this.#findMismatch(endpoint, nodeHello, hasMatchingMembers);
@@ -157,7 +157,7 @@ export class LineageGuard {
     if (lineage.isUnpinned && !this.#mayPinLineage(endpoint)) {
       return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
     }
-    const linkMismatch = lineage.compare(hello);
+    const linkMismatch = lineage.findMismatch(hello);
     if (linkMismatch !== null || hasMatchingMembers || lineage.recognizes(hello)) {
       return linkMismatch;
     }
@@ -166,7 +166,7 @@ export class LineageGuard {
     // whose cluster may never get an origin.
     const isOldRelease = !hello.capabilities.includes(HISTORY_CAPABILITY);
     const isExpectedOldNode = isOldRelease && this.#view.expectedNodeId(endpoint) === hello.from;
-    if ((isExpectedOldNode || this.#trusted.has(endpoint)) && hello.origin === undefined) {
+    if ((isExpectedOldNode || this.#trustedEndpoints.has(endpoint)) && hello.origin === undefined) {
       return null;
     }
     return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
@@ -174,7 +174,9 @@ export class LineageGuard {
 
   #mayPinLineage(endpoint: string): boolean {
     return (
-      this.#configured.size === 0 || this.#configured.has(endpoint) || this.#trusted.has(endpoint)
+      this.#configuredEndpoints.size === 0 ||
+      this.#configuredEndpoints.has(endpoint) ||
+      this.#trustedEndpoints.has(endpoint)
     );
   }
 
@@ -183,7 +185,7 @@ export class LineageGuard {
    * cluster, or of one that runs release 0.1.
    */
   #proveByStatus(link: NodeLink, status: NodeStatus): void {
-    const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
+    const mayRepin = this.#lineage.hasNoOriginOrRevision && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
       // A matching member list is weak proof, because a rebuilt cluster has the same list. Use it
@@ -193,7 +195,7 @@ export class LineageGuard {
       this.#hasMatchingMembers(status) &&
       !this.#looksRebuilt()
     ) {
-      this.#check(link, true);
+      this.#acceptOrReject(link, true);
     } else if (mayRepin && status.leaderId !== null && this.#mayPinLineage(link.endpoint)) {
       // Switch to this node's cluster, which has a leader. The node that replied first may be
       // waiting to join, or may have been removed long ago.
@@ -211,9 +213,9 @@ export class LineageGuard {
   }
 
   #repin(link: NodeLink): void {
-    this.#lineage.reopen();
+    this.#lineage.unpin();
     this.#view.reset();
-    for (const one of [link, ...this.#view.links()]) this.#check(one);
+    for (const one of [link, ...this.#view.links()]) this.#acceptOrReject(one);
   }
 
   /**
@@ -221,7 +223,7 @@ export class LineageGuard {
    * is enough, even while the old cluster still has a quorum, because the old members stop as soon
    * as they meet that node.
    */
-  #followSuccessor(link: NodeLink): void {
+  #switchIfSuccessor(link: NodeLink): void {
     const { nodeHello: hello, endpoint } = link;
     if (hello === null || !this.#lineage.isReplacedBy(hello)) return;
     const mayPinLineage = this.#mayPinLineage(endpoint);
@@ -234,7 +236,7 @@ export class LineageGuard {
     }
     const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
     next.accept(hello);
-    this.#follow(next, `${hello.from} belongs to a restore or recovery of this cluster`);
+    this.#switchLineage(next, `${hello.from} belongs to a restore or recovery of this cluster`);
   }
 
   #hasMatchingMembers({ members }: NodeStatus): boolean {
@@ -265,13 +267,13 @@ export class LineageGuard {
    * only if its own lineage can no longer form a quorum, because the other cluster has taken over
    * the addresses of most voters.
    */
-  #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
-    if (this.#view.isChoosing()) return;
+  #switchIfReplaced(link: NodeLink, { members }: NodeStatus): void {
+    if (this.#view.isEndpointCheckPending()) return;
     const { nodeHello, mismatch: linkMismatch } = link;
     const voterLinks = this.#view.voterLinks();
     if (nodeHello === null || linkMismatch === null || !voterLinks.includes(link)) return;
     const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
-    if (next.compare(nodeHello) !== null) return;
+    if (next.findMismatch(nodeHello) !== null) return;
     next.accept(nodeHello);
     const hasAcceptedNode = this.#hasAcceptedNode();
     const replacedLinks = voterLinks.filter((one) => {
@@ -279,26 +281,26 @@ export class LineageGuard {
       if (hello === null || other === null || this.#mayHaveStaleHello(one)) return false;
       if (other.kind === "unproven" && hasAcceptedNode) return false;
       const isMember = members.some(({ id }) => id === hello.from);
-      return isMember && next.compare(hello)?.kind !== "foreign";
+      return isMember && next.findMismatch(hello)?.kind !== "foreign";
     });
     // A single `superseded` node is enough to switch. The members would reject a node that was
     // restored alone, so if this node has a leader, the whole cluster shares its lineage.
     if (linkMismatch.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
-      this.#follow(next, linkMismatch.refusal.message);
+      this.#switchLineage(next, linkMismatch.refusal.message);
     } else {
       for (const one of voterLinks) one.startConnecting();
     }
   }
 
-  #follow(next: PinnedLineage, why: string): void {
+  #switchLineage(next: PinnedLineage, why: string): void {
     // Block every link until the calls of the old lineage have ended, or they would be retried on it.
     for (const link of this.#view.links()) {
       if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
     }
-    this.#lineage.endedBy = why;
+    this.#lineage.endReason = why;
     this.#lineage = next;
     this.#view.reset();
     this.#options.onLineageChanged(why);
-    for (const link of this.#view.links()) this.#check(link);
+    for (const link of this.#view.links()) this.#acceptOrReject(link);
   }
 }

@@ -105,7 +105,7 @@ export class NodeLink {
   readonly #options: LinkOptions;
   readonly #requests = new SequenceMap<LinkRequest>();
   /** Large requests that backpressure holds back, in order. */
-  readonly #unsent: Set<LinkRequest> = new Set();
+  readonly #heldBackWrites: Set<LinkRequest> = new Set();
   /** When the node last replied to a request of each type. */
   readonly #answeredAtMs: Map<ClientRequest["type"], number> = new Map();
   /**
@@ -124,16 +124,16 @@ export class NodeLink {
   #isForwarding = false;
   #closed = false;
   /** Whether the peer had accepted the socket in the last failed connection attempt. */
-  #wasAccepted = false;
+  #wasSocketAccepted = false;
   /** The dial that made the current connection. */
   #lastDial: Dialing | null = null;
   /**
    * Types of request that have caused a reconnect to renew the credentials, and have not succeeded
    * since.
    */
-  readonly #renewedFor: Set<ClientRequest["type"]> = new Set();
+  readonly #typesThatCausedRenewal: Set<ClientRequest["type"]> = new Set();
   /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
-  #isRenewing = false;
+  #isRenewingCredentials = false;
 
   constructor(options: LinkOptions) {
     this.endpoint = options.endpoint;
@@ -206,8 +206,9 @@ export class NodeLink {
    * Builds a timeout error, which records whether the endpoint accepts connections but stays
    * silent.
    */
-  timedOut(message: string): ConnectionError {
-    const accepted = this.isConnected || this.#wasAccepted || this.#dialing?.isAccepted() === true;
+  timeoutError(message: string): ConnectionError {
+    const accepted =
+      this.isConnected || this.#wasSocketAccepted || this.#dialing?.isAccepted() === true;
     const why = this.#dialing?.isResolving?.() === true ? ": its name is still being resolved" : "";
     return new ConnectionError("timeout", this.endpoint, { message: message + why, accepted });
   }
@@ -259,23 +260,23 @@ export class NodeLink {
         onMessage: (message) => this.#receive(message),
         onBatchEnd: () => {
           this.#lastTimestampedType = null;
-          if (this.#isRenewing) this.#renewIfIdle();
-          else if (this.#unsent.size > 0) this.#sendUnsent();
+          if (this.#isRenewingCredentials) this.#renewIfIdle();
+          else if (this.#heldBackWrites.size > 0) this.#sendHeldBackWrites();
         },
-        onDrain: () => this.#drained(),
+        onDrain: () => this.#onDrain(),
         onClose: (error) => this.#onClose(error),
       },
     });
     this.#dialing = dialing;
     dialing.connected.then(
-      (connection) => this.#connected(connection),
-      (error: unknown) => this.#notConnected(error),
+      (connection) => this.#onConnected(connection),
+      (error: unknown) => this.#onConnectFailed(error),
     );
   }
 
   abandon(request: LinkRequest): void {
     if (!this.#requests.delete(request.requestId)) return;
-    this.#unsent.delete(request);
+    this.#heldBackWrites.delete(request);
     if (request.sent && CLIENT_REQUESTS[request.message.type].reply !== undefined) {
       this.#connection?.send({ type: "Cancel", requestId: request.requestId });
     }
@@ -285,13 +286,13 @@ export class NodeLink {
   close(): void {
     this.#closed = true;
     this.#requests.clear();
-    this.#unsent.clear();
+    this.#heldBackWrites.clear();
     this.#dialing?.cancel();
     this.#connection?.close();
     this.#connection = null;
   }
 
-  #connected(connection: Connection): void {
+  #onConnected(connection: Connection): void {
     this.#lastDial = this.#dialing;
     this.#dialing = null;
     if (this.#closed) {
@@ -312,13 +313,13 @@ export class NodeLink {
     }
   }
 
-  #notConnected(error: unknown): void {
+  #onConnectFailed(error: unknown): void {
     const becameUnreachable = !this.#isUnreachable && !this.#closed;
     this.#isUnreachable = true;
     this.#dialing = null;
     if (!(error instanceof ConnectionError)) throw error;
     if (becameUnreachable) this.#trace("unreachable", error);
-    this.#wasAccepted = error.accepted;
+    this.#wasSocketAccepted = error.accepted;
     this.timing.notConnected(error);
     this.#options.onLost(error);
     this.#failAll(error);
@@ -329,7 +330,7 @@ export class NodeLink {
     this.#connection = null;
     this.#nodeHello = null;
     this.#mismatch = null;
-    this.#isRenewing = false;
+    this.#isRenewingCredentials = false;
     if (this.#closed) return;
     this.#options.onLost(error);
     const message = "the connection was closed";
@@ -343,12 +344,12 @@ export class NodeLink {
   #failAll(error: ConnectionError): void {
     const failed = this.#requests.values();
     this.#requests.clear();
-    this.#unsent.clear();
+    this.#heldBackWrites.clear();
     for (const request of failed) request.handlers.onFailure(error, request.sent);
   }
 
   #transmit(connection: Connection, request: LinkRequest): void {
-    if (this.#isRenewing) return;
+    if (this.#isRenewingCredentials) return;
     const mismatch = this.#mismatch;
     if (mismatch !== null && isForStore(request.message)) {
       this.#options.stack.soon(() => this.#failWithMismatch(request, mismatch));
@@ -363,10 +364,10 @@ export class NodeLink {
     }
     const isLarge = writtenBytesOf(request.message) >= LARGE_VALUE_BYTES;
     if (isLarge && !this.#maySendLargeWrite(connection, request)) {
-      this.#unsent.add(request);
+      this.#heldBackWrites.add(request);
       return;
     }
-    if (isLarge) this.#unsent.delete(request);
+    if (isLarge) this.#heldBackWrites.delete(request);
     try {
       // Keep-alives skip the queue, because on a slow link the large writes ahead of them could
       // outlast the lease.
@@ -389,7 +390,7 @@ export class NodeLink {
 
   /** Whether a large write may be sent now. They are sent in order. */
   #maySendLargeWrite(connection: Connection, request: LinkRequest): boolean {
-    const [first = request] = this.#unsent;
+    const [first = request] = this.#heldBackWrites;
     if (!hasCapacity(connection) || first !== request) return false;
     if (!this.#options.holdsLeases()) return true;
     let bytes = 0;
@@ -440,16 +441,16 @@ export class NodeLink {
   }
 
   /** A drain shows that the node is reading, which counts as progress for pending puts. */
-  #drained(): void {
+  #onDrain(): void {
     this.#answeredAtMs.set("Put", this.#options.stack.nowMs());
-    this.#sendUnsent();
+    this.#sendHeldBackWrites();
   }
 
-  #sendUnsent(): void {
-    for (const request of this.#unsent) {
+  #sendHeldBackWrites(): void {
+    for (const request of this.#heldBackWrites) {
       if (this.#connection === null) return;
       this.#transmit(this.#connection, request);
-      if (this.#unsent.has(request)) return;
+      if (this.#heldBackWrites.has(request)) return;
     }
   }
 
@@ -481,7 +482,7 @@ export class NodeLink {
     if (!this.#options.admitsReply(message, request.message)) return;
     const { type } = request.message;
     if (message.type !== "ErrorReply") {
-      if (this.#renewedFor.size > 0) this.#renewedFor.delete(type);
+      if (this.#typesThatCausedRenewal.size > 0) this.#typesThatCausedRenewal.delete(type);
     } else if (message.code === "unauthenticated" && this.#startRenewing(type)) {
       // The request stays pending. It fails when the connection is replaced, and is then retried.
       if (message.outcome === "notApplied") request.sent = false;
@@ -500,10 +501,11 @@ export class NodeLink {
 
   #startRenewing(type: ClientRequest["type"]): boolean {
     const dialed = this.#lastDial;
-    const isRepeated = this.#renewedFor.has(type);
-    this.#renewedFor.add(type);
-    this.#isRenewing ||= dialed !== null && this.#options.dialer.mayRenew(dialed, isRepeated);
-    return this.#isRenewing;
+    const isRepeated = this.#typesThatCausedRenewal.has(type);
+    this.#typesThatCausedRenewal.add(type);
+    this.#isRenewingCredentials ||=
+      dialed !== null && this.#options.dialer.mayRenew(dialed, isRepeated);
+    return this.#isRenewingCredentials;
   }
 
   /**

@@ -19,7 +19,7 @@ export type NodeNeed = "leader" | "led" | "any";
 /**
  * Long poll: a node that is not the leader replies as soon as it is elected, or after this long.
  */
-const LEAD_WAIT_MS = 50;
+const LONG_POLL_MS = 50;
 
 /**
  * For this long after a search starts, nodes are polled quickly, because an election takes a few
@@ -71,9 +71,9 @@ type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 
 interface Probe {
   request: LinkRequest | null;
-  pause: StackTimer | null;
+  pollTimer: StackTimer | null;
   /** Consecutive denials. */
-  denials: number;
+  consecutiveDenials: number;
 }
 
 /**
@@ -86,7 +86,7 @@ export class NodeSearch {
   readonly #platform: ClientPlatform;
   readonly #waiters: Set<Waiter> = new Set();
   readonly #probes: Map<string, Probe> = new Map();
-  readonly #log: AttemptLog = new AttemptLog();
+  readonly #attemptLog: AttemptLog = new AttemptLog();
   /**
    * Statuses that are held back until the check that all endpoints lead to one cluster has
    * finished, in order of arrival.
@@ -111,17 +111,17 @@ export class NodeSearch {
   }
 
   /** The latest result from each node in this search. */
-  answers(): Attempt[] {
-    return this.#log.list();
+  finishedAttempts(): Attempt[] {
+    return this.#attemptLog.list();
   }
 
-  /** Like {@link answers}, plus the nodes that have not replied yet. */
+  /** Like {@link finishedAttempts}, plus the nodes that have not replied yet. */
   attempts(): Attempt[] {
     const combinedLog = new AttemptLog();
-    combinedLog.merge(this.answers());
+    combinedLog.merge(this.finishedAttempts());
     for (const [endpoint, probe] of this.#probes) {
       if (probe.request === null || combinedLog.has(endpoint)) continue;
-      const error = this.#nodes.link(endpoint).timedOut("no answer yet");
+      const error = this.#nodes.link(endpoint).timeoutError("no answer yet");
       combinedLog.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
     }
     return combinedLog.list();
@@ -129,23 +129,23 @@ export class NodeSearch {
 
   #start(): void {
     this.#startedAt = this.#platform.stack.nowMs();
-    this.#log.clear();
-    this.#probeNew();
+    this.#attemptLog.clear();
+    this.#probeNewEndpoints();
   }
 
   #stop(): void {
     for (const probe of this.#probes.values()) {
       probe.request?.abandon();
-      probe.pause?.cancel();
+      probe.pollTimer?.cancel();
     }
     this.#probes.clear();
     this.#deferredStatuses.clear();
   }
 
-  #probeNew(): void {
+  #probeNewEndpoints(): void {
     for (const endpoint of this.#nodes.endpoints) {
       if (this.#probes.has(endpoint)) continue;
-      const probe: Probe = { request: null, pause: null, denials: 0 };
+      const probe: Probe = { request: null, pollTimer: null, consecutiveDenials: 0 };
       this.#probes.set(endpoint, probe);
       this.#poll(endpoint, probe);
     }
@@ -158,7 +158,7 @@ export class NodeSearch {
   #poll(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
     const { stack } = this.#platform;
     const sentMs = stack.nowMs();
-    probe.pause = null;
+    probe.pollTimer = null;
     probe.request = this.#nodes
       .link(endpoint)
       .request((requestId) => ({ type: "Status", requestId, ...poll }), {
@@ -167,9 +167,9 @@ export class NodeSearch {
             this.#onPollFailure(endpoint, probe, new AnswerError(reply));
             return;
           }
-          probe.denials = 0;
+          probe.consecutiveDenials = 0;
           if (reply.type === "StatusReply") {
-            this.#learn(endpoint, reply.status);
+            this.#handleStatus(endpoint, reply.status);
             this.#checkEndpoints();
             this.#reconnectIfUnusable(endpoint, reply.status);
           } else if (reply.type === "ErrorReply") {
@@ -177,7 +177,7 @@ export class NodeSearch {
           }
           const isFirst = poll.leadWaitMs === undefined;
           const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - sentMs);
-          this.#schedulePoll(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
+          this.#schedulePoll(endpoint, probe, pauseMs, { leadWaitMs: LONG_POLL_MS });
         },
         onFailure: (error) => this.#onPollFailure(endpoint, probe, error),
       });
@@ -186,10 +186,11 @@ export class NodeSearch {
   #onPollFailure(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
     this.#logFailure(endpoint, error);
     const isTls = error instanceof ConnectionError && error.tlsFailure !== null;
-    probe.denials = denialCode(error) === null ? 0 : probe.denials + 1;
-    const mayReachOtherNode = isTls && this.#probes.size === 1 && probe.denials < BALANCER_TRIES;
+    probe.consecutiveDenials = denialCode(error) === null ? 0 : probe.consecutiveDenials + 1;
+    const mayReachOtherNode =
+      isTls && this.#probes.size === 1 && probe.consecutiveDenials < BALANCER_TRIES;
     const isRetryCostly =
-      !mayReachOtherNode && (probe.denials > 0 || error.cause instanceof AnswerError);
+      !mayReachOtherNode && (probe.consecutiveDenials > 0 || error.cause instanceof AnswerError);
     // Poll a failed node less often: it will not become leader soon, and each poll needs a new
     // connection.
     this.#schedulePoll(
@@ -198,7 +199,8 @@ export class NodeSearch {
       this.#pauseMs(isRetryCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS),
       {},
     );
-    const denied = !mayReachOtherNode && this.#isDenied() ? deniedError(this.answers()) : null;
+    const denied =
+      !mayReachOtherNode && this.#isDenied() ? deniedError(this.finishedAttempts()) : null;
     this.#deferredStatuses.delete(endpoint);
     if (denied === null) this.#checkEndpoints();
     else this.#failWaiters(denied);
@@ -209,12 +211,12 @@ export class NodeSearch {
    * after every poll, so it needs no timer.
    */
   #checkEndpoints(): void {
-    const refusal = this.#nodes.check.judge();
+    const refusal = this.#nodes.endpointCheck.evaluate();
     if (refusal !== null) this.#failWaiters(refusal);
-    if (this.#nodes.check.isPending) return;
+    if (this.#nodes.endpointCheck.isPending) return;
     for (const [endpoint, status] of this.#deferredStatuses) {
       this.#deferredStatuses.delete(endpoint);
-      if (this.#nodes.link(endpoint).isConnected) this.#learn(endpoint, status);
+      if (this.#nodes.link(endpoint).isConnected) this.#handleStatus(endpoint, status);
     }
   }
 
@@ -231,10 +233,11 @@ export class NodeSearch {
    */
   #isDenied(): boolean {
     const { endpoints } = this.#nodes;
-    const denials = (endpoint: string): number => this.#probes.get(endpoint)?.denials ?? 0;
+    const denials = (endpoint: string): number =>
+      this.#probes.get(endpoint)?.consecutiveDenials ?? 0;
     const nonDenying = endpoints.filter((endpoint) => denials(endpoint) === 0);
     const mayServe = (endpoint: string): boolean =>
-      this.#nodes.link(endpoint).isConnected || !this.#log.has(endpoint);
+      this.#nodes.link(endpoint).isConnected || !this.#attemptLog.has(endpoint);
     if (nonDenying.length === endpoints.length || nonDenying.some(mayServe)) return false;
     const down = nonDenying.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
     const denying = endpoints.length - nonDenying.length;
@@ -251,16 +254,16 @@ export class NodeSearch {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
     const send = (): void => this.#poll(endpoint, probe, poll);
-    if (pauseMs > 0) probe.pause = this.#platform.stack.after(pauseMs, send);
+    if (pauseMs > 0) probe.pollTimer = this.#platform.stack.after(pauseMs, send);
     else send();
   }
 
   #logFailure(endpoint: string, error: ConnectionError | AnswerError): void {
-    this.#log.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
+    this.#attemptLog.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
   }
 
-  #learn(endpoint: string, status: NodeStatus): void {
-    const refusal = this.#nodes.learn(endpoint, status)?.refusal;
+  #handleStatus(endpoint: string, status: NodeStatus): void {
+    const refusal = this.#nodes.updateFromStatus(endpoint, status)?.refusal;
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
@@ -270,29 +273,30 @@ export class NodeSearch {
       this.#logFailure(endpoint, hasNoData ? notLeaderError(status) : error);
       return;
     }
-    if (this.#nodes.check.isPending) {
+    if (this.#nodes.endpointCheck.isPending) {
       this.#deferredStatuses.set(endpoint, status);
       if (status.role !== "leader") this.#logFailure(endpoint, notLeaderError(status));
-      this.#probeNew();
-    } else this.#offer(endpoint, status);
+      this.#probeNewEndpoints();
+    } else this.#serveWaiters(endpoint, status);
   }
 
   /** Hands the node to the waiting requests that it can serve. */
-  #offer(endpoint: string, status: NodeStatus): void {
+  #serveWaiters(endpoint: string, status: NodeStatus): void {
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
     const isLeader = this.#nodes.leader === endpoint;
     if (!isLeader) {
       this.#logFailure(endpoint, notLeaderError(status, !this.#nodes.mayWriteTo(endpoint)));
     }
-    const hasChoice = this.#searchedMs() < CONNECT_GRACE_MS || this.#reachesOther(endpoint);
+    const mayHaveAlternative =
+      this.#searchedMs() < CONNECT_GRACE_MS || this.#hasOtherConnection(endpoint);
     for (const waiter of this.#waiters) {
-      const isAvoided = hasChoice && waiter.avoid === endpoint;
+      const isAvoided = mayHaveAlternative && waiter.avoid === endpoint;
       if (!isLeader && (isAvoided || !meetsNeed(waiter.need, status))) continue;
       this.#waiters.delete(waiter);
       waiter.onFound(endpoint);
     }
     if (this.#waiters.size === 0) this.#stop();
-    else this.#probeNew();
+    else this.#probeNewEndpoints();
   }
 
   /**
@@ -317,7 +321,9 @@ export class NodeSearch {
   #reconnect(endpoint: string, { members }: NodeStatus): void {
     const nowMs = this.#platform.stack.nowMs();
     if (nowMs - this.#reconnectedAt < RECONNECT_AFTER_MS) return;
-    if (members.some(({ address }) => address === endpoint) || this.#reachesOther(endpoint)) return;
+    if (members.some(({ address }) => address === endpoint) || this.#hasOtherConnection(endpoint)) {
+      return;
+    }
     this.#reconnectedAt = nowMs;
     this.#nodes.link(endpoint).reconnect();
   }
@@ -326,14 +332,14 @@ export class NodeSearch {
     return this.#platform.stack.nowMs() - this.#startedAt;
   }
 
-  #reachesOther(endpoint: string): boolean {
+  #hasOtherConnection(endpoint: string): boolean {
     const nodes = this.#nodes;
     return nodes.endpoints.some((other) => other !== endpoint && nodes.link(other).isConnected);
   }
 
   #shouldForward(status: NodeStatus): boolean {
     if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
-    const leaderLink = this.#nodes.unreachedLeader(status);
+    const leaderLink = this.#nodes.disconnectedLeaderLink(status);
     if (leaderLink === null) return false;
     const searchedMs = this.#searchedMs();
     if (leaderLink.wasEverConnected || this.#nodes.leader !== null) {

@@ -24,7 +24,7 @@ export interface Mismatch {
   readonly kind: "unproven" | "foreign" | "superseded";
 }
 
-type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
+type DataDirectoryIdentity = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
 
 /**
  * The cluster lineage that a client is pinned to, and how much of it the client has seen. Every
@@ -42,7 +42,7 @@ export class PinnedLineage {
    * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
    * lineage.
    */
-  endedBy: string | null = null;
+  endReason: string | null = null;
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
   /**
@@ -51,7 +51,7 @@ export class PinnedLineage {
    * after the last epoch in this list.
    */
   #epochs: readonly Epoch[] = [];
-  readonly #directories = new Map<NodeId, Directory>();
+  readonly #directories = new Map<NodeId, DataDirectoryIdentity>();
   /**
    * `id/incarnation` of each accepted node, and of each peer that one of them has admitted. An
    * incarnation is the random id of a data directory.
@@ -66,12 +66,12 @@ export class PinnedLineage {
    * The revision that each node must reach before it is sent writes: the highest that the client
    * had seen when it first met that node's current process.
    */
-  readonly #catchUpTo = new Map<NodeId, number>();
+  readonly #minRevisionForWrites = new Map<NodeId, number>();
   /**
    * `cluster id/origin` of each lineage that is known to have been replaced by a restore or
    * recovery.
    */
-  readonly #replaced: Set<string>;
+  readonly #replacedLineages: Set<string>;
 
   /**
    * @param clusterId null: adopt the id of the first node that is accepted.
@@ -79,7 +79,7 @@ export class PinnedLineage {
    */
   constructor(clusterId: ClusterId | null, previous?: PinnedLineage) {
     this.#clusterId = clusterId;
-    this.#replaced = new Set(previous === undefined ? [] : previous.#replaced);
+    this.#replacedLineages = new Set(previous === undefined ? [] : previous.#replacedLineages);
   }
 
   /** Whether no node has been accepted yet. */
@@ -88,16 +88,16 @@ export class PinnedLineage {
   }
 
   /** Whether the client has seen neither an origin nor a revision. */
-  get isBlank(): boolean {
+  get hasNoOriginOrRevision(): boolean {
     return this.#origin === null && this.revision === 0;
   }
 
-  sawApplicationAt(index: number): void {
+  observeApplicationIndex(index: number): void {
     this.applicationIndex = Math.max(this.applicationIndex, index);
   }
 
   /** Forgets a lineage on which nothing depends yet. */
-  reopen(clusterId: ClusterId | null = this.#clusterId): void {
+  unpin(clusterId: ClusterId | null = this.#clusterId): void {
     this.#clusterId = clusterId;
     this.#directories.clear();
     this.#knownIncarnations.clear();
@@ -129,13 +129,13 @@ export class PinnedLineage {
   }
 
   /** Null: nothing in the node's hello contradicts this lineage. */
-  compare(node: Hello): Mismatch | null {
+  findMismatch(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
     if (this.#clusterId !== null && clusterId !== this.#clusterId) {
       const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
       return mismatch("foreign", message, "wrongCluster");
     }
-    if (origin !== undefined && this.#replaced.has(`${clusterId}/${origin}`)) {
+    if (origin !== undefined && this.#replacedLineages.has(`${clusterId}/${origin}`)) {
       const message = `${from} has the cluster's data from before a restore or recovery`;
       const remedy = "stop that node, and start it with an empty data directory";
       return { kind: "foreign", refusal: { ...mismatch("foreign", message).refusal, remedy } };
@@ -146,20 +146,22 @@ export class PinnedLineage {
     return this.#compareDirectory(node) ?? this.#compareEpochs(node);
   }
 
-  /** Learns from a node for which {@link compare} found no mismatch. */
+  /** Learns from a node for which {@link findMismatch} found no mismatch. */
   accept(node: Hello): void {
     const { from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] } = node;
-    for (const former of node.replaces ?? []) this.#replaced.add(`${clusterId}/${former}`);
+    for (const former of node.replaces ?? []) this.#replacedLineages.add(`${clusterId}/${former}`);
     this.#clusterId ??= clusterId;
     this.#origin ??= origin ?? null;
-    if (this.#directories.get(from)?.bootId !== bootId) this.#catchUpTo.set(from, this.revision);
+    if (this.#directories.get(from)?.bootId !== bootId) {
+      this.#minRevisionForWrites.set(from, this.revision);
+    }
     this.#directories.set(from, { incarnation, bootNumber, bootId });
     for (const known of directoriesKnownTo(node)) this.#knownIncarnations.add(known);
     if (lastNumberOf(epochs) > lastNumberOf(this.#epochs)) this.#epochs = epochs;
   }
 
   /**
-   * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses
+   * Whether a reply of an accepted node belongs to this lineage. If not, {@link findMismatch} refuses
    * the node from now on. A node announces each epoch before it returns revisions from that epoch.
    * So if it returns a revision beyond the start of an epoch that it has not announced, its history
    * is one that a rollback has discarded.
@@ -177,7 +179,9 @@ export class PinnedLineage {
 
   /** Call with the revision in the status of an accepted node. */
   noteProgress(nodeId: NodeId, revision: number): void {
-    if (revision >= (this.#catchUpTo.get(nodeId) ?? 0)) this.#catchUpTo.set(nodeId, 0);
+    if (revision >= (this.#minRevisionForWrites.get(nodeId) ?? 0)) {
+      this.#minRevisionForWrites.set(nodeId, 0);
+    }
   }
 
   /**
@@ -190,7 +194,7 @@ export class PinnedLineage {
     // Without epochs, allow the write: a restore would never be detected, so the wait for the node
     // to catch up might never end.
     if (this.revision === 0 || this.#epochs.length === 0) return true;
-    return node !== null && this.#catchUpTo.get(node.from) === 0;
+    return node !== null && this.#minRevisionForWrites.get(node.from) === 0;
   }
 
   #compareDirectory(node: Hello): Mismatch | null {
@@ -250,7 +254,7 @@ function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {
 }
 
 /** A data directory counts its boots, which reveals a restore even if the nodes have no epochs. */
-function isEarlierBoot(now: Directory, before: Directory): boolean {
+function isEarlierBoot(now: DataDirectoryIdentity, before: DataDirectoryIdentity): boolean {
   if (now.bootNumber === null || before.bootNumber === null) return false;
   return now.bootNumber <= before.bootNumber && now.bootId !== before.bootId;
 }

@@ -67,7 +67,7 @@ export class Sessions {
   coversCommands = false;
   readonly #options: SessionsOptions;
   /** The open sessions, oldest first. While writes are waiting, none of them has a free slot. */
-  #open: Session[] = [];
+  #openSessions: Session[] = [];
   #opening: SharedCall<void> | null = null;
   readonly #waiters: Set<Waiter> = new Set();
   #isClosed = false;
@@ -77,8 +77,8 @@ export class Sessions {
   }
 
   /** Null if no open session has a free slot. */
-  takeNow(): Slot | null {
-    for (const session of this.#open) if (session.hasFreeSlot) return session.take();
+  tryTakeSlot(): Slot | null {
+    for (const session of this.#openSessions) if (session.hasFreeSlot) return session.take();
     return null;
   }
 
@@ -88,10 +88,12 @@ export class Sessions {
    * @throws RequestError if no session could be opened, all expired meanwhile (`sessionExpired`),
    *   or the write timed out or was canceled.
    */
-  async take(limits: () => RequestLimits): Promise<Slot> {
-    if (this.#open.length === 0) await this.#sharedOpening().wait(limits());
-    if (this.#open.length === 0) throw notSentError("sessionExpired", "the session expired");
-    return await (this.takeNow() ?? this.#wait(limits));
+  async waitForSlot(limits: () => RequestLimits): Promise<Slot> {
+    if (this.#openSessions.length === 0) await this.#sharedOpening().wait(limits());
+    if (this.#openSessions.length === 0) {
+      throw notSentError("sessionExpired", "the session expired");
+    }
+    return await (this.tryTakeSlot() ?? this.#wait(limits));
   }
 
   /**
@@ -99,23 +101,23 @@ export class Sessions {
    * longer.
    */
   release({ session, serial }: Slot): void {
-    session.end(serial);
+    session.releaseSerial(serial);
     if (this.#waiters.size > 0) this.#serveWaiters();
   }
 
   /** Drops a session that has ended. */
   forget(session: Session): void {
     session.stopKeepAlive();
-    if (!this.#open.includes(session)) return;
-    this.#open = this.#open.filter((other) => other !== session);
-    if (this.#open.length === 0) this.#failWaiters("sessionExpired", "the session expired");
+    if (!this.#openSessions.includes(session)) return;
+    this.#openSessions = this.#openSessions.filter((other) => other !== session);
+    if (this.#openSessions.length === 0) this.#failWaiters("sessionExpired", "the session expired");
   }
 
   /** Fails the waiting writes and closes the sessions. */
   close(): void {
     this.#isClosed = true;
     this.#failWaiters("closed", "the client was closed");
-    for (const session of this.#open) this.#end(session);
+    for (const session of this.#openSessions) this.#end(session);
   }
 
   /**
@@ -125,7 +127,7 @@ export class Sessions {
   abandon({ message }: RequestError): void {
     this.#isClosed = true;
     this.#failWaiters("historyChanged", message);
-    for (const session of this.#open) this.forget(session);
+    for (const session of this.#openSessions) this.forget(session);
   }
 
   #wait(limits: () => RequestLimits): Promise<Slot> {
@@ -151,7 +153,7 @@ export class Sessions {
 
   #serveWaiters(): void {
     for (const waiter of this.#waiters) {
-      const slot = this.takeNow();
+      const slot = this.tryTakeSlot();
       if (slot === null) return;
       this.#waiters.delete(waiter);
       waiter.resolve(slot);
@@ -164,7 +166,7 @@ export class Sessions {
   }
 
   #openExtra(): void {
-    if (this.#open.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
+    if (this.#openSessions.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
     const [first] = this.#waiters;
     if (first === undefined) return;
     // Bounded by the waiting write's limits, so that it cannot keep the process alive.
@@ -194,10 +196,10 @@ export class Sessions {
     this.coversCommands = coversCommands;
     const session = new Session(sessionId);
     session.startKeepAlive(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
-      if (wasUsed || session === this.#open[0]) this.#keepAlive(session);
+      if (wasUsed || session === this.#openSessions[0]) this.#keepAlive(session);
       else this.#end(session);
     });
-    this.#open.push(session);
+    this.#openSessions.push(session);
     this.#serveWaiters();
   }
 
@@ -272,7 +274,7 @@ export class Session {
     return { sessionId: this.sessionId, serial, ackedBelow: this.#ackedBelow };
   }
 
-  end(serial: number): void {
+  releaseSerial(serial: number): void {
     this.#isOutstanding[serial % WINDOW] = 0;
     while (
       this.#ackedBelow <= this.#lastSerial &&

@@ -1,7 +1,7 @@
 import { deferred, type NetworkStack } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { Interruptible } from "./in-flight-calls.ts";
-import { atTimeout } from "../runtime/long-timer.ts";
+import { atExtendableDeadline } from "../runtime/long-timer.ts";
 import { type RequestLimits, effectiveTimeoutMs } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
@@ -43,7 +43,9 @@ export class SharedCall<Result> {
     const { call, promise } = this.#started;
     const { promise: gaveUp, reject } = deferred<never>();
     const onAbort = (): void => reject(canceledError());
-    const timer = atTimeout(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs())));
+    const timer = atExtendableDeadline(this.#stack, timeoutMs, () =>
+      reject(call.overdue(timeoutMs())),
+    );
     addAbortListener(signal, onAbort);
     if (signal?.aborted === true) onAbort();
     this.#waiterCount += 1;

@@ -54,10 +54,14 @@ export class Contenders {
     return lease !== null && this.keyOf(lease).equals(key);
   }
 
-  async read(reads: Reads, options: OrDefault<RequestOptions>, hasValues = false): Promise<Queue> {
+  async read(
+    reads: Reads,
+    options: OrDefault<RequestOptions>,
+    includeValues = false,
+  ): Promise<Queue> {
     for (;;) {
       try {
-        return await this.#readPages(reads, { ...options, keysOnly: !hasValues });
+        return await this.#readPages(reads, { ...options, keysOnly: !includeValues });
       } catch (error) {
         if (!isCompacted(error)) throw error;
       }

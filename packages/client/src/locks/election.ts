@@ -134,17 +134,17 @@ export async function getLeader(
 
 async function readLeader(
   reads: LockParts["reads"],
-  queue: Contenders,
+  election: Contenders,
   options: OrDefault<RequestOptions>,
 ): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
   for (;;) {
-    const { contenders, revision } = await queue.read(reads, options);
+    const { contenders, revision } = await election.read(reads, options);
     const [first] = contenders;
     if (first === undefined) return { leader: null, revision };
     // No candidate can get ahead of the first, so it leads for as long as its key exists.
     const current = await reads.list(first.key, options);
     const [leader] = current.kvs;
-    if (leader?.createRevision === first.createRevision && queue.has(leader)) {
+    if (leader?.createRevision === first.createRevision && election.has(leader)) {
       return { leader, revision: current.revision };
     }
   }
@@ -156,7 +156,7 @@ async function readLeader(
  */
 export class ElectionObserver extends LoopStream<StoredRecord> {
   readonly #deps: LockParts;
-  readonly #queue: Contenders;
+  readonly #election: Contenders;
   readonly #onDisconnect: (error: RequestError) => void;
   #yieldedRevision = 0;
   /**
@@ -175,7 +175,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     super(passed.limits(Infinity).signal);
     this.#onDisconnect = listenerOption(passed, "onDisconnect");
     this.#deps = deps;
-    this.#queue = new Contenders(name);
+    this.#election = new Contenders(name);
   }
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
@@ -203,12 +203,12 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     signal: AbortSignal,
   ): AsyncGenerator<StoredRecord, undefined> {
     const { calls, reads, watches } = this.#deps;
-    const queue = this.#queue;
+    const election = this.#election;
     const requireLineage = (): void => {
-      if (lineage.endedBy === null) return;
-      throw calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
+      if (lineage.endReason === null) return;
+      throw calls.takeUnreportedError() ?? historyChangedError(lineage.endReason);
     };
-    const { leader, revision } = await readLeader(reads, queue, { timeoutMs: Infinity, signal });
+    const { leader, revision } = await readLeader(reads, election, { timeoutMs: Infinity, signal });
     requireLineage();
     this.#hasStarted = true;
     // Compare with `!==`, not `>`: the next leader may have written its value before the previous
@@ -218,7 +218,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
       yield leader;
     }
     requireLineage();
-    const watch = watches.watch(leader?.key ?? queue.range, {
+    const watch = watches.watch(leader?.key ?? election.range, {
       startRevision: revision + 1,
       signal,
       onConnect: () => (this.#deniedSinceMs = null),
@@ -229,7 +229,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     });
     for await (const { events } of watch) {
       // Either a first candidate has appeared, or the leader's key is no longer a contender.
-      if (events.some(({ kv }) => queue.has(kv) === (leader === null))) return;
+      if (events.some(({ kv }) => election.has(kv) === (leader === null))) return;
       if (leader === null) continue;
       for (const { kv } of events) {
         this.#yieldedRevision = kv.modRevision;

@@ -16,7 +16,7 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 import { awaitDisposal } from "../store/disposal.ts";
-import { type ClientLease, leaseLost } from "../store/lease.ts";
+import { type ClientLease, leaseLostError } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
 import type { Writes } from "../store/writes.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -49,11 +49,11 @@ class SpareLeases {
     this.#calls = calls;
   }
 
-  get isLooping(): boolean {
+  get wasRecentlyReleased(): boolean {
     return this.#calls.context.platform.stack.nowMs() - this.#releasedAtMs < REUSE_WINDOW_MS;
   }
 
-  released(): void {
+  recordRelease(): void {
     this.#releasedAtMs = this.#calls.context.platform.stack.nowMs();
   }
 
@@ -97,7 +97,7 @@ export class HolderLease {
     () => void this.#lease.signal.aborted,
   );
   #mayReuse: boolean;
-  #released: Promise<void> | null = null;
+  #releasePromise: Promise<void> | null = null;
 
   static async take(
     deps: LeaseDependencies,
@@ -106,22 +106,27 @@ export class HolderLease {
   ): Promise<HolderLease> {
     const spares = sparesByClient.get(deps) ?? new SpareLeases(deps.calls);
     sparesByClient.set(deps, spares);
-    const { isLooping } = spares;
+    const { wasRecentlyReleased } = spares;
     const lease = spares.take(ttlMs) ?? (await deps.leases.grant(ttlMs, options));
-    return new HolderLease(deps, { spares, lease, ttlMs, isLooping });
+    return new HolderLease(deps, { spares, lease, ttlMs, wasRecentlyReleased });
   }
 
   private constructor(
     deps: LeaseDependencies,
-    use: { spares: SpareLeases; lease: ClientLease; ttlMs: number; isLooping: boolean },
+    options: {
+      spares: SpareLeases;
+      lease: ClientLease;
+      ttlMs: number;
+      wasRecentlyReleased: boolean;
+    },
   ) {
-    this.id = use.lease.id;
+    this.id = options.lease.id;
     this.#deps = deps;
-    this.#spares = use.spares;
-    this.#lease = use.lease;
-    this.#ttlMs = use.ttlMs;
-    this.#mayReuse = use.isLooping;
-    const { signal } = use.lease;
+    this.#spares = options.spares;
+    this.#lease = options.lease;
+    this.#ttlMs = options.ttlMs;
+    this.#mayReuse = options.wasRecentlyReleased;
+    const { signal } = options.lease;
     if (signal.aborted) this.#onLeaseEnd();
     else addAbortListener(signal, this.#onLeaseEnd);
   }
@@ -145,8 +150,8 @@ export class HolderLease {
   }
 
   /** Marks the lock as lost, and ends its lease. Does nothing once a release has begun. */
-  async lose(reason: RequestError): Promise<void> {
-    if (this.#released !== null) return;
+  async markLost(reason: RequestError): Promise<void> {
+    if (this.#releasePromise !== null) return;
     this.#lease.end(reason);
     await this.#lease[Symbol.asyncDispose]();
   }
@@ -170,18 +175,20 @@ export class HolderLease {
 
   /** Releases the lock, whose key is `key`. If this fails, the lease is no longer kept alive. */
   release(key: Uint8Array, options: OrDefault<RequestOptions> = {}): Promise<void> {
-    if (this.#released !== null) return this.#released;
+    if (this.#releasePromise !== null) return this.#releasePromise;
     const isReused = this.#mayReuse && !this.signal.aborted;
-    const reason = leaseLost(`the key ${Buffer.from(key).toString()} was released by this client`);
+    const reason = leaseLostError(
+      `the key ${Buffer.from(key).toString()} was released by this client`,
+    );
     const request = isReused ? this.#releaseForReuse(key, options, reason) : this.revoke(options);
     const released = request.then(
-      () => this.#spares.released(),
+      () => this.#spares.recordRelease(),
       (error: unknown) => {
-        this.#released = null;
+        this.#releasePromise = null;
         throw error;
       },
     );
-    this.#released = released;
+    this.#releasePromise = released;
     // Abort last, so that a listener which calls `release` gets the promise of this call.
     this.#controller.abort(reason);
     return released;

@@ -11,9 +11,9 @@ import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { denialCode } from "../security/denial.ts";
 import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import { Contenders } from "./contenders.ts";
-import { leaseLost } from "../store/lease.ts";
+import { leaseLostError } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
-import { type Admission, WaitQueue, type Ticket, type WaitResult } from "./wait-queue.ts";
+import { type AdmissionRule, WaitQueue, type Ticket, type WaitResult } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import { HolderLease } from "./holder-lease.ts";
 import { waitInQueue } from "./queue-watcher.ts";
@@ -59,10 +59,10 @@ export interface Holder extends Ticket {
 
 /** One attempt to acquire a lock, a leadership or a permit. */
 interface Attempt {
-  readonly parts: LockParts;
+  readonly deps: LockParts;
   readonly options: AcquireOptions;
   readonly contenders: Contenders;
-  readonly admission: Admission;
+  readonly admission: AdmissionRule;
   /** Its signal aborts when the caller cancels, the time is up, or the lease ends. */
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
@@ -101,10 +101,12 @@ export async function tryAcquire(deps: LockParts, options: AcquireOptions): Prom
   const initialQueue = await WaitQueue.read(
     deps.reads,
     new Contenders(options.name),
-    admissionOf(options),
+    toAdmissionRule(options),
     toRequestOptions(options.limits),
   );
-  if (initialQueue.otherValue !== null) throw limitMismatchError(options, initialQueue.otherValue);
+  if (initialQueue.conflictingValue !== null) {
+    throw limitMismatchError(options, initialQueue.conflictingValue);
+  }
   if (!initialQueue.hasCapacity) return null;
   const outcome = await contend(
     deps,
@@ -140,7 +142,7 @@ async function contend<Result>(
   const { limits, ttlMs } = options;
   const { stack, random } = deps.calls.context.platform;
   const contenders = new Contenders(options.name);
-  const admission = admissionOf(options);
+  const admission = toAdmissionRule(options);
   const endMs = stack.nowMs() + limits.timeoutMs;
   const remainingLimits = limitsLeft(stack, limits);
   for (let retry = 1; ; retry++) {
@@ -148,19 +150,19 @@ async function contend<Result>(
     try {
       lease = await HolderLease.take(deps, ttlMs, {
         ...toRequestOptions(remainingLimits()),
-        ...joinTimeout(deps, options),
+        ...enqueueTimeout(deps, options),
       });
       return await runWithLimits(
-        { parts: deps, options, contenders, admission },
+        { deps: deps, options, contenders, admission },
         remainingLimits(),
         lease,
         body,
       );
     } catch (error) {
-      const isRepeatable = isOutageError(error, lease) && limits.signal?.aborted !== true;
+      const canRetry = isOutageError(error, lease) && limits.signal?.aborted !== true;
       const revoked = lease?.abandon();
       if (revoked !== undefined) options.onAbandoned?.(revoked);
-      if (!isRepeatable) throw explainDenied(error, options);
+      if (!canRetry) throw explainDenied(error, options);
       if (stack.nowMs() >= endMs) throw acquireTimeoutError(options, error);
       options.onRetry?.(error);
     }
@@ -169,7 +171,7 @@ async function contend<Result>(
   }
 }
 
-function joinTimeout({ calls }: LockParts, options: AcquireOptions): { timeoutMs?: number } {
+function enqueueTimeout({ calls }: LockParts, options: AcquireOptions): { timeoutMs?: number } {
   if (options.onRetry === undefined) return {};
   return { timeoutMs: Math.min(calls.timeoutMs, options.ttlMs) };
 }
@@ -180,7 +182,7 @@ async function runWithLimits<Result>(
   lease: HolderLease,
   body: AttemptBody<Result>,
 ): Promise<Result> {
-  const { stack } = attempt.parts.calls.context.platform;
+  const { stack } = attempt.deps.calls.context.platform;
   const waiting = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(stack, timeoutMs, () =>
     waiting.abort(acquireTimeoutError(attempt.options)),
@@ -215,10 +217,16 @@ function isOutageError(error: unknown, lease: HolderLease | null): error is Requ
  * from a lock that was never released.
  */
 function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): RequestError {
-  const overdue = `${describeHolder(options)} was not acquired within ${options.limits.timeoutMs} ms`;
-  if (cause === undefined) return new RequestError("timeout", "notApplied", { message: overdue });
+  const timeoutMessage = `${describeHolder(options)} was not acquired within ${options.limits.timeoutMs} ms`;
+  if (cause === undefined) {
+    return new RequestError("timeout", "notApplied", { message: timeoutMessage });
+  }
   const code = cause.code === "leaseNotFound" ? "timeout" : cause.code;
-  const details = { message: `${overdue}: ${cause.message}`, attempts: cause.attempts, cause };
+  const details = {
+    message: `${timeoutMessage}: ${cause.message}`,
+    attempts: cause.attempts,
+    cause,
+  };
   return new RequestError(code, "notApplied", details);
 }
 
@@ -234,11 +242,11 @@ function explainDenied(error: unknown, options: AcquireOptions): unknown {
 }
 
 async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
-  const { parts: deps, options, contenders, limits } = attempt;
+  const { deps, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
   const { revision: token } = await deps.writes.put(key, options.value, {
     ...limits,
-    ...joinTimeout(deps, options),
+    ...enqueueTimeout(deps, options),
     lease,
   });
   options.onQueued?.();
@@ -262,14 +270,14 @@ export function revealKey({ key, lease }: Holder): Uint8Array {
 }
 
 function requireAdmitted({ options }: Attempt, holder: Holder, result: WaitResult): Holder {
-  if (result.kind === "disagrees") throw limitMismatchError(options, result.otherValue);
+  if (result.kind === "disagrees") throw limitMismatchError(options, result.conflictingValue);
   if (result.kind === "admitted" && !holder.lease.signal.aborted) return holder;
-  throw leaseLost(
+  throw leaseLostError(
     `this client's lease ended, or its key was deleted, while it waited for ${describeHolder(options)}`,
   );
 }
 
-function admissionOf({ limit, value }: AcquireOptions): Admission {
+function toAdmissionRule({ limit, value }: AcquireOptions): AdmissionRule {
   if (limit === undefined) return { limit: 1, value: null };
   return { limit, value: Buffer.from(value).toString("latin1") };
 }
@@ -279,8 +287,11 @@ export function limitValue(limit: number): Uint8Array {
   return Buffer.from(`{"limit":${limit}}`);
 }
 
-function limitMismatchError({ name, limit }: AcquireOptions, otherValue: string): RequestError {
-  const otherLimit = /^\{"limit":(\d+)\}$/u.exec(otherValue)?.[1];
+function limitMismatchError(
+  { name, limit }: AcquireOptions,
+  conflictingValue: string,
+): RequestError {
+  const otherLimit = /^\{"limit":(\d+)\}$/u.exec(conflictingValue)?.[1];
   const quoted = `"${Buffer.from(name).toString()}"`;
   const message =
     otherLimit === undefined

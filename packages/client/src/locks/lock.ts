@@ -67,7 +67,9 @@ export async function lock(
   name: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Lock> {
-  return new HeldLock(await acquire(deps, lockArgument(name, options, Infinity, readLenientTtl)));
+  return new HeldLock(
+    await acquire(deps, parseLockOptions(name, options, Infinity, readLenientTtl)),
+  );
 }
 
 /** Null if another contender holds the lock. */
@@ -76,12 +78,12 @@ export async function tryLock(
   name: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Lock | null> {
-  const holder = await tryAcquire(deps, lockArgument(name, options, deps.calls.timeoutMs));
+  const holder = await tryAcquire(deps, parseLockOptions(name, options, deps.calls.timeoutMs));
   return holder === null ? null : new HeldLock(holder);
 }
 
 /** `timeoutMs` is the default timeout. @throws RequestError `invalid` or `tooLarge`. */
-export function lockArgument(
+export function parseLockOptions(
   name: ByteSource,
   options: OrDefault<LockOptions>,
   timeoutMs: number,

@@ -11,7 +11,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Contenders, isCompacted } from "./contenders.ts";
 import type { Keys } from "../values/keys.ts";
-import { type Admission, WaitQueue, type Ticket, type WaitResult } from "./wait-queue.ts";
+import { type AdmissionRule, WaitQueue, type Ticket, type WaitResult } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
 import type { Watches } from "../store/watch.ts";
@@ -31,7 +31,7 @@ const SINGLE_WATCHES_MAX = 16;
  * exceed this size between two changes of the queue, they would delay passing the lock on, so
  * single keys are watched instead.
  */
-const NOISE_MAX_BYTES: number = 64 * 1024;
+const UNRELATED_EVENTS_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
 const LEADER_CHECK_MS = 500;
 
@@ -53,7 +53,7 @@ interface Waiter extends Ticket {
   /** Null once it has been called. */
   onUnwatched: WatchedTicket["onUnwatched"] | null;
   /** Whether this waiter has already been checked against the queue. */
-  isSeen: boolean;
+  wasChecked: boolean;
   resolve(result: WaitResult): void;
   reject(error: unknown): void;
 }
@@ -63,7 +63,7 @@ const watchers = new WeakMap<WatcherDependencies, Map<string, QueueWatcher>>();
 /** Waits for the turn of a contender whose key exists. All waiters of a client share one watcher per name. */
 export function waitInQueue(
   deps: WatcherDependencies,
-  { contenders, admission }: { readonly contenders: Contenders; readonly admission: Admission },
+  { contenders, admission }: { readonly contenders: Contenders; readonly admission: AdmissionRule },
   ticket: WatchedTicket,
   signal: AbortSignal,
 ): Promise<WaitResult> {
@@ -81,11 +81,11 @@ export function waitInQueue(
 class QueueWatcher {
   readonly #deps: WatcherDependencies;
   readonly #contenders: Contenders;
-  readonly #admission: Admission;
+  readonly #admission: AdmissionRule;
   readonly #onEmpty: () => void;
   readonly #waiters = new Set<Waiter>();
   /** Aborting it ends the current read or watches. If waiters remain, the queue is read again. */
-  #round: AbortController | null = null;
+  #watchController: AbortController | null = null;
   /** The queue, while a watch keeps it current. */
   #watchedQueue: WaitQueue | null = null;
   /**
@@ -93,14 +93,14 @@ class QueueWatcher {
    * keys are watched.
    */
   #singleWatchToken = 0;
-  #isSettleDue = false;
+  #isResolveScheduled = false;
   #leaderCheck: StackTimer | null = null;
-  #isNoisy = false;
+  #hasHeavyUnrelatedTraffic = false;
 
   constructor(
     deps: WatcherDependencies,
     contenders: Contenders,
-    admission: Admission,
+    admission: AdmissionRule,
     onEmpty: () => void,
   ) {
     this.#deps = deps;
@@ -126,42 +126,42 @@ class QueueWatcher {
         key,
         token,
         onUnwatched,
-        isSeen: false,
+        wasChecked: false,
         resolve: withCleanup(resolve),
         reject: withCleanup(reject),
       };
       this.#waiters.add(waiter);
       addAbortListener(signal, onAbort);
       if (signal.aborted) onAbort();
-      else if (this.#round === null) void this.#run();
+      else if (this.#watchController === null) void this.#run();
       // This waiter is ahead of the one whose predecessors are watched, because the reply to its
       // put was late. Read the queue again.
-      else if (token < this.#singleWatchToken) this.#round.abort();
-      else if (this.#singleWatchToken > 0) unwatch(waiter, token);
-      else this.#settleSoon();
+      else if (token < this.#singleWatchToken) this.#watchController.abort();
+      else if (this.#singleWatchToken > 0) notifyUnwatched(waiter, token);
+      else this.#resolveWaitersSoon();
     });
   }
 
   #remove(waiter: Waiter): void {
     if (!this.#waiters.delete(waiter) || this.#waiters.size > 0) return;
     this.#onEmpty();
-    this.#round?.abort();
+    this.#watchController?.abort();
   }
 
   async #run(): Promise<void> {
     while (this.#waiters.size > 0) {
-      const round = new AbortController();
-      this.#round = round;
+      const controller = new AbortController();
+      this.#watchController = controller;
       try {
-        await this.#readAndWatch(round.signal);
+        await this.#readAndWatch(controller.signal);
       } catch (error) {
-        if (round.signal.aborted || isCompacted(error)) continue;
+        if (controller.signal.aborted || isCompacted(error)) continue;
         for (const waiter of this.#waiters) waiter.reject(error);
       } finally {
         this.#watchedQueue = null;
         this.#singleWatchToken = 0;
         this.#leaderCheck?.cancel();
-        round.abort();
+        controller.abort();
       }
     }
   }
@@ -169,36 +169,39 @@ class QueueWatcher {
   async #readAndWatch(signal: AbortSignal): Promise<void> {
     const limits = { timeoutMs: Infinity, signal };
     const queue = await WaitQueue.read(this.#deps.reads, this.#contenders, this.#admission, limits);
-    this.#settle(queue);
+    this.#resolveWaiters(queue);
     const token = this.#firstToken();
     // Nothing to watch: no waiter remains, or all remaining ones joined after the read.
     if (token > queue.revision) return;
     this.#checkLeaderLater(this.#deps.calls.context.nodes.leader);
     const watch = (keys: Keys): Watch =>
       this.#deps.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
-    if (!this.#isNoisy && !this.#isBehind(queue, token, NEAR_PLACES)) {
+    if (!this.#hasHeavyUnrelatedTraffic && !this.#isFarBack(queue, token, NEAR_PLACES)) {
       await this.#follow(queue, watch(this.#contenders.range));
       return;
     }
     // While any `limit` older contenders remain, it cannot be this waiter's turn.
     const ahead = queue.aheadOf(token);
-    const end = ahead.length - (this.#isNoisy ? 0 : NEAR_PLACES);
+    const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : NEAR_PLACES);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
     this.#singleWatchToken = token;
-    for (const waiter of this.#waiters) unwatch(waiter, Math.max(waiter.token, queue.revision));
+    for (const waiter of this.#waiters) {
+      notifyUnwatched(waiter, Math.max(waiter.token, queue.revision));
+    }
     await Promise.race(watched.map(({ key, lease }) => untilWithdrawn(watch(key), lease)));
   }
 
   async #follow(queue: WaitQueue, watch: Watch): Promise<void> {
     this.#watchedQueue = queue;
-    let noiseBytes = 0;
+    let unrelatedBytes = 0;
     for await (const change of watch) {
       if (queue.apply(change)) {
-        noiseBytes = 0;
-        this.#settleSoon();
-      } else noiseBytes += bytesOf(change);
-      this.#isNoisy = noiseBytes > NOISE_MAX_BYTES && this.#admission.limit <= SINGLE_WATCHES_MAX;
-      if (this.#isNoisy) return;
+        unrelatedBytes = 0;
+        this.#resolveWaitersSoon();
+      } else unrelatedBytes += bytesOf(change);
+      this.#hasHeavyUnrelatedTraffic =
+        unrelatedBytes > UNRELATED_EVENTS_MAX_BYTES && this.#admission.limit <= SINGLE_WATCHES_MAX;
+      if (this.#hasHeavyUnrelatedTraffic) return;
     }
   }
 
@@ -206,24 +209,24 @@ class QueueWatcher {
    * Resolves waiters only after all changes that have arrived are applied, because a later change
    * may delete a waiter's own key.
    */
-  #settleSoon(): void {
-    if (this.#watchedQueue === null || this.#isSettleDue) return;
-    this.#isSettleDue = true;
+  #resolveWaitersSoon(): void {
+    if (this.#watchedQueue === null || this.#isResolveScheduled) return;
+    this.#isResolveScheduled = true;
     this.#deps.calls.context.platform.stack.soon(() => {
-      this.#isSettleDue = false;
+      this.#isResolveScheduled = false;
       const queue = this.#watchedQueue;
       if (queue === null) return;
-      this.#settle(queue);
-      if (this.#isBehind(queue, this.#firstToken(), FAR_PLACES)) this.#round?.abort();
+      this.#resolveWaiters(queue);
+      if (this.#isFarBack(queue, this.#firstToken(), FAR_PLACES)) this.#watchController?.abort();
     });
   }
 
-  #settle(queue: WaitQueue): void {
+  #resolveWaiters(queue: WaitQueue): void {
     for (const waiter of this.#waiters) {
       if (waiter.token > queue.revision) continue;
-      const result = queue.resultFor(waiter, !waiter.isSeen);
-      waiter.isSeen = true;
-      if (result?.kind === "admitted") unwatch(waiter, queue.revision);
+      const result = queue.resultFor(waiter, !waiter.wasChecked);
+      waiter.wasChecked = true;
+      if (result?.kind === "admitted") notifyUnwatched(waiter, queue.revision);
       if (result !== null) waiter.resolve(result);
     }
   }
@@ -236,7 +239,7 @@ class QueueWatcher {
   }
 
   /** Whether the waiter is far enough back to watch single keys. */
-  #isBehind(queue: WaitQueue, token: number, places: number): boolean {
+  #isFarBack(queue: WaitQueue, token: number, places: number): boolean {
     const { limit } = this.#admission;
     const count = places + 2 * limit;
     return limit <= SINGLE_WATCHES_MAX && queue.aheadOf(token, count).length === count;
@@ -251,12 +254,12 @@ class QueueWatcher {
     this.#leaderCheck = platform.stack.after(LEADER_CHECK_MS, () => {
       if (nodes.leader === null || nodes.leader === watchedEndpoint) {
         this.#checkLeaderLater(watchedEndpoint);
-      } else this.#round?.abort();
+      } else this.#watchController?.abort();
     });
   }
 }
 
-function unwatch(waiter: Waiter, revision: number): void {
+function notifyUnwatched(waiter: Waiter, revision: number): void {
   waiter.onUnwatched?.(revision);
   waiter.onUnwatched = null;
 }

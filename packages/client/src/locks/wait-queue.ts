@@ -7,7 +7,7 @@ import type { WatchChange } from "../store/watch-options.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** How many contenders may hold the lock at once: 1, or a semaphore's limit. */
-export interface Admission {
+export interface AdmissionRule {
   readonly limit: number;
   /**
    * The value of each of a semaphore's keys, which encodes its limit. A contender waits for every
@@ -25,7 +25,7 @@ export interface Ticket {
 
 interface Contender extends Ticket {
   readonly lease: string | null;
-  /** Null unless the {@link Admission} has a value. */
+  /** Null unless the {@link AdmissionRule} has a value. */
   readonly value: string | null;
 }
 
@@ -37,7 +37,7 @@ interface Contender extends Ticket {
  */
 export type WaitResult =
   | { readonly kind: "admitted" | "gone" }
-  | { readonly kind: "disagrees"; readonly otherValue: string };
+  | { readonly kind: "disagrees"; readonly conflictingValue: string };
 
 /**
  * The contenders for one lock, election or semaphore at one revision. Applying a watch's changes
@@ -46,7 +46,7 @@ export type WaitResult =
 export class WaitQueue {
   #revision: number;
   readonly #contenders: Contenders;
-  readonly #admission: Admission;
+  readonly #admission: AdmissionRule;
   /** Oldest first. */
   #byKey = new Map<string, Contender>();
   #newestToken = 0;
@@ -54,19 +54,19 @@ export class WaitQueue {
    * The token of the newest contender that is admitted as a holder. Null: not computed since the
    * last change.
    */
-  #lastAdmitted: number | null = null;
+  #lastAdmittedToken: number | null = null;
 
   static async read(
     reads: Reads,
     contenders: Contenders,
-    admission: Admission,
+    admission: AdmissionRule,
     options: OrDefault<RequestOptions>,
   ): Promise<WaitQueue> {
     const queue = await contenders.read(reads, options, admission.value !== null);
     return new WaitQueue(contenders, admission, queue);
   }
 
-  private constructor(contenders: Contenders, admission: Admission, queue: Queue) {
+  private constructor(contenders: Contenders, admission: AdmissionRule, queue: Queue) {
     this.#contenders = contenders;
     this.#admission = admission;
     this.#revision = queue.revision;
@@ -78,7 +78,7 @@ export class WaitQueue {
   }
 
   /** The oldest contender's value, if it encodes a different limit from ours. Otherwise null. */
-  get otherValue(): string | null {
+  get conflictingValue(): string | null {
     const [first] = this.#byKey.values();
     return first === undefined || first.value === this.#admission.value ? null : first.value;
   }
@@ -91,10 +91,10 @@ export class WaitQueue {
   /** Null: the contender has to wait. Only a new contender is rejected for having another limit. */
   resultFor({ key, token }: Ticket, isNewcomer: boolean): WaitResult | null {
     if (this.#byKey.get(toLatin1(key))?.token !== token) return { kind: "gone" };
-    this.#lastAdmitted ??= this.#findLastAdmitted();
-    if (token <= this.#lastAdmitted) return { kind: "admitted" };
-    const otherValue = isNewcomer ? this.otherValue : null;
-    return otherValue === null ? null : { kind: "disagrees", otherValue };
+    this.#lastAdmittedToken ??= this.#findLastAdmitted();
+    if (token <= this.#lastAdmittedToken) return { kind: "admitted" };
+    const conflictingValue = isNewcomer ? this.conflictingValue : null;
+    return conflictingValue === null ? null : { kind: "disagrees", conflictingValue };
   }
 
   /** Oldest first, and at most `countMax`. */
@@ -110,7 +110,7 @@ export class WaitQueue {
   /** Returns whether a contender has come or gone. */
   apply({ revision, events }: WatchChange): boolean {
     this.#revision = revision;
-    this.#lastAdmitted = null;
+    this.#lastAdmittedToken = null;
     let hasChanged = false;
     for (const { type, kv } of events) {
       const isJoinOrLeave =
@@ -124,11 +124,11 @@ export class WaitQueue {
 
   #findLastAdmitted(): number {
     let last = 0;
-    let left = this.#admission.limit;
+    let permitsLeft = this.#admission.limit;
     for (const { token, value } of this.#byKey.values()) {
-      if (left === 0 || value !== this.#admission.value) break;
+      if (permitsLeft === 0 || value !== this.#admission.value) break;
       last = token;
-      left -= 1;
+      permitsLeft -= 1;
     }
     return last;
   }

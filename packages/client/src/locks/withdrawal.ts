@@ -5,7 +5,7 @@
 import type { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "./contenders.ts";
-import { leaseLost } from "../store/lease.ts";
+import { leaseLostError } from "../store/lease.ts";
 import type { Ticket } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import type { HolderLease } from "./holder-lease.ts";
@@ -34,15 +34,17 @@ export async function monitorHolderKey(
   } catch (error) {
     // Give up the lock if access is denied: a holder that cannot watch its key would not notice
     // losing it.
-    if (isDenied(error)) await lease.lose(error);
+    if (isDenied(error)) await lease.markLost(error);
     // Otherwise the lease has ended, or the client is overloaded. The lease's own checks continue.
     return;
   }
-  if (!signal.aborted) await lease.lose(keyLost(key));
+  if (!signal.aborted) await lease.markLost(keyLostError(key));
 }
 
-export function keyLost(key: Uint8Array): RequestError {
-  return leaseLost(`the key ${Buffer.from(key).toString()} was deleted or detached from its lease`);
+export function keyLostError(key: Uint8Array): RequestError {
+  return leaseLostError(
+    `the key ${Buffer.from(key).toString()} was deleted or detached from its lease`,
+  );
 }
 
 /**

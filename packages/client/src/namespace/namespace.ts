@@ -81,7 +81,7 @@ class PrefixedCalls implements ClientCalls {
   ): Promise<Result> {
     return this.#checkAndSend(
       build(() => null),
-      () => this.#outer.write(sizeBytes, limits, (session) => this.#translated(build(session))),
+      () => this.#outer.write(sizeBytes, limits, (session) => this.#withPrefix(build(session))),
     );
   }
 
@@ -91,18 +91,18 @@ class PrefixedCalls implements ClientCalls {
     request: CallRequest<Result>,
   ): Promise<Result> {
     return this.#checkAndSend(request, () =>
-      this.#outer.call(sizeBytes, limits, this.#translated(request)),
+      this.#outer.call(sizeBytes, limits, this.#withPrefix(request)),
     );
   }
 
   callUnthrottled<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
     return this.#checkAndSend(request, () =>
-      this.#outer.callUnthrottled(limits, this.#translated(request)),
+      this.#outer.callUnthrottled(limits, this.#withPrefix(request)),
     );
   }
 
   /** See {@link storedKey}. */
-  stored(key: Uint8Array): Uint8Array {
+  toStoredKey(key: Uint8Array): Uint8Array {
     return storedKey(this.#outer, this.#prefix.add(key));
   }
 
@@ -114,8 +114,8 @@ class PrefixedCalls implements ClientCalls {
     this.#outer.observeRevision(revision);
   }
 
-  takeUnreported(): RequestError | null {
-    return this.#outer.takeUnreported();
+  takeUnreportedError(): RequestError | null {
+    return this.#outer.takeUnreportedError();
   }
 
   limitsOf(options: PassedOptions): RequestLimits {
@@ -144,7 +144,7 @@ class PrefixedCalls implements ClientCalls {
     });
   }
 
-  #translated<Result>(request: CallRequest<Result>): CallRequest<Result> {
+  #withPrefix<Result>(request: CallRequest<Result>): CallRequest<Result> {
     return {
       ...request,
       build: (requestId) => addToRequest(request.build(requestId), this.#prefix),
@@ -155,5 +155,5 @@ class PrefixedCalls implements ClientCalls {
 
 /** The key with the prefixes of all its namespaces. @throws RequestError `tooLarge`. */
 export function storedKey(calls: ClientCalls, key: Uint8Array): Uint8Array {
-  return calls instanceof PrefixedCalls ? calls.stored(key) : key;
+  return calls instanceof PrefixedCalls ? calls.toStoredKey(key) : key;
 }

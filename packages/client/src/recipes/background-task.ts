@@ -26,7 +26,7 @@ export interface BackgroundTaskOptions<State> {
 
 /** A caller's wait for a condition. */
 export interface Wait {
-  /** Evaluated at each {@link BackgroundTask.wake}. What it throws fails the wait. */
+  /** Evaluated at each {@link BackgroundTask.recheckWaits}. What it throws fails the wait. */
   readonly isDone: () => boolean;
   readonly limits: RequestLimits;
   /** For error messages: `revision 7`. */
@@ -44,11 +44,11 @@ export class BackgroundTask<State extends string> implements ClientResource {
   readonly #options: BackgroundTaskOptions<State>;
   readonly #controller: AbortController = new AbortController();
   readonly #waits = new Set<() => void>();
-  readonly #onAbort = (): void => this.end(this.#error("canceled", "was canceled"));
+  readonly #onAbort = (): void => this.end(this.#createError("canceled", "was canceled"));
   #state: State | "closed";
-  #cause: Error | null = null;
+  #lastError: Error | null = null;
   #failures = 0;
-  #hasStarted = false;
+  #hasSucceededOnce = false;
   /**
    * State notifications, deferred until the caller has received the mirror or registration, because
    * its listener may use that object. Null once they are flushed.
@@ -74,7 +74,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
    * the program closed it.
    */
   get error(): Error | null {
-    return this.#cause;
+    return this.#lastError;
   }
 
   /** Aborts when the task ends. */
@@ -83,39 +83,44 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 
   /** Whether the work has succeeded once. */
-  get hasStarted(): boolean {
-    return this.#hasStarted;
+  get hasSucceededOnce(): boolean {
+    return this.#hasSucceededOnce;
   }
 
   /**
-   * Repeats `work` until the task ends, and resolves when the work first reports {@link succeeded}.
+   * Repeats `work` until the task ends, and resolves when the work first reports {@link reportSuccess}.
    * A failure before that rejects, so that a program with wrong endpoints does not wait forever.
    */
   start(work: () => Promise<void>): Promise<void> {
     void this.#repeat(work);
     const limits = { timeoutMs: Infinity, signal: null };
-    return this.wait({ isDone: () => this.#hasStarted, limits, goal: "", outcome: "notApplied" });
+    return this.wait({
+      isDone: () => this.#hasSucceededOnce,
+      limits,
+      goal: "",
+      outcome: "notApplied",
+    });
   }
 
-  succeeded(state: State): void {
+  reportSuccess(state: State): void {
     this.#failures = 0;
     this.#report(state, null);
     // Flush the notifications on a timer, so that the caller first receives its mirror or
     // registration: promises settle before timers fire.
-    if (!this.#hasStarted) {
+    if (!this.#hasSucceededOnce) {
       this.#calls.context.platform.stack.soon(() => this.#flushNotifications());
     }
-    this.#hasStarted = true;
-    this.wake();
+    this.#hasSucceededOnce = true;
+    this.recheckWaits();
   }
 
-  failed(error: Error): void {
+  reportFailure(error: Error): void {
     this.#report(this.#options.failedState, error);
-    this.wake();
+    this.recheckWaits();
   }
 
   /** Call after anything has changed that a wait may depend on. */
-  wake(): void {
+  recheckWaits(): void {
     for (const check of this.#waits) check();
   }
 
@@ -136,7 +141,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
       const check = (): void => {
         try {
           if (signal?.aborted === true) {
-            finish(this.#error("canceled", `was waiting for ${goal}, which was canceled`, outcome));
+            finish(
+              this.#createError("canceled", `was waiting for ${goal}, which was canceled`, outcome),
+            );
           } else if (isDone()) finish(null);
           else if (this.#state === "closed") finish(this.#endError(outcome));
         } catch (error) {
@@ -144,8 +151,10 @@ export class BackgroundTask<State extends string> implements ClientResource {
         }
       };
       const timeOut = (): void => {
-        const why = this.#cause === null ? "" : `: ${this.#cause.message}`;
-        finish(this.#error("timeout", `has waited ${timeoutMs} ms for ${goal}${why}`, outcome));
+        const why = this.#lastError === null ? "" : `: ${this.#lastError.message}`;
+        finish(
+          this.#createError("timeout", `has waited ${timeoutMs} ms for ${goal}${why}`, outcome),
+        );
       };
       const { stack } = this.#calls.context.platform;
       const timer = timeoutMs === Infinity ? null : atDeadline(stack, timeoutMs, timeOut);
@@ -166,7 +175,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     this.#calls.remove(this);
     removeAbortListener(this.#options.signal, this.#onAbort);
     this.#controller.abort();
-    this.wake();
+    this.recheckWaits();
   }
 
   async #repeat(work: () => Promise<void>): Promise<void> {
@@ -176,8 +185,8 @@ export class BackgroundTask<State extends string> implements ClientResource {
       } catch (error) {
         const canRetry =
           error instanceof RequestError &&
-          (this.#hasStarted || ALWAYS_RETRIED_CODES.has(error.code));
-        if (canRetry) this.failed(error);
+          (this.#hasSucceededOnce || ALWAYS_RETRIED_CODES.has(error.code));
+        if (canRetry) this.reportFailure(error);
         else this.end(error as Error);
         await (isDenied(error) ? denialPause(this.#calls.context, this.signal) : this.#backOff());
       }
@@ -205,12 +214,13 @@ export class BackgroundTask<State extends string> implements ClientResource {
     if (this.#state === "closed") return;
     // A cluster restore invalidates the revisions that the program knows, and denied access needs
     // an operator. So both are reported even during an outage, when the state does not change.
-    const isNewErrorKind = (test: typeof isRestore): boolean => test(error) && !test(this.#cause);
+    const isNewErrorKind = (test: typeof isRestore): boolean =>
+      test(error) && !test(this.#lastError);
     const shouldNotify =
       state !== this.#state || isNewErrorKind(isRestore) || isNewErrorKind(isDenied);
     this.#state = state;
-    this.#cause = error;
-    if (!shouldNotify || !this.#hasStarted) return;
+    this.#lastError = error;
+    if (!shouldNotify || !this.#hasSucceededOnce) return;
     if (this.#deferredNotifications === null) this.#options.onStateChange(state, error);
     else this.#deferredNotifications.push(() => this.#options.onStateChange(state, error));
   }
@@ -224,12 +234,16 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 
   #endError(outcome: Outcome): Error {
-    const cause = this.#cause ?? this.#error("closed", "was closed");
+    const cause = this.#lastError ?? this.#createError("closed", "was closed");
     if (outcome === "notApplied" || !(cause instanceof RequestError)) return cause;
     return new RequestError(cause.code, outcome, { message: cause.message });
   }
 
-  #error(code: RequestError["code"], what: string, outcome: Outcome = "notApplied"): RequestError {
+  #createError(
+    code: RequestError["code"],
+    what: string,
+    outcome: Outcome = "notApplied",
+  ): RequestError {
     return new RequestError(code, outcome, { message: `${this.#options.subject} ${what}` });
   }
 }

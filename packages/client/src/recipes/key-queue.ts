@@ -45,17 +45,17 @@ export interface BaseState {
 /** One attempt's exclusive use of the key, until it passes the key on or ends. */
 export interface Turn {
   /** The key's state as the previous attempt left it. Null if this attempt must read the key itself. */
-  readonly basis: BaseState | null;
+  readonly baseState: BaseState | null;
   /** How long to back off before the attempt. */
   readonly pauseMs: number;
-  /** Lets the next attempt start from `basis` while this one commits. */
-  pass(basis: BaseState): void;
+  /** Lets the next attempt start from `baseState` while this one commits. */
+  handOver(baseState: BaseState): void;
   /**
    * Lets the waiting calls go ahead after `delayMs`, unless the returned timer is canceled. This is
    * needed because the application's function may never settle, or may itself wait for a call in
    * this queue.
    */
-  overtakeAfter(delayMs: number): StackTimer;
+  releaseAfter(delayMs: number): StackTimer;
   end(result: "committed" | "conflict" | "failed"): void;
 }
 
@@ -63,7 +63,7 @@ interface Waiter {
   /** The call's position in the queue. Lower tickets go first. */
   readonly ticket: number;
   /** Whether the attempt may start from the previous attempt's uncommitted value. */
-  readonly mayFollow: boolean;
+  readonly mayJoinChain: boolean;
   readonly start: (turn: Turn) => void;
 }
 
@@ -78,7 +78,7 @@ interface Chain {
    */
   readonly lastTicket: number;
   /** The state that the next attempt starts from. Null if no further attempt may join the chain. */
-  basis: BaseState | null;
+  baseState: BaseState | null;
   turns: number;
   sizeBytes: number;
   /** The turns that have neither ended nor been overtaken. */
@@ -101,14 +101,14 @@ export class KeyQueue {
   readonly #progress: { readonly ticket: number; readonly atMs: number }[] = [];
   #lastTicket = 0;
   #chain: Chain | null = null;
-  #holder: Turn | null = null;
+  #currentTurn: Turn | null = null;
 
   constructor(platform: ClientPlatform) {
     this.#platform = platform;
   }
 
   /** Whether this queue has ever had more than one call. */
-  get isShared(): boolean {
+  get hasHadMultipleCalls(): boolean {
     return this.#lastTicket > 1;
   }
 
@@ -131,10 +131,10 @@ export class KeyQueue {
 
   /**
    * Calls `start` when it is the ticket's turn.
-   * @param mayFollow whether the attempt may start from the previous attempt's uncommitted value.
+   * @param mayJoinChain whether the attempt may start from the previous attempt's uncommitted value.
    */
-  wait(ticket: number, mayFollow: boolean, start: (turn: Turn) => void): void {
-    this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, mayFollow, start });
+  wait(ticket: number, mayJoinChain: boolean, start: (turn: Turn) => void): void {
+    this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, mayJoinChain: mayJoinChain, start });
     this.#advanceSoon();
   }
 
@@ -152,7 +152,7 @@ export class KeyQueue {
   }
 
   /** When the queue last moved for `ticket`. */
-  progressMs(ticket: number): number {
+  lastProgressAtMs(ticket: number): number {
     return this.#progress.findLast((one) => one.ticket < ticket)?.atMs ?? -Infinity;
   }
 
@@ -169,36 +169,36 @@ export class KeyQueue {
 
   #advance(): void {
     const [next] = this.#waiters;
-    if (this.#holder !== null || next === undefined) return;
+    if (this.#currentTurn !== null || next === undefined) return;
     let chain = this.#chain;
     const maxTurns = this.conflicts > 0 ? CONTESTED_MAX_TURNS : CHAIN_MAX_TURNS;
-    if (chain === null || chain.turns >= maxTurns || !canFollow(next, chain)) {
+    if (chain === null || chain.turns >= maxTurns || !canJoinChain(next, chain)) {
       if (chain !== null && chain.running > 0) return;
       const counts = { turns: 0, sizeBytes: 0, running: 0 };
-      chain = { lastTicket: this.#lastTicket, basis: null, hasConflict: false, ...counts };
+      chain = { lastTicket: this.#lastTicket, baseState: null, hasConflict: false, ...counts };
     }
     this.#chain = chain;
     this.#waiters.shift();
-    this.#holder = this.#createTurn(chain, next.ticket);
-    next.start(this.#holder);
+    this.#currentTurn = this.#createTurn(chain, next.ticket);
+    next.start(this.#currentTurn);
   }
 
   #createTurn(chain: Chain, ticket: number): Turn {
     let isOvertaken = false;
     const release = (): void => {
-      if (this.#holder === turn) this.#holder = null;
+      if (this.#currentTurn === turn) this.#currentTurn = null;
       this.#advanceSoon();
     };
     const turn: Turn = {
-      basis: chain.basis,
-      pauseMs: chain.basis === null ? this.#pauseMs() : 0,
-      pass: (basis) => {
-        if (this.#holder !== turn) return;
-        chain.basis = basis;
-        chain.sizeBytes += basis.found?.value.byteLength ?? 0;
+      baseState: chain.baseState,
+      pauseMs: chain.baseState === null ? this.#pauseMs() : 0,
+      handOver: (baseState) => {
+        if (this.#currentTurn !== turn) return;
+        chain.baseState = baseState;
+        chain.sizeBytes += baseState.found?.value.byteLength ?? 0;
         release();
       },
-      overtakeAfter: (delayMs) =>
+      releaseAfter: (delayMs) =>
         this.#platform.stack.after(delayMs, () => {
           isOvertaken = true;
           chain.running -= 1;
@@ -209,7 +209,7 @@ export class KeyQueue {
         if (!isOvertaken) chain.running -= 1;
         // End the chain: its latest value may not have been committed, or was outdated by a commit
         // from outside the chain.
-        if (result !== "committed" || isOvertaken) chain.basis = null;
+        if (result !== "committed" || isOvertaken) chain.baseState = null;
         if (result === "committed") this.conflicts = 0;
         if (result === "conflict" && !chain.hasConflict) this.conflicts += 1;
         chain.hasConflict ||= result === "conflict";
@@ -233,11 +233,11 @@ export class KeyQueue {
   }
 }
 
-function canFollow({ ticket, mayFollow }: Waiter, chain: Chain): boolean {
-  if (!mayFollow || chain.basis === null || chain.hasConflict) return false;
+function canJoinChain({ ticket, mayJoinChain }: Waiter, chain: Chain): boolean {
+  if (!mayJoinChain || chain.baseState === null || chain.hasConflict) return false;
   return (
     ticket <= chain.lastTicket &&
     chain.sizeBytes <= CHAIN_MAX_BYTES &&
-    (chain.basis.found?.value.byteLength ?? 0) <= CONDITION_MAX_BYTES
+    (chain.baseState.found?.value.byteLength ?? 0) <= CONDITION_MAX_BYTES
   );
 }

@@ -124,7 +124,7 @@ class Candidate implements ClientResource {
     for (let pauseMs = PAUSE_MIN_MS; !signal.aborted;) {
       const beganMs = stack.nowMs();
       try {
-        await this.#serve(await acquire(this.#deps, this.#options));
+        await this.#runAsLeader(await acquire(this.#deps, this.#options));
       } catch (error) {
         if (this.#isFinal(error)) throw error;
         if (!signal.aborted) this.#onError(error);
@@ -150,7 +150,7 @@ class Candidate implements ClientResource {
   }
 
   /** Runs the function during one leadership, and then resigns. */
-  async #serve(holder: Holder): Promise<void> {
+  async #runAsLeader(holder: Holder): Promise<void> {
     const { lease } = holder;
     const leadership = new HeldLeadership(this.#deps.writes, holder);
     const controller = expiringAbortController(() => void lease.signal.aborted);

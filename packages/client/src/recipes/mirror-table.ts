@@ -5,10 +5,13 @@ import type { Decoder, InvalidValueError } from "./decoder.ts";
 import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";
 import { frozen, frozenCopy, readOnlyRecord } from "./read-only.ts";
 
-/** A row is frozen, and is replaced when its key changes, so an unchanged key keeps the same object. */
+/**
+ * A key with its decoded value or its validation error. A row is frozen, and is replaced when its
+ * key changes, so an unchanged key keeps the same object.
+ */
 export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 
-/** New rows by their ids. Undefined deletes a row. */
+/** New rows by id, which is the key as a Latin-1 string. Undefined deletes a row. */
 type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
 
 /**
@@ -16,7 +19,7 @@ type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
  * see one complete revision.
  */
 export class MirrorTable<Value> {
-  readonly differences: Set<Difference<Value>> = new Set();
+  readonly unreadChanges: Set<UnreadChanges<Value>> = new Set();
   readonly #decode: Decoder<Value>;
   readonly #rows = new Map<string, Row<Value>>();
   #entries: readonly MirrorEntry<Value>[] | null = null;
@@ -56,7 +59,7 @@ export class MirrorTable<Value> {
   }
 
   /** Decodes a revision's events. A validator may be asynchronous, so nothing changes yet. */
-  async prepare(events: readonly KeyEvent[]): Promise<Update<Value>> {
+  async decodeEvents(events: readonly KeyEvent[]): Promise<Update<Value>> {
     const update = new Map<string, Row<Value> | undefined>();
     for (const { type, kv } of events) {
       update.set(toLatin1(kv.key), type === "put" ? await this.decodeRow(kv) : undefined);
@@ -80,7 +83,7 @@ export class MirrorTable<Value> {
     if (row === undefined) this.#rows.delete(id);
     else this.#rows.set(id, row);
     this.#entries = null;
-    for (const difference of this.differences) difference.note(id, before, row);
+    for (const unread of this.unreadChanges) unread.note(id, before, row);
   }
 
   #sorted(): Row<Value>[] {
@@ -92,7 +95,7 @@ export class MirrorTable<Value> {
  * The changes to a table that one reader has not read yet. For each key it keeps only the original
  * row and the latest row.
  */
-export class Difference<Value> {
+export class UnreadChanges<Value> {
   historyChanged = false;
   readonly #rows = new Map<string, Readonly<Record<"before" | "after", Row<Value> | undefined>>>();
 
@@ -107,7 +110,7 @@ export class Difference<Value> {
     else this.#rows.set(id, { before, after });
   }
 
-  /** Returns the difference, and starts a new one. */
+  /** Returns the unread changes, and clears them. */
   take(): { readonly events: MirrorEvent<Value>[]; readonly historyChanged: boolean } {
     const events = [...this.#rows]
       .sort(byId)

@@ -18,7 +18,7 @@ import { Confirmations, elapsedMs, type ClockReading, readClock } from "../store
 import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
-import { Difference, MirrorTable, type Row } from "./mirror-table.ts";
+import { UnreadChanges, MirrorTable, type Row } from "./mirror-table.ts";
 import type {
   InvalidEntry,
   Mirror,
@@ -39,7 +39,7 @@ const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
  * The timeout for opening the watch. It is needed because a watch that cannot connect at all
  * reports no error.
  */
-const OPEN_MAX_MS = 1000;
+const WATCH_OPEN_TIMEOUT_MS = 1000;
 const NO_END = "\0";
 
 /**
@@ -209,7 +209,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const { calls, reads } = this.#deps;
     const { signal } = this.#task;
     const { lineage } = calls.context.nodes;
-    const began = readClock(calls.context.platform);
+    const readStartedAt = readClock(calls.context.platform);
     const records = reads.range(this.#keys, toRequestOptions({ ...this.#limits, signal }));
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
@@ -219,17 +219,17 @@ export class LiveMirror<Value> implements Mirror<Value> {
     if (signal.aborted) return;
     this.#table.replace(rows);
     if (this.#lineage !== lineage) {
-      for (const difference of this.#table.differences) difference.historyChanged = true;
+      for (const unread of this.#table.unreadChanges) unread.historyChanged = true;
     }
     this.#lineage = lineage;
     this.#catchUpRevision = 0;
-    this.#age.loaded(lineage, began);
+    this.#age.recordLoad(lineage, readStartedAt);
     this.#revision = records.revision;
     // The first load always resolves `start`, even if it took so long that the data is no longer
     // current.
-    if (!this.#task.hasStarted) this.#task.succeeded("current");
+    if (!this.#task.hasSucceededOnce) this.#task.reportSuccess("current");
     this.#updateState();
-    this.#task.wake();
+    this.#task.recheckWaits();
   }
 
   async #follow(): Promise<void> {
@@ -237,7 +237,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const { signal } = this.#task;
     const onDisconnect = (error: RequestError): void => {
       this.#catchUpRevision = Infinity;
-      this.#task.failed(error);
+      this.#task.reportFailure(error);
     };
     const watch = watches.watch(this.#keys, {
       startRevision: this.#revision + 1,
@@ -251,13 +251,13 @@ export class LiveMirror<Value> implements Mirror<Value> {
         this.#advanceTo(this.#revision);
       },
     });
-    const openTimer = calls.context.platform.stack.after(OPEN_MAX_MS, () => {
-      const message = `no node has opened the mirror's watch within ${OPEN_MAX_MS} ms`;
+    const openTimer = calls.context.platform.stack.after(WATCH_OPEN_TIMEOUT_MS, () => {
+      const message = `no node has opened the mirror's watch within ${WATCH_OPEN_TIMEOUT_MS} ms`;
       onDisconnect(new RequestError("unreachable", "notApplied", { message }));
     });
     try {
       for await (const { revision, events } of watch) {
-        const update = await this.#table.prepare(events);
+        const update = await this.#table.decodeEvents(events);
         if (signal.aborted) return;
         this.#table.apply(update);
         this.#advanceTo(revision);
@@ -271,7 +271,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   #advanceTo(revision: number): void {
     this.#revision = revision;
     if (this.#task.state !== "current") this.#updateState();
-    this.#task.wake();
+    this.#task.recheckWaits();
   }
 
   /**
@@ -281,25 +281,25 @@ export class LiveMirror<Value> implements Mirror<Value> {
   #updateState(): void {
     const task = this.#task;
     if (task.state === "closed" || this.#revision < this.#catchUpRevision) return;
-    if (this.#age.check()) {
-      if (task.state !== "current") task.succeeded("current");
+    if (this.#age.checkFreshness()) {
+      if (task.state !== "current") task.reportSuccess("current");
     } else if ((task.error as RequestError | null)?.code !== "tooStale") {
       const message = `the mirror was last known to be up to date more than ${CURRENT_MAX_AGE_MS} ms ago: its node, the cluster or this program is slow`;
-      task.failed(new RequestError("tooStale", "notApplied", { message }));
+      task.reportFailure(new RequestError("tooStale", "notApplied", { message }));
     }
   }
 }
 
 /** @throws RequestError `invalid`. */
 function decoderOption(passed: PassedOptions, defaultDecoder: Decoder<unknown>): Decoder<unknown> {
-  if (!passed.isChosen("json")) return defaultDecoder;
+  if (!passed.isEnabled("json")) return defaultDecoder;
   const json = passed.get("json");
   return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
 }
 
 /** @throws RequestError `historyChanged` if the client has left this lineage. */
-function requireLineage({ endedBy }: PinnedLineage): void {
-  if (endedBy !== null) throw historyChangedError(endedBy);
+function requireLineage({ endReason }: PinnedLineage): void {
+  if (endReason !== null) throw historyChangedError(endReason);
 }
 
 /** The parts of a mirror that its age depends on. */
@@ -331,14 +331,15 @@ class MirrorAge {
    */
   get ms(): number {
     const known = this.#lastUpToDateAt;
-    this.#lastUpToDateAt = this.#confirmations?.latest(this.#mirror.revision(), known) ?? known;
+    this.#lastUpToDateAt =
+      this.#confirmations?.lastUpToDateAt(this.#mirror.revision(), known) ?? known;
     return Math.ceil(elapsedMs(this.#lastUpToDateAt, this.#platform));
   }
 
-  /** The copy was replaced with the result of a linearizable read, which began at `began`. */
-  loaded(lineage: PinnedLineage, began: ClockReading): void {
+  /** The copy was replaced with the result of a linearizable read, which began at `readStartedAt`. */
+  recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
     this.stop();
-    this.#lastUpToDateAt = began;
+    this.#lastUpToDateAt = readStartedAt;
     this.#confirmations = Confirmations.of(lineage);
   }
 
@@ -346,7 +347,7 @@ class MirrorAge {
    * Returns whether the copy is recent enough, and schedules a state update for when that may
    * change.
    */
-  check(): boolean {
+  checkFreshness(): boolean {
     const leftMs = CURRENT_MAX_AGE_MS - this.ms;
     if (leftMs < 0) {
       this.#confirmations?.listeners.add(this.#updateState);
@@ -381,37 +382,37 @@ interface ChangeSource<Value> {
  */
 class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   readonly #source: ChangeSource<Value>;
-  readonly #difference: Difference<Value> = new Difference();
+  readonly #unread: UnreadChanges<Value> = new UnreadChanges();
   readonly #abort: JoinedSignal;
-  #isOver = false;
+  #hasEnded = false;
 
   constructor(source: ChangeSource<Value>, signal: AbortSignal | null) {
-    const { differences } = source.table;
+    const { unreadChanges } = source.table;
     this.#source = source;
     this.#abort = new JoinedSignal(signal);
-    if (!this.#abort.signal.aborted) differences.add(this.#difference);
-    addAbortListener(this.#abort.signal, () => differences.delete(this.#difference));
+    if (!this.#abort.signal.aborted) unreadChanges.add(this.#unread);
+    addAbortListener(this.#abort.signal, () => unreadChanges.delete(this.#unread));
   }
 
   async next(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {
     const { task } = this.#source;
     const isClosed = (): boolean => task.state === "closed" && isCleanClose(task.error);
     try {
-      while (!this.#isOver && !isClosed()) {
+      while (!this.#hasEnded && !isClosed()) {
         await task.wait({
-          isDone: () => !this.#difference.isEmpty || isClosed(),
+          isDone: () => !this.#unread.isEmpty || isClosed(),
           limits: { timeoutMs: Infinity, signal: this.#abort.signal },
           goal: "a change",
           outcome: "notApplied",
         });
-        // Later changes may have canceled the difference out, or a concurrent `next()` may have
-        // taken it.
-        if (this.#difference.isEmpty) continue;
-        const value = { revision: this.#source.revision(), ...this.#difference.take() };
+        // Later changes may have canceled out the unread ones, or a concurrent `next()` may have
+        // taken them.
+        if (this.#unread.isEmpty) continue;
+        const value = { revision: this.#source.revision(), ...this.#unread.take() };
         return { done: false, value };
       }
     } catch (error) {
-      const hasReturned = this.#isOver;
+      const hasReturned = this.#hasEnded;
       await this.return();
       if (!hasReturned) throw error;
     }
@@ -419,7 +420,7 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   }
 
   return(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {
-    this.#isOver = true;
+    this.#hasEnded = true;
     this.#abort.abort();
     return Promise.resolve(DONE);
   }
@@ -437,6 +438,8 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
  * Whether the program itself closed the mirror or its client. A loop over the changes then ends
  * without an error.
  */
-function isCleanClose(end: Error | null): boolean {
-  return end === null || (end instanceof RequestError && end.code === "closed");
+function isCleanClose(closeReason: Error | null): boolean {
+  return (
+    closeReason === null || (closeReason instanceof RequestError && closeReason.code === "closed")
+  );
 }

@@ -100,21 +100,25 @@ export function frozenCopy<Root extends object>(root: Root): Root {
     if (Array.isArray(source) && isPlainList(source)) {
       for (const element of source) (copy as unknown[]).push(copyValue(element));
       Object.freeze(copy);
-    } else freezeAs(copy, source, copyValue);
+    } else copyFieldsAndFreeze(copy, source, copyValue);
   }
   return result;
 }
 
 /** A shallow frozen copy of an object whose fields are already read-only. */
 export function frozen<Source extends object>(source: Source): Source {
-  return freezeAs({}, source, (field) => field) as Source;
+  return copyFieldsAndFreeze({}, source, (field) => field) as Source;
 }
 
 /**
  * Copies the fields of `source` to `copy`, and freezes it. A field that holds bytes or a record
  * becomes a getter that returns a fresh copy.
  */
-function freezeAs(copy: object, source: object, copyValue: (field: unknown) => unknown): object {
+function copyFieldsAndFreeze(
+  copy: object,
+  source: object,
+  copyValue: (field: unknown) => unknown,
+): object {
   let hasGetters = false;
   for (const name of Reflect.ownKeys(source)) {
     const descriptor = Object.getOwnPropertyDescriptor(source, name) ?? {};

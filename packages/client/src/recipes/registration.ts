@@ -117,8 +117,8 @@ class LiveRegistration implements Registration {
   readonly #ttlMs: number;
   readonly #task: BackgroundTask<RegistrationState>;
   /** What is left of the caller's timeout for the first registration. */
-  readonly #firstLimits: () => RequestLimits;
-  #wanted: { readonly value: Uint8Array; readonly version: number };
+  readonly #remainingStartupLimits: () => RequestLimits;
+  #desired: { readonly value: Uint8Array; readonly version: number };
   #storedVersion = 0;
   #lease: Lease | null = null;
   /**
@@ -130,7 +130,7 @@ class LiveRegistration implements Registration {
    * The cluster lineage in which this instance last owned the key. A restore or recovery starts a
    * new lineage.
    */
-  #lineage: PinnedLineage | null = null;
+  #lastOwnedLineage: PinnedLineage | null = null;
   #isSuperseded = false;
   /** Ends the wait for a change of the key. */
   #interrupt: JoinedSignal | null = null;
@@ -143,8 +143,8 @@ class LiveRegistration implements Registration {
     keyArgument(this.key);
     this.#deps = deps;
     this.#ttlMs = ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
-    this.#firstLimits = limitsLeft(stack, limits);
-    this.#wanted = { value: valueArgument(value), version: 1 };
+    this.#remainingStartupLimits = limitsLeft(stack, limits);
+    this.#desired = { value: valueArgument(value), version: 1 };
     this.#task = new BackgroundTask<RegistrationState>(deps.calls, {
       subject: `the registration of ${this.key}`,
       failedState: "registering",
@@ -175,15 +175,15 @@ class LiveRegistration implements Registration {
 
   update(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void> {
     return orRejected(() => {
-      const wanted = { value: valueArgument(value), version: this.#wanted.version + 1 };
+      const desired = { value: valueArgument(value), version: this.#desired.version + 1 };
       const limits = this.#deps.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
       const isCanceled = this.state === "closed" || limits.signal?.aborted === true;
       if (!isCanceled) {
-        this.#wanted = wanted;
+        this.#desired = desired;
         this.#interrupt?.abort();
       }
       const isDone = (): boolean => {
-        if (this.#storedVersion >= wanted.version) return true;
+        if (this.#storedVersion >= desired.version) return true;
         if (this.#task.state !== "superseded") return false;
         const message = `another process has registered ${this.key}. The value is stored if that process leaves`;
         throw new RequestError("conditionFailed", "unknown", { message });
@@ -213,24 +213,24 @@ class LiveRegistration implements Registration {
   async #reconcile(): Promise<void> {
     const { calls, reads } = this.#deps;
     const { lineage } = calls.context.nodes;
-    const lease = await this.#liveLease();
-    const { value, version } = this.#wanted;
+    const lease = await this.#ensureLease();
+    const { value, version } = this.#desired;
     const read = await reads.list(this.key, this.#limits());
     const [found = null] = read.kvs;
     let { revision } = read;
-    if (lineage.endedBy !== null) return;
-    this.#isSuperseded = found !== null && this.#yieldsTo(found, lineage);
+    if (lineage.endReason !== null) return;
+    this.#isSuperseded = found !== null && this.#isSupersededBy(found, lineage);
     if (!this.#isSuperseded) {
       const written = await this.#repairKey(found, value, lease);
       if (written?.succeeded === false) return;
       revision = written?.revision ?? revision;
-      this.#lineage = lineage;
+      this.#lastOwnedLineage = lineage;
       this.#storedVersion = version;
     }
     for (const id of this.#ownLeases) if (id !== lease.id) this.#ownLeases.delete(id);
     if (lease.signal.aborted) return;
-    this.#task.succeeded(this.#isSuperseded ? "superseded" : "registered");
-    if (this.#wanted.version === version) await this.#untilChanged(revision, lease);
+    this.#task.reportSuccess(this.#isSuperseded ? "superseded" : "registered");
+    if (this.#desired.version === version) await this.#untilChanged(revision, lease);
   }
 
   /** Writes the key unless it already has this value and lease, in which case the result is null. */
@@ -243,7 +243,7 @@ class LiveRegistration implements Registration {
       if (Buffer.compare(found.value, value) === 0) return null;
     } else if (this.#task.state === "registered") {
       const message = `${this.key} was deleted or detached from its lease`;
-      this.#task.failed(new RequestError("leaseNotFound", "notApplied", { message }));
+      this.#task.reportFailure(new RequestError("leaseNotFound", "notApplied", { message }));
     }
     return await this.#deps.writes.putIf(found, this.key, value, { ...this.#limits(), lease });
   }
@@ -254,12 +254,12 @@ class LiveRegistration implements Registration {
    * which can bring back a dead predecessor's key: the process that owned the key before the
    * restore then takes it back.
    */
-  #yieldsTo({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
+  #isSupersededBy({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;
-    return this.#isSuperseded || this.#lineage === lineage;
+    return this.#isSuperseded || this.#lastOwnedLineage === lineage;
   }
 
-  async #liveLease(): Promise<Lease> {
+  async #ensureLease(): Promise<Lease> {
     if (this.#lease?.signal.aborted === false) return this.#lease;
     const lease = await this.#deps.leases.grant(this.#ttlMs, this.#limits());
     this.#lease = lease;
@@ -269,7 +269,7 @@ class LiveRegistration implements Registration {
     const { signal } = lease;
     addAbortListener(signal, () => {
       const reason = signal.reason as RequestError;
-      this.#task.failed(reason.cause instanceof RequestError ? reason.cause : reason);
+      this.#task.reportFailure(reason.cause instanceof RequestError ? reason.cause : reason);
     });
     return lease;
   }
@@ -294,8 +294,10 @@ class LiveRegistration implements Registration {
   }
 
   #limits(): RequestOptions {
-    const { hasStarted, signal } = this.#task;
-    const limits = hasStarted ? { timeoutMs: this.#deps.calls.timeoutMs } : this.#firstLimits();
+    const { hasSucceededOnce, signal } = this.#task;
+    const limits = hasSucceededOnce
+      ? { timeoutMs: this.#deps.calls.timeoutMs }
+      : this.#remainingStartupLimits();
     return toRequestOptions({ ...limits, signal });
   }
 }

@@ -50,12 +50,16 @@ export class Conflict {
   /** The key at whose queue the next attempt waits. */
   readonly key: Uint8Array;
   /** Names what was changed, for an error message. */
-  readonly changed: string;
+  readonly changedKeysText: string;
 
-  constructor(code: "conflict" | "compacted", key: Uint8Array, changed: string = quotedKey(key)) {
+  constructor(
+    code: "conflict" | "compacted",
+    key: Uint8Array,
+    changedKeysText: string = quotedKey(key),
+  ) {
     this.code = code;
     this.key = key;
-    this.changed = changed;
+    this.changedKeysText = changedKeysText;
   }
 }
 
@@ -84,20 +88,20 @@ export class RetriedCall {
   attempt = 1;
   readonly #calls: ClientCalls;
   readonly #limits: RequestLimits;
-  readonly #hasOwnTimeout: boolean;
+  readonly #hasExplicitTimeout: boolean;
   readonly #maxAttempts: number;
   readonly #startMs: number;
   readonly #scope: CallScope;
   #timer: StackTimer;
   #position: QueuePosition | null = null;
   #turn: Turn | null = null;
-  #conflict: Conflict | null = null;
+  #lastConflict: Conflict | null = null;
   /**
    * The number of retries that ended in a conflict, except quick ones that started from another
    * call's uncommitted value.
    */
-  #losses = 0;
-  #functionMs = 0;
+  #lostConflicts = 0;
+  #lastCallbackDurationMs = 0;
   #shortestAttemptMs = Infinity;
 
   /** Call {@link run} next. @throws RequestError `invalid` or `closed`. */
@@ -105,7 +109,7 @@ export class RetriedCall {
     this.#calls = calls;
     this.#maxAttempts = passed.count("maxAttempts", 1) ?? Infinity;
     this.#limits = calls.limitsOf(passed);
-    this.#hasOwnTimeout = passed.get("timeoutMs") !== null;
+    this.#hasExplicitTimeout = passed.get("timeoutMs") !== null;
     this.#startMs = this.#nowMs();
     this.#scope = new CallScope(calls, { ...this.#limits, timeoutMs: Infinity }, "the transaction");
     this.#timer = this.#watchDeadline();
@@ -124,14 +128,15 @@ export class RetriedCall {
   /** Runs the application's function, unless the call ends first. */
   async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
-    const extraMs = this.#losses < PRIORITY_MAX_LOSSES ? 2 * this.#functionMs : 0;
+    const extraMs =
+      this.#lostConflicts < PRIORITY_MAX_LOSSES ? 2 * this.#lastCallbackDurationMs : 0;
     const overtakeAfterMs = Math.min(OVERTAKE_AFTER_MS + extraMs, this.#calls.timeoutMs / 2);
-    const timer = this.#turn?.overtakeAfter(overtakeAfterMs);
+    const timer = this.#turn?.releaseAfter(overtakeAfterMs);
     try {
       return await this.#scope.race(work);
     } finally {
       timer?.cancel();
-      this.#functionMs = this.#nowMs() - startMs;
+      this.#lastCallbackDurationMs = this.#nowMs() - startMs;
     }
   }
 
@@ -142,7 +147,7 @@ export class RetriedCall {
   recordReply(): void {
     if (this.#position === null) return;
     const { queue, ticket } = this.#position;
-    if (queue.isShared && !this.#isStarving(queue)) queue.recordProgress(ticket - 1);
+    if (queue.hasHadMultipleCalls && !this.#isStarving(queue)) queue.recordProgress(ticket - 1);
   }
 
   /** Waits for something other than a request, unless the call ends first. */
@@ -172,7 +177,7 @@ export class RetriedCall {
         return outcome.result;
       }
     } catch (error) {
-      return rethrowToCaller(this.#failure(error));
+      return rethrowToCaller(this.#handleFailure(error));
     } finally {
       this.#endTurn("failed");
       this.#position?.leave();
@@ -184,31 +189,31 @@ export class RetriedCall {
   async #takeTurn({ queue, ticket }: QueuePosition, isUpdate: boolean): Promise<void> {
     // An update may start from the previous update's uncommitted value, except in its last attempt,
     // which must not depend on another call's commit.
-    const mayFollow = isUpdate && this.attempt < this.#maxAttempts;
+    const mayJoinChain = isUpdate && this.attempt < this.#maxAttempts;
     const turn = await this.#scope.race(
       () =>
         new Promise<Turn>((start) =>
-          queue.wait(ticket, mayFollow, (given) => start((this.#turn = given))),
+          queue.wait(ticket, mayJoinChain, (given) => start((this.#turn = given))),
         ),
     );
     const pauseMs = this.attempt > 1 ? turn.pauseMs : 0;
     // The first attempt's duration is not representative: it may have waited for a connection or a
     // leader.
     const neededMs = this.attempt > 2 ? this.#shortestAttemptMs : 0;
-    if (this.#isLate(pauseMs + neededMs)) {
-      if (this.#conflict !== null) throw this.#gaveUpError(this.#conflict, "timeoutMs");
-      if (queue.isShared) throw this.#timeoutError(true);
+    if (this.#wouldEndNearDeadline(pauseMs + neededMs)) {
+      if (this.#lastConflict !== null) throw this.#gaveUpError(this.#lastConflict, "timeoutMs");
+      if (queue.hasHadMultipleCalls) throw this.#timeoutError(true);
     }
     if (pauseMs > 0) await this.#scope.sleep(pauseMs);
   }
 
   /** @throws RequestError if that was the last attempt. */
   #handleConflict(conflict: Conflict): void {
-    const isSlow = this.#functionMs > OVERTAKE_AFTER_MS;
-    const isLoss = this.attempt > 1 && (isSlow || this.#turn?.basis === null);
-    if (isLoss) this.#losses += 1;
+    const isSlow = this.#lastCallbackDurationMs > OVERTAKE_AFTER_MS;
+    const isLostConflict = this.attempt > 1 && (isSlow || this.#turn?.baseState === null);
+    if (isLostConflict) this.#lostConflicts += 1;
     this.#endTurn("conflict");
-    this.#conflict = conflict;
+    this.#lastConflict = conflict;
     if (this.attempt >= this.#maxAttempts) {
       throw this.#gaveUpError(conflict, "maxAttempts", { attempts: this.attempt });
     }
@@ -216,7 +221,11 @@ export class RetriedCall {
     this.recordReply();
     // Move this call to the back of the queue: the calls behind it may succeed where it keeps
     // conflicting.
-    if (isLoss && (isSlow || this.#losses >= PRIORITY_MAX_LOSSES) && position.queue.size > 1) {
+    if (
+      isLostConflict &&
+      (isSlow || this.#lostConflicts >= PRIORITY_MAX_LOSSES) &&
+      position.queue.size > 1
+    ) {
       position.ticket = position.queue.rejoin();
       if (!this.#isStarving(position.queue)) position.deadlineTicket = position.ticket;
     }
@@ -224,10 +233,10 @@ export class RetriedCall {
 
   #isStarving({ conflicts, size }: KeyQueue): boolean {
     return (
-      this.#losses > TOLERATED_CONFLICTS ||
+      this.#lostConflicts > TOLERATED_CONFLICTS ||
       conflicts > TOLERATED_CONFLICTS + PRIORITY_MAX_LOSSES * size ||
       // A slow function is likely to lose every time, and its caller should learn that soon.
-      (this.#losses + 1) * this.#functionMs >= effectiveTimeoutMs(this.#limits)
+      (this.#lostConflicts + 1) * this.#lastCallbackDurationMs >= effectiveTimeoutMs(this.#limits)
     );
   }
 
@@ -236,8 +245,8 @@ export class RetriedCall {
     this.#turn = null;
   }
 
-  #failure(error: unknown): unknown {
-    if (!this.#isLate(0)) {
+  #handleFailure(error: unknown): unknown {
+    if (!this.#wouldEndNearDeadline(0)) {
       // The call got an answer, so the queue is not stuck.
       const hasStarved = error instanceof RequestError && error.code === "conflict";
       if (this.#turn !== null && !this.signal.aborted && !hasStarved) {
@@ -247,8 +256,8 @@ export class RetriedCall {
     }
     // Report a timeout after conflicts as a conflict: the earlier attempts used up the last
     // attempt's time.
-    if (this.#conflict === null || !isOutOfTime(error)) return error;
-    return this.#gaveUpError(this.#conflict, "timeoutMs", { cause: error });
+    if (this.#lastConflict === null || !isOutOfTime(error)) return error;
+    return this.#gaveUpError(this.#lastConflict, "timeoutMs", { cause: error });
   }
 
   #deadlineMs(): number {
@@ -256,8 +265,8 @@ export class RetriedCall {
   }
 
   #timeoutStartMs(): number {
-    const position = this.#hasOwnTimeout ? null : this.#position;
-    const lastProgressMs = position?.queue.progressMs(position.deadlineTicket) ?? -Infinity;
+    const position = this.#hasExplicitTimeout ? null : this.#position;
+    const lastProgressMs = position?.queue.lastProgressAtMs(position.deadlineTicket) ?? -Infinity;
     return Math.max(this.#startMs, lastProgressMs);
   }
 
@@ -265,7 +274,7 @@ export class RetriedCall {
    * Whether work that takes `durationMs` would run into the last {@link RESERVE_FRACTION} of the
    * timeout.
    */
-  #isLate(durationMs: number): boolean {
+  #wouldEndNearDeadline(durationMs: number): boolean {
     const reserveMs = effectiveTimeoutMs(this.#limits) * RESERVE_FRACTION;
     return reserveMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - reserveMs;
   }
@@ -279,13 +288,13 @@ export class RetriedCall {
     });
   }
 
-  #timeoutError(isWaiting: boolean): RequestError {
+  #timeoutError(isWaitingForTurn: boolean): RequestError {
     const advice =
       (this.#position?.queue.conflicts ?? 0) > 0
         ? ", which other writers keep changing: raise timeoutMs, or have all writers hold a lock"
         : ": check that the cluster is available, or raise timeoutMs";
     const queueReason =
-      isWaiting && this.#position !== null
+      isWaitingForTurn && this.#position !== null
         ? `, because it waited behind this client's other writes of ${quotedKey(this.#position.key)}${advice}`
         : "";
     const message = `the transaction did not finish within ${effectiveTimeoutMs(this.#limits)} ms${queueReason}`;
@@ -293,14 +302,14 @@ export class RetriedCall {
   }
 
   #gaveUpError(
-    { code, changed }: Conflict,
+    { code, changedKeysText }: Conflict,
     limit: "maxAttempts" | "timeoutMs",
     { attempts = this.attempt - 1, cause }: { attempts?: number; cause?: unknown } = {},
   ): RequestError {
     const why =
       code === "compacted"
         ? `the revision that it read was compacted: raise ${limit}, or make it shorter`
-        : `other writes changed what it read (${changed}): raise ${limit}, make it shorter, or have all writers hold a lock`;
+        : `other writes changed what it read (${changedKeysText}): raise ${limit}, make it shorter, or have all writers hold a lock`;
     const count = attempts === 1 ? "1 attempt" : `${attempts} attempts`;
     const message = `the transaction gave up after ${count}, because ${why}`;
     return new RequestError(code, "notApplied", { message, cause });

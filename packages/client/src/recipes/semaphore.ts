@@ -1,7 +1,7 @@
 import type { ByteSource } from "../arguments/byte-argument.ts";
 import { wholeNumber } from "../arguments/options-argument.ts";
 import { Contenders } from "../locks/contenders.ts";
-import { HeldLock, type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
+import { HeldLock, type Lock, parseLockOptions, type LockOptions } from "../locks/lock.ts";
 import {
   limitValue,
   acquire,
@@ -39,8 +39,11 @@ export interface Semaphore {
 export function createSemaphore(deps: LockParts, name: ByteSource, limit: number): Semaphore {
   const { name: nameBytes } = new Contenders(name);
   const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
-  const permitArgument = (options: OrDefault<LockOptions>, timeoutMs: number): AcquireOptions => ({
-    ...lockArgument(nameBytes, options, timeoutMs),
+  const parsePermitOptions = (
+    options: OrDefault<LockOptions>,
+    timeoutMs: number,
+  ): AcquireOptions => ({
+    ...parseLockOptions(nameBytes, options, timeoutMs),
     kind: "permit",
     value,
     limit,
@@ -48,12 +51,12 @@ export function createSemaphore(deps: LockParts, name: ByteSource, limit: number
   return {
     limit,
     acquire: async (options = {}) =>
-      new HeldLock(await acquire(deps, permitArgument(options, Infinity))),
+      new HeldLock(await acquire(deps, parsePermitOptions(options, Infinity))),
     tryAcquire: async (options = {}) => {
-      const holder = await tryAcquire(deps, permitArgument(options, deps.calls.timeoutMs));
+      const holder = await tryAcquire(deps, parsePermitOptions(options, deps.calls.timeoutMs));
       return holder === null ? null : new HeldLock(holder);
     },
     withPermit: async (work, options = {}) =>
-      await whileHeld(deps, permitArgument(options, Infinity), work),
+      await whileHeld(deps, parsePermitOptions(options, Infinity), work),
   };
 }

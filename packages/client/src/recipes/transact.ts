@@ -104,13 +104,15 @@ async function runOnce<Result>(
   try {
     result = await call.invoke(() => run(tx));
   } catch (error) {
-    if (tx.reads.compacted !== null && !call.signal.aborted) return tx.reads.compacted;
+    if (tx.reads.compactionConflict !== null && !call.signal.aborted) {
+      return tx.reads.compactionConflict;
+    }
     throw error;
   } finally {
     tx.end();
   }
-  if (tx.reads.compacted !== null) return tx.reads.compacted;
-  const ttlsMs = tx.prepare();
+  if (tx.reads.compactionConflict !== null) return tx.reads.compactionConflict;
+  const ttlsMs = tx.prepareCommit();
   if (ttlsMs === null) return { result };
   const commit = await writes.ttlLeases.write(ttlsMs, call.remainingLimits(), (leaseOf, limits) => {
     // The signal aborts if the cluster was restored or recovered. The revisions in the conditions
@@ -120,7 +122,7 @@ async function runOnce<Result>(
       throw tx.explainError(error);
     });
   });
-  return commit.succeeded ? { result } : tx.reads.conflict(commit.responses);
+  return commit.succeeded ? { result } : tx.reads.buildConflict(commit.responses);
 }
 
 interface Write {
@@ -145,7 +147,7 @@ class TxAttempt implements Tx {
   readonly reads: TxReads;
   readonly signal: AbortSignal;
   readonly #writes = new Map<string, Write>();
-  #isOver = false;
+  #hasEnded = false;
 
   constructor(calls: ClientCalls, call: RetriedCall) {
     this.attempt = call.attempt;
@@ -207,7 +209,7 @@ class TxAttempt implements Tx {
 
   /** The function has settled. */
   end(): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
   }
 
   /**
@@ -215,10 +217,12 @@ class TxAttempt implements Tx {
    *
    * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
    */
-  prepare(): readonly number[] | null {
+  prepareCommit(): readonly number[] | null {
     // Refuse to commit while a read is pending: the writes that depend on that read would be
     // missing from the commit.
-    if (this.reads.pending > 0) throw misuseError("returned before one of its reads had finished");
+    if (this.reads.pendingCount > 0) {
+      throw misuseError("returned before one of its reads had finished");
+    }
     const writes = [...this.#writes.values()];
     if (writes.length === 0) return null;
     requireAtMost("tooManyOperations", writes.length, STEPS_MAX, "writes # keys");
@@ -257,7 +261,7 @@ class TxAttempt implements Tx {
 
   #requireOpen(): void {
     this.signal.throwIfAborted();
-    if (this.#isOver) throw misuseError("has already returned");
+    if (this.#hasEnded) throw misuseError("has already returned");
   }
 }
 

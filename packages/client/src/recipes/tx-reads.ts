@@ -5,7 +5,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
 import { list } from "../store/operations.ts";
 import { selectionArgument } from "../store/range-options.ts";
-import { readPart } from "../store/range-reader.ts";
+import { readPage } from "../store/range-reader.ts";
 import { rangeToKeys } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { quotedKey } from "./decoder.ts";
@@ -36,9 +36,9 @@ export class TxReads {
    * Set if the snapshot's revision was compacted. The attempt must then be discarded, even if the
    * application caught the read's error.
    */
-  compacted: Conflict | null = null;
+  compactionConflict: Conflict | null = null;
   /** How many reads have not finished. */
-  pending = 0;
+  pendingCount = 0;
   readonly #calls: ClientCalls;
   readonly #call: RetriedCall;
   readonly #dependencies = new Map<string, Dependency>();
@@ -58,7 +58,7 @@ export class TxReads {
 
   /** Reads the first `limit` keys of `range`, or all if `limit` is 0. */
   async read(range: KeyRange, limit: number): Promise<readonly StoredRecord[]> {
-    this.pending += 1;
+    this.pendingCount += 1;
     try {
       const { kvs, revision } = await this.#readSnapshot(range, limit);
       this.#revision = revision;
@@ -87,16 +87,16 @@ export class TxReads {
       return kvs;
     } catch (error) {
       if (error instanceof RequestError && error.code === "compacted") {
-        this.compacted = new Conflict("compacted", range.key);
+        this.compactionConflict = new Conflict("compacted", range.key);
       }
       throw error;
     } finally {
-      this.pending -= 1;
+      this.pendingCount -= 1;
     }
   }
 
   /**
-   * The reads for the commit's failure branch. {@link conflict} uses their results to find the keys
+   * The reads for the commit's failure branch. {@link buildConflict} uses their results to find the keys
    * that changed.
    */
   probes(): Probe[] {
@@ -111,7 +111,7 @@ export class TxReads {
    * Builds a conflict that names the changed keys, from the replies to {@link probes}. Without
    * replies, it names everything that was read.
    */
-  conflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
+  buildConflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
     const dependencies = [...this.#dependencies.values()];
     const changed = dependencies.flatMap(({ range, existed }, at) => {
       const key = replies[at]?.kvs[0]?.key;
@@ -136,39 +136,39 @@ export class TxReads {
 
   async #readSnapshot(range: KeyRange, limit: number): Promise<Snapshot> {
     if (this.#firstRead === null) {
-      this.#firstRead = this.#readParts(range, limit, null);
+      this.#firstRead = this.#readPages(range, limit, null);
       return await this.#firstRead;
     }
     const { revision } = await this.#firstRead;
     // At revision 0 the store was empty. Do not send a request, in which revision 0 would mean the
     // current revision.
     if (revision === 0) return { kvs: [], revision };
-    return await this.#readParts(range, limit, revision);
+    return await this.#readPages(range, limit, revision);
   }
 
   /**
    * Reads a range page by page. Only the read that chooses the revision must be linearizable: all
    * nodes hold the same data at a given revision.
    */
-  async #readParts(range: KeyRange, limit: number, atRevision: number | null): Promise<Snapshot> {
-    const reading = { maxStalenessMs: null, pinnedTo: null };
+  async #readPages(range: KeyRange, limit: number, atRevision: number | null): Promise<Snapshot> {
+    const readMode = { maxStalenessMs: null, pinnedTo: null };
     const kvs: StoredRecord[] = [];
     let [rest, revision] = [range, atRevision];
     for (;;) {
-      const missing = limit === 0 ? 0 : limit - kvs.length;
-      const part = await readPart(
+      const remainingLimit = limit === 0 ? 0 : limit - kvs.length;
+      const page = await readPage(
         this.#calls,
-        { ...selectionArgument(rest, NO_OPTIONS), revision: revision ?? 0, limit: missing },
-        { ...reading, consistency: revision === null ? "linearizable" : "stale" },
+        { ...selectionArgument(rest, NO_OPTIONS), revision: revision ?? 0, limit: remainingLimit },
+        { ...readMode, consistency: revision === null ? "linearizable" : "stale" },
         { first: revision, limits: this.#call.remainingLimits() },
       );
-      revision ??= part.revision;
-      for (const record of part.packed === undefined ? part.kvs : unpackRecords(part.packed)) {
+      revision ??= page.revision;
+      for (const record of page.packed === undefined ? page.kvs : unpackRecords(page.packed)) {
         kvs.push(storedRecord(record));
       }
-      if (part.rest === null || (limit > 0 && kvs.length >= limit)) return { kvs, revision };
+      if (page.rest === null || (limit > 0 && kvs.length >= limit)) return { kvs, revision };
       this.#call.signal.throwIfAborted();
-      rest = part.rest;
+      rest = page.rest;
     }
   }
 }

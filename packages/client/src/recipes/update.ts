@@ -16,7 +16,7 @@ type Change<Result> = (
 ) => Promise<{ readonly value: Uint8Array; readonly result: Result }>;
 
 interface Update<Result> {
-  readonly parts: LockParts;
+  readonly deps: LockParts;
   readonly call: RetriedCall;
   readonly key: Uint8Array;
   readonly change: Change<Result>;
@@ -33,35 +33,35 @@ export function update<Result>(
 ): Promise<Result> {
   const expiry = keepsLease ? null : expiryOptions(passed);
   const call = new RetriedCall(deps.calls, passed);
-  return call.run(key, (turn) => runOnce({ parts: deps, call, key, change, expiry }, turn));
+  return call.run(key, (turn) => runOnce({ deps: deps, call, key, change, expiry }, turn));
 }
 
 async function runOnce<Result>(
   context: Update<Result>,
   turn: Turn | null,
 ): Promise<{ readonly result: Result } | Conflict> {
-  const { parts: deps, call, key, change } = context;
-  const basis: BaseState = turn?.basis ?? {
+  const { deps, call, key, change } = context;
+  const baseState: BaseState = turn?.baseState ?? {
     found: (await deps.reads.list(key, toRequestOptions(call.remainingLimits()))).kvs[0] ?? null,
     committed: null,
   };
-  if (basis !== turn?.basis) call.recordReply();
+  if (baseState !== turn?.baseState) call.recordReply();
   // Use this call's form of the key, because the previous update may have used another namespace.
-  const found = basis.found === null ? null : storedRecord({ ...basis.found, key });
-  let changed: Awaited<ReturnType<Change<Result>>>;
+  const found = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
+  let changeResult: Awaited<ReturnType<Change<Result>>>;
   try {
-    changed = await call.invoke(() => change(found));
+    changeResult = await call.invoke(() => change(found));
   } catch (error) {
     // An InvalidValueError names the value's revision, which an uncommitted value lacks. Retry, so
     // that the key is read from the store.
-    const isUncommitted = basis.committed !== null;
+    const isUncommitted = baseState.committed !== null;
     if (isUncommitted && error instanceof InvalidValueError) return new Conflict("conflict", key);
-    turn?.pass(basis);
+    turn?.handOver(baseState);
     // Throw only if the value that caused the error was really committed. Otherwise retry.
-    if (basis.committed === null || (await call.wait(basis.committed))) throw error;
+    if (baseState.committed === null || (await call.wait(baseState.committed))) throw error;
     return new Conflict("conflict", key);
   }
-  const { value, result } = changed;
+  const { value, result } = changeResult;
   const committed = deferred<boolean>();
   const next = {
     found: uncommittedRecord(key, { value, lease: null }),
@@ -69,7 +69,7 @@ async function runOnce<Result>(
   };
   let succeeded = false;
   try {
-    succeeded = await commit(context, basis, value, () => turn?.pass(next));
+    succeeded = await commit(context, baseState, value, () => turn?.handOver(next));
     return succeeded ? { result } : new Conflict("conflict", key);
   } finally {
     committed.resolve(succeeded);
@@ -81,7 +81,7 @@ async function runOnce<Result>(
  * once this commit is sent, so commits stay in order even if some must first wait for a lease.
  */
 async function commit(
-  { parts: { writes }, call, key, expiry }: Update<unknown>,
+  { deps: { writes }, call, key, expiry }: Update<unknown>,
   { found, committed }: BaseState,
   value: Uint8Array,
   onSent: () => void,

@@ -1,10 +1,10 @@
 import type { ByteSource } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
+import { type Lock, parseLockOptions, type LockOptions } from "../locks/lock.ts";
 import { describeHolder, revealKey, acquire, type Holder } from "../locks/holder.ts";
 import type { AcquireOptions, LockParts } from "../locks/holder.ts";
-import { keyLost } from "../locks/withdrawal.ts";
+import { keyLostError } from "../locks/withdrawal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** What a function knows about the lock or permit under which it runs. */
@@ -19,7 +19,7 @@ export async function withLock<Result>(
   work: HeldWork<Result>,
   options: OrDefault<LockOptions>,
 ): Promise<Result> {
-  return await whileHeld(deps, lockArgument(name, options, Infinity), work);
+  return await whileHeld(deps, parseLockOptions(name, options, Infinity), work);
 }
 
 /**
@@ -42,7 +42,7 @@ export async function whileHeld<Result>(
     signal: lease.signal,
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
-  const loss = await findLoss(deps, holder);
+  const loss = await checkLockLost(deps, holder);
   await lease.awaitDisposal(loss === null ? lease.release(key) : lease.revoke());
   if (loss !== null) {
     const message = `${describeHolder(options)} was lost while the function ran, or may have been: ${loss.message}`;
@@ -57,14 +57,14 @@ export async function whileHeld<Result>(
  * Returns an error if the lock was lost, or else null. The lease's signal reports a deleted key
  * with a delay, so the key is read as well.
  */
-async function findLoss(
+async function checkLockLost(
   { reads }: LockParts,
   { key, token, lease }: Holder,
 ): Promise<Error | null> {
   const { signal } = lease;
   try {
     const [found] = (await reads.list(key, { keysOnly: true, signal })).kvs;
-    return found?.createRevision === token && found.lease === lease.id ? null : keyLost(key);
+    return found?.createRevision === token && found.lease === lease.id ? null : keyLostError(key);
   } catch {
     // The read failed, so count the lock as lost only if its lease has ended.
     return lease.signal.aborted ? (signal.reason as Error) : null;

@@ -22,7 +22,7 @@ interface Section {
   count: number;
   readonly blocks: Block[];
   /** The encoded steps that do not fill a block yet. */
-  open: string;
+  partialBlock: string;
 }
 
 const BLOCK_BYTES: number = 256 * 1024;
@@ -46,22 +46,24 @@ export class PlanStore {
 
   /** @throws RequestError `tooLarge` if the file cannot be written. */
   add(step: PlannedStep): void {
-    const section = this.#sections.get(step.action) ?? { count: 0, blocks: [], open: "" };
+    const section = this.#sections.get(step.action) ?? { count: 0, blocks: [], partialBlock: "" };
     this.#sections.set(step.action, section);
     const encoded: Encoded = { ...step, key: toBase64(step.key), value: toBase64(step.value) };
     section.count += 1;
-    section.open += `${JSON.stringify(encoded)}\n`;
-    if (section.open.length < BLOCK_BYTES) return;
-    const fits = this.#memoryBytes < MEMORY_MAX_BYTES;
-    if (fits) this.#memoryBytes += section.open.length;
-    section.blocks.push(fits ? section.open : this.#append(section.open));
-    section.open = "";
+    section.partialBlock += `${JSON.stringify(encoded)}\n`;
+    if (section.partialBlock.length < BLOCK_BYTES) return;
+    const fitsInMemory = this.#memoryBytes < MEMORY_MAX_BYTES;
+    if (fitsInMemory) this.#memoryBytes += section.partialBlock.length;
+    section.blocks.push(fitsInMemory ? section.partialBlock : this.#append(section.partialBlock));
+    section.partialBlock = "";
   }
 
   /** The steps of each action in turn, in the order in which they were added. */
   *steps(...actions: readonly RevertAction[]): Generator<PlannedStep> {
-    for (const { blocks, open } of actions.flatMap((action) => this.#sections.get(action) ?? [])) {
-      for (const block of [...blocks, open]) {
+    for (const { blocks, partialBlock } of actions.flatMap(
+      (action) => this.#sections.get(action) ?? [],
+    )) {
+      for (const block of [...blocks, partialBlock]) {
         for (const line of this.#read(block).split("\n").slice(0, -1)) {
           const step = JSON.parse(line) as Encoded;
           yield { ...step, key: fromBase64(step.key), value: fromBase64(step.value) };

@@ -90,7 +90,7 @@ export async function revert(
     const { revision, failed, failures } = writer;
     return { ...progress(), revision: Math.max(revision, previewRevision), failed, failures };
   } catch (error) {
-    if (!(error instanceof RequestError) || writer.written === 0) throw error;
+    if (!(error instanceof RequestError) || writer.writtenCount === 0) throw error;
     const { code, attempts } = error;
     const message = `the revert to revision ${toRevision} is incomplete: ${error.message}`;
     throw new RequestError(code, "unknown", { message, attempts, cause: error });
@@ -148,7 +148,7 @@ class BatchWriter {
     this.#limits = limits;
   }
 
-  get written(): number {
+  get writtenCount(): number {
     return this.counts.create + this.counts.change + this.counts.delete;
   }
 

@@ -16,9 +16,9 @@ const subscribersBySignal = new WeakMap<AbortSignal, Subscribers>();
 /** Use this instead of `addEventListener`. It does not call `listener` if the signal has already aborted. */
 export function addAbortListener(signal: AbortSignal | null, listener: () => void): void {
   if (signal === null) return;
-  const known = subscribersBySignal.get(signal);
-  if (known !== undefined) {
-    known.listeners.add(listener);
+  const subscribers = subscribersBySignal.get(signal);
+  if (subscribers !== undefined) {
+    subscribers.listeners.add(listener);
     return;
   }
   const listeners = new Set<() => void>().add(listener);
@@ -32,10 +32,10 @@ export function addAbortListener(signal: AbortSignal | null, listener: () => voi
 
 export function removeAbortListener(signal: AbortSignal | null, listener: () => void): void {
   if (signal === null) return;
-  const known = subscribersBySignal.get(signal);
-  if (known?.listeners.delete(listener) !== true || known.listeners.size > 0) return;
+  const subscribers = subscribersBySignal.get(signal);
+  if (subscribers?.listeners.delete(listener) !== true || subscribers.listeners.size > 0) return;
   subscribersBySignal.delete(signal);
-  signal.removeEventListener("abort", known.notify);
+  signal.removeEventListener("abort", subscribers.notify);
 }
 
 /**

@@ -21,7 +21,7 @@ export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void)
 }
 
 /** Like {@link atDeadline}, for a timeout that may have grown by the time that it is due. */
-export function atTimeout(
+export function atExtendableDeadline(
   stack: NetworkStack,
   timeoutMs: () => number,
   fn: () => void,

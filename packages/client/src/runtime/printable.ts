@@ -36,7 +36,7 @@ export function printedAs<Target extends object>(target: Target, view: () => obj
 }
 
 function toJSON(this: object): object {
-  return withBytes(this, (bytes) => {
+  return convertByteFields(this, (bytes) => {
     const text = isUtf8(bytes) ? bytes.toString("utf8") : null;
     return text === null || UNESCAPED_CONTROL.test(text)
       ? { base64: bytes.toString("base64") }
@@ -49,7 +49,9 @@ function toJSON(this: object): object {
  * object to `[Object]`.
  */
 function show(this: object, _depth: number, options: InspectOptions): string {
-  const shown = withBytes(this, (bytes) => ({ [inspect.custom]: () => showBytes(bytes, options) }));
+  const shown = convertByteFields(this, (bytes) => ({
+    [inspect.custom]: () => showBytes(bytes, options),
+  }));
   return inspect(shown, { ...options, depth: SHOWN_DEPTH });
 }
 
@@ -65,7 +67,7 @@ function showBytes(bytes: Buffer, { maxStringLength }: InspectOptions): string {
 }
 
 /** A copy of the fields of `source`, with all bytes converted, also those in lists. */
-function withBytes(source: object, convert: (bytes: Buffer) => unknown): object {
+function convertByteFields(source: object, convert: (bytes: Buffer) => unknown): object {
   const converted = (field: unknown): unknown => {
     if (Array.isArray(field)) return field.map(converted);
     if (!ArrayBuffer.isView(field)) return field;

@@ -8,19 +8,19 @@ interface Queued<Value> {
 }
 
 /** The array is compacted once at least this many items, and more than half of it, were taken. */
-const TAKEN_MIN = 32;
+const COMPACT_MIN_ITEMS = 32;
 
 /** A FIFO queue with amortized constant-time operations. */
 class Fifo<Item> {
   #items: (Item | undefined)[] = [];
-  #taken = 0;
+  #headIndex = 0;
 
   get length(): number {
-    return this.#items.length - this.#taken;
+    return this.#items.length - this.#headIndex;
   }
 
   get first(): Item | undefined {
-    return this.#items[this.#taken];
+    return this.#items[this.#headIndex];
   }
 
   add(item: Item): void {
@@ -28,13 +28,13 @@ class Fifo<Item> {
   }
 
   take(): Item | undefined {
-    const item = this.#items[this.#taken];
+    const item = this.#items[this.#headIndex];
     if (item === undefined) return undefined;
-    this.#items[this.#taken] = undefined;
-    this.#taken += 1;
-    if (this.#taken >= TAKEN_MIN && this.#taken * 2 > this.#items.length) {
-      this.#items = this.#items.slice(this.#taken);
-      this.#taken = 0;
+    this.#items[this.#headIndex] = undefined;
+    this.#headIndex += 1;
+    if (this.#headIndex >= COMPACT_MIN_ITEMS && this.#headIndex * 2 > this.#items.length) {
+      this.#items = this.#items.slice(this.#headIndex);
+      this.#headIndex = 0;
     }
     return item;
   }
@@ -54,7 +54,7 @@ export class ValueQueue<Value> {
   }
 
   /** Whether a reader is waiting for the next value. */
-  get isAwaited(): boolean {
+  get hasWaitingReader(): boolean {
     return this.#readers.length > 0;
   }
 

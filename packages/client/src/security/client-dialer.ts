@@ -75,13 +75,15 @@ export class ClientDialer extends Dialer {
   /**
    * Whether reconnecting may help after the node stopped accepting this connection: the credentials
    * were replaced since it was dialed, or the password may have been set again.
-   * @param isRepeated whether a fresh login was already tried without success. This prevents a
+   * @param hasRetriedLogin whether a fresh login was already tried without success. This prevents a
    * reconnect loop.
    */
-  mayRenew(dialing: Dialing, isRepeated: boolean): boolean {
+  mayRenew(dialing: Dialing, hasRetriedLogin: boolean): boolean {
     const used = this.#dialedWith.get(dialing);
     if (used === undefined) return false;
-    return used !== this.#currentCredentials?.() || (!isRepeated && used.password !== undefined);
+    return (
+      used !== this.#currentCredentials?.() || (!hasRetriedLogin && used.password !== undefined)
+    );
   }
 }
 

@@ -30,7 +30,7 @@ export function resolveCredentials(
 ): CurrentCredentials | null {
   const source = selectSource(passed, platform);
   if (source === null) {
-    if (!passed.isChosen("password")) return null;
+    if (!passed.isEnabled("password")) return null;
     const remedy = "also pass credentials, or tls: { ca }";
     throw credentialsError(
       "password",
@@ -39,16 +39,16 @@ export function resolveCredentials(
   }
   const login = parseLogin(passed, source.current());
   if (login === null) return () => source.current();
-  let cached: { readonly read: Credentials; readonly used: Credentials } | null = null;
+  let cached: { readonly loaded: Credentials; readonly withLogin: Credentials } | null = null;
   return () => {
-    const read = source.current();
+    const loaded = source.current();
     // Drop the client certificate, which might be the admin's, so that only the password identifies
     // the client.
-    const { clusterId, endpoints, ca } = read;
-    if (cached?.read !== read) {
-      cached = { read, used: createCredentials({ clusterId, endpoints, ca, ...login }) };
+    const { clusterId, endpoints, ca } = loaded;
+    if (cached?.loaded !== loaded) {
+      cached = { loaded, withLogin: createCredentials({ clusterId, endpoints, ca, ...login }) };
     }
-    return cached.used;
+    return cached.withLogin;
   };
 }
 
@@ -56,8 +56,8 @@ function selectSource(
   passed: PassedOptions,
   { defaultCredentials }: Pick<ClientPlatform, "defaultCredentials">,
 ): CredentialsSource | null {
-  const given = isUnrelated(passed.get("credentials")) ? null : passed.get("credentials");
-  if (passed.isChosen("tls")) {
+  const given = isForAnotherLibrary(passed.get("credentials")) ? null : passed.get("credentials");
+  if (passed.isEnabled("tls")) {
     if (given !== null && given !== false) {
       throw credentialsError("options", "pass credentials or tls, not both");
     }
@@ -78,10 +78,10 @@ function selectSource(
  * Whether the `credentials` option is not meant for Quorate. An application may pass its whole
  * configuration, where that field belongs to CORS or a cloud SDK.
  */
-function isUnrelated(given: unknown): boolean {
+function isForAnotherLibrary(given: unknown): boolean {
   if (typeof given !== "object" || given === null) return given === true;
-  const isPlain = !ArrayBuffer.isView(given) && !("then" in given) && !("href" in given);
-  return isPlain && !CREDENTIALS_FIELDS.some((name) => name in given);
+  const isPlainObject = !ArrayBuffer.isView(given) && !("then" in given) && !("href" in given);
+  return isPlainObject && !CREDENTIALS_FIELDS.some((name) => name in given);
 }
 
 /** Null: the credentials alone identify the client. */

@@ -83,7 +83,7 @@ export function createCredentialsSource(given: unknown): CredentialsSource {
   if (typeof given === "object" && given !== null && "href" in given) {
     throw credentialsError("credentials", "expected a path, not a URL; pass fileURLToPath(url)");
   }
-  if (typeof given === "string" && !isContents(given)) {
+  if (typeof given === "string" && !isFileContents(given)) {
     if (given.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = absolute(given.trim());
     // `given` may be a secret that was passed instead of a path. Errors show only text that looks
@@ -105,7 +105,7 @@ export function createCredentialsSource(given: unknown): CredentialsSource {
 
 function decodePem({ buffer, byteOffset, byteLength }: ArrayBufferView, source: string): string {
   const text = decodeFile(new Uint8Array(buffer, byteOffset, byteLength));
-  if (text !== null && isContents(text)) return text;
+  if (text !== null && isFileContents(text)) return text;
   throw credentialsError(source, "it is not PEM text");
 }
 
@@ -154,7 +154,7 @@ export function createTlsSource(given: unknown): CredentialsSource {
 
 /** `part` is PEM text, its bytes, or a path, which is added to `paths`. */
 function createPemReader(part: unknown, name: string, paths: string[]): () => string {
-  if (typeof part === "string" && !isContents(part)) {
+  if (typeof part === "string" && !isFileContents(part)) {
     const path = absolute(part);
     const source = `${name}: ${describePath(part)}`;
     paths.push(path);
@@ -207,7 +207,7 @@ function parseCredentialsJson(text: string, source: string): unknown {
  * Whether the text is a file's contents (JSON or PEM). Secret stores often put the contents in a
  * variable where a path was expected.
  */
-export function isContents(pathOrContents: string): boolean {
+export function isFileContents(pathOrContents: string): boolean {
   return /^\s*\{|-----BEGIN /u.test(pathOrContents);
 }
 
@@ -247,9 +247,9 @@ function readSecretFile(path: string, source: string): Buffer {
  * @throws RequestError `invalid`.
  */
 export function readCredentials(path: string): Credentials {
-  if (isContents(path)) return parseCredentials(path);
+  if (isFileContents(path)) return parseCredentials(path);
   const source = describePath(path);
-  if (path.length > PATH_MAX_LENGTH && isContents(Buffer.from(path, "base64").toString())) {
+  if (path.length > PATH_MAX_LENGTH && isFileContents(Buffer.from(path, "base64").toString())) {
     throw credentialsError(
       source,
       "it is encoded in base64; decode it, or pass the path of the file",

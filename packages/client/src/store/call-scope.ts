@@ -5,7 +5,7 @@ import {
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
-import { atTimeout } from "../runtime/long-timer.ts";
+import { atExtendableDeadline } from "../runtime/long-timer.ts";
 import {
   type RequestLimits,
   limitsAfter,
@@ -29,7 +29,7 @@ export class CallScope implements ClientResource {
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;
   readonly #abort: AbortController = publicAbortController();
-  readonly #source: AbortSignal | null;
+  readonly #callerSignal: AbortSignal | null;
   readonly #timer: StackTimer;
   readonly #onAbort: () => void;
 
@@ -45,13 +45,13 @@ export class CallScope implements ClientResource {
     this.remainingLimits = limitsLeft(stack, limits);
     this.#calls = calls;
     const timeoutMs = (): number => effectiveTimeoutMs(limits);
-    this.#timer = atTimeout(stack, timeoutMs, () =>
+    this.#timer = atExtendableDeadline(stack, timeoutMs, () =>
       fail("timeout", `did not finish within ${timeoutMs()} ms`),
     );
-    this.#source = limits.signal;
+    this.#callerSignal = limits.signal;
     this.#onAbort = () => fail("canceled", "was canceled by its abort signal");
-    addAbortListener(this.#source, this.#onAbort);
-    if (this.#source?.aborted === true) this.#onAbort();
+    addAbortListener(this.#callerSignal, this.#onAbort);
+    if (this.#callerSignal?.aborted === true) this.#onAbort();
   }
 
   /** Aborts with a RequestError whose outcome is `notApplied`. */
@@ -104,7 +104,7 @@ export class CallScope implements ClientResource {
   /** Call this when the call is over. */
   release(): void {
     this.#timer.cancel();
-    removeAbortListener(this.#source, this.#onAbort);
+    removeAbortListener(this.#callerSignal, this.#onAbort);
     this.#calls.remove(this);
   }
 }

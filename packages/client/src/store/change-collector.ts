@@ -22,9 +22,9 @@ export class ChangeCollector {
   nextRevision: number;
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
-  readonly #valueUse: ValueAccess = { wantsBytes: false };
+  readonly #valueAccess: ValueAccess = { hasReadRawBytes: false };
   readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
-    lazilyCopiedRecord(record, this.#valueUse);
+    lazilyCopiedRecord(record, this.#valueAccess);
   #events: KeyEvent[] = [];
   #bytes = 0;
 
@@ -47,14 +47,14 @@ export class ChangeCollector {
     if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
     else for (const event of getSharedEvents(message)) this.#add(event, this.#toSharedRecord);
     if (isPart) return;
-    this.#complete();
+    this.#deliverBuffered();
     if (revision < this.nextRevision) return;
     this.nextRevision = revision + 1;
     if (this.#deliversProgress) this.#deliver({ revision, events: [] }, EVENT_BYTES);
   }
 
   /** Discards an incomplete revision. The next stream sends it again from its start. */
-  drop(): void {
+  discardBuffered(): void {
     this.#events = [];
     this.#bytes = 0;
   }
@@ -62,7 +62,7 @@ export class ChangeCollector {
   #add({ type, kv, prevKv }: WatchEvent, toRecord: typeof storedRecord): void {
     const { modRevision } = kv;
     if (modRevision < this.nextRevision) return;
-    if (modRevision > this.nextRevision) this.#complete();
+    if (modRevision > this.nextRevision) this.#deliverBuffered();
     this.nextRevision = modRevision;
     const before = prevKv === null ? null : toRecord(prevKv);
     const event = { type, kv: toRecord(kv), prevKv: before };
@@ -74,11 +74,11 @@ export class ChangeCollector {
     this.#bytes += EVENT_BYTES + 2 * kv.key.byteLength + valueBytes;
   }
 
-  #complete(): void {
+  #deliverBuffered(): void {
     if (this.#events.length === 0) return;
     const change = { revision: this.nextRevision, events: this.#events };
     const bytes = this.#bytes;
-    this.drop();
+    this.discardBuffered();
     this.nextRevision += 1;
     this.#deliver(change, bytes);
   }

@@ -1,6 +1,6 @@
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
-import { uptimeGapMs } from "./lease.ts";
+import { readUptimeOffsetMs } from "./lease.ts";
 
 /**
  * How many reads are remembered: enough for a mirror (a local copy of keys) that is 20 s behind. A
@@ -16,7 +16,7 @@ export interface ClockReading {
 }
 
 export function readClock(platform: ClientPlatform): ClockReading {
-  return { atMs: platform.stack.nowMs(), clockGapMs: uptimeGapMs(platform) };
+  return { atMs: platform.stack.nowMs(), clockGapMs: readUptimeOffsetMs(platform) };
 }
 
 /** Includes the time during which the machine was suspended. */
@@ -43,18 +43,18 @@ export class Confirmations {
 
   /** Called after each new read. */
   readonly listeners: Set<() => void> = new Set();
-  readonly #reads: { readonly sent: ClockReading; readonly revision: number }[] = [];
+  readonly #reads: { readonly sentAt: ClockReading; readonly revision: number }[] = [];
 
-  add(sent: ClockReading, revision: number): void {
-    if (this.#reads.push({ sent, revision }) > READS_MAX) this.#reads.shift();
+  add(sentAt: ClockReading, revision: number): void {
+    if (this.#reads.push({ sentAt, revision }) > READS_MAX) this.#reads.shift();
     for (const listener of this.listeners) listener();
   }
 
   /** The latest time at which a mirror at `revision` was up to date, or `known` if that is later. */
-  latest(revision: number, known: ClockReading): ClockReading {
+  lastUpToDateAt(revision: number, known: ClockReading): ClockReading {
     let latest = known;
     for (const read of this.#reads) {
-      if (read.revision <= revision && read.sent.atMs > latest.atMs) latest = read.sent;
+      if (read.revision <= revision && read.sentAt.atMs > latest.atMs) latest = read.sentAt;
     }
     return latest;
   }

@@ -109,8 +109,8 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
     let selection: Selection | null = this.#selection;
     while (selection !== null) {
       const page: HistoryReply = await this.#requestPage(selection, signal);
-      if (lineage.endedBy !== null) {
-        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
+      if (lineage.endReason !== null) {
+        throw this.#calls.takeUnreportedError() ?? historyChangedError(lineage.endReason);
       }
       if (selection.cursor === null) this.revision = page.revision;
       this.compactRevision = page.compactRevision;

@@ -15,9 +15,9 @@ import { printable } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import {
   ClientLease,
-  uptimeGapMs,
+  readUptimeOffsetMs,
   type GrantedLease,
-  leaseLost,
+  leaseLostError,
   type TimeToLive,
   type TimeToLiveOptions,
 } from "./lease.ts";
@@ -98,18 +98,18 @@ export class LeaseCalls {
     const { platform } = this.#calls.context;
     // Count the TTL from the first attempt: the grant may be retried, but an earlier attempt may be
     // the one that took effect.
-    let sinceMs = Infinity;
-    const clockGapMs = uptimeGapMs(platform);
+    let sentAtMs = Infinity;
+    const uptimeOffsetMs = readUptimeOffsetMs(platform);
     return this.#calls.write(0, limits, (session) =>
       callRequest("LeaseGrant", {
         verb: "lease grant",
         fields: () => {
-          sinceMs = Math.min(sinceMs, platform.stack.nowMs());
+          sentAtMs = Math.min(sentAtMs, platform.stack.nowMs());
           return { leaseId, ttlMs, session: session() };
         },
         read: (reply) => {
           this.#calls.observeRevision(reply.revision);
-          return { ttlMs: reply.ttlMs, sinceMs, clockGapMs };
+          return { ttlMs: reply.ttlMs, sinceMs: sentAtMs, clockGapMs: uptimeOffsetMs };
         },
       }),
     );
@@ -122,7 +122,7 @@ export class LeaseCalls {
     const request = callRequest("LeaseKeepAlive", {
       verb: "lease grant",
       fields: () => {
-        sent = { sinceMs: platform.stack.nowMs(), clockGapMs: uptimeGapMs(platform) };
+        sent = { sinceMs: platform.stack.nowMs(), clockGapMs: readUptimeOffsetMs(platform) };
         return { leaseId };
       },
       read: ({ ttlMs }) => ({ ...sent, ttlMs }),
@@ -265,7 +265,7 @@ class HeldLeases {
 
   /** Aborts the lease's signal, if this client holds the lease. */
   end(id: LeaseId, why: string): void {
-    this.#leases.get(id)?.end(leaseLost(`lease ${id} ${why}`));
+    this.#leases.get(id)?.end(leaseLostError(`lease ${id} ${why}`));
   }
 
   #checkLater(): void {
@@ -273,12 +273,12 @@ class HeldLeases {
       this.#timer = null;
       if (this.#leases.size === 0) return;
       this.#checkLater();
-      this.#checkSome();
+      this.#checkNextBatch();
     });
     this.#timer.unref();
   }
 
-  #checkSome(): void {
+  #checkNextBatch(): void {
     const due: ClientLease[] = [];
     for (const lease of this.#leases.values()) {
       if (due.length >= CHECKS_MAX) break;

@@ -79,7 +79,7 @@ interface Renewal {
   readonly ttlMs: number;
   /** When the request was sent, on this client's clock. The TTL started no earlier. */
   readonly sinceMs: number;
-  /** {@link uptimeGapMs} at that time. */
+  /** {@link readUptimeOffsetMs} at that time. */
   readonly clockGapMs: number;
 }
 
@@ -106,12 +106,12 @@ export class ClientLease implements Lease, ClientResource {
    * lease, so a keep-alive reply that is processed late still renews it.
    */
   #hasEnded = false;
-  #endsAtMs = 0;
+  #expiresAtMs = 0;
   /**
-   * System uptime minus the monotonic clock when {@link #endsAtMs} was set. The difference grows
+   * System uptime minus the monotonic clock when {@link #expiresAtMs} was set. The difference grows
    * while the machine is suspended.
    */
-  #clockGapMs = 0;
+  #uptimeOffsetMs = 0;
   #expiryTimer: StackTimer | null = null;
   #keepAliveTimer: StackTimer | null = null;
   /** Why the latest keep-alive was denied, if it was. */
@@ -135,7 +135,7 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   checkDeadline(nowMs: number): void {
-    if (nowMs >= this.#endsAtMs) this.#expire();
+    if (nowMs >= this.#expiresAtMs) this.#expire();
   }
 
   /**
@@ -153,7 +153,7 @@ export class ClientLease implements Lease, ClientResource {
     });
     // Abort the signal without waiting for the reply, because the revocation may take effect at any
     // moment.
-    this.end(leaseLost(`lease ${this.id} was given up by this client`));
+    this.end(leaseLostError(`lease ${this.id} was given up by this client`));
     return this.#revocation;
   }
 
@@ -174,7 +174,7 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   historyChanged(cause: RequestError): void {
-    this.end(leaseLost(`lease ${this.id} has ended: ${cause.message}`, cause));
+    this.end(leaseLostError(`lease ${this.id} has ended: ${cause.message}`, cause));
   }
 
   #nowMs(): number {
@@ -182,10 +182,10 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   #renew({ sinceMs, ttlMs, clockGapMs }: Renewal): void {
-    this.#endsAtMs = sinceMs + ttlMs;
-    this.#clockGapMs = clockGapMs;
+    this.#expiresAtMs = sinceMs + ttlMs;
+    this.#uptimeOffsetMs = clockGapMs;
     this.#expiryTimer?.cancel();
-    this.#expiryTimer = this.#after(this.#endsAtMs - this.#nowMs(), () => {
+    this.#expiryTimer = this.#after(this.#expiresAtMs - this.#nowMs(), () => {
       // If a keep-alive is in flight, read the sockets before expiring. After a blocked event loop,
       // timers run first, although the reply may already have arrived.
       if (this.#isKeepAliveInFlight) {
@@ -196,7 +196,7 @@ export class ClientLease implements Lease, ClientResource {
 
   #expireIfDue(): void {
     if (this.#hasEnded) return;
-    const suspendedMs = uptimeGapMs(this.#calls.context.platform) - this.#clockGapMs;
+    const suspendedMs = readUptimeOffsetMs(this.#calls.context.platform) - this.#uptimeOffsetMs;
     const nowMs = this.#nowMs() + (suspendedMs >= SUSPENSION_MIN_MS ? suspendedMs : 0);
     this.checkDeadline(nowMs);
   }
@@ -205,7 +205,7 @@ export class ClientLease implements Lease, ClientResource {
     this.#hasTimedOut = true;
     const message = `lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`;
     const denial = this.#denial;
-    if (denial === null) this.end(leaseLost(message));
+    if (denial === null) this.end(leaseLostError(message));
     else {
       const details = { message: `${message}: ${denial.message}`, cause: denial };
       this.end(new RequestError(denial.code, "notApplied", details));
@@ -228,7 +228,7 @@ export class ClientLease implements Lease, ClientResource {
    */
   #retryAfterDenial(): void {
     const nowMs = this.#nowMs();
-    const earliestMs = nowMs + Math.max(1, (this.#endsAtMs - nowMs) * DENIED_RETRY_FRACTION);
+    const earliestMs = nowMs + Math.max(1, (this.#expiresAtMs - nowMs) * DENIED_RETRY_FRACTION);
     const atMs = Math.ceil(earliestMs / DENIED_RETRY_STEP_MS) * DENIED_RETRY_STEP_MS;
     this.#keepAliveTimer = this.#after(atMs - nowMs, () => void this.#sendKeepAlive());
   }
@@ -236,16 +236,16 @@ export class ClientLease implements Lease, ClientResource {
   /** Sends one keep-alive at a time, and retries for as long as the lease may be alive. */
   async #sendKeepAlive(): Promise<void> {
     const { platform } = this.#calls.context;
-    let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#clockGapMs };
+    let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#uptimeOffsetMs };
     const request = callRequest("LeaseKeepAlive", {
       verb: "keep-alive",
       fields: () => {
-        sent = { sinceMs: this.#nowMs(), clockGapMs: uptimeGapMs(platform) };
+        sent = { sinceMs: this.#nowMs(), clockGapMs: readUptimeOffsetMs(platform) };
         return { leaseId: this.id };
       },
       read: ({ ttlMs }) => ({ ttlMs }),
     });
-    const leftMs = Math.max(1, this.#endsAtMs - sent.sinceMs);
+    const leftMs = Math.max(1, this.#expiresAtMs - sent.sinceMs);
     this.#isKeepAliveInFlight = true;
     try {
       const { ttlMs } = await this.#calls.callUnthrottled(
@@ -253,7 +253,7 @@ export class ClientLease implements Lease, ClientResource {
         { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, leftMs) },
       );
       this.#denial = null;
-      if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
+      if (ttlMs === 0) this.end(leaseLostError(`lease ${this.id} was revoked or has expired`));
       else if (!this.#hasEnded) this.#renew({ ...sent, ttlMs });
     } catch (error) {
       this.#denial = isDenied(error) ? error : null;
@@ -275,14 +275,14 @@ export class ClientLease implements Lease, ClientResource {
 }
 
 /** The abort reason of a lease that expired or was revoked. */
-export function leaseLost(message: string, cause?: RequestError): RequestError {
+export function leaseLostError(message: string, cause?: RequestError): RequestError {
   return new RequestError("leaseNotFound", "notApplied", { message, cause });
 }
 
 /**
  * System uptime minus the monotonic clock. Linux stops that clock while the machine is suspended,
- * so the gap grows by each suspension.
+ * so the offset grows by each suspension.
  */
-export function uptimeGapMs({ uptimeMs, stack }: ClientPlatform): number {
+export function readUptimeOffsetMs({ uptimeMs, stack }: ClientPlatform): number {
   return uptimeMs === undefined ? 0 : uptimeMs() - stack.nowMs();
 }

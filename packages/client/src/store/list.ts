@@ -8,7 +8,7 @@ import {
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { limitsLeft } from "./call-scope.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
-import { readPart } from "./range-reader.ts";
+import { readPage } from "./range-reader.ts";
 import type { ReadMode } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 
@@ -39,20 +39,20 @@ export async function list(
   readMode: ReadMode,
   limits: RequestLimits,
 ): Promise<ListResult> {
-  const parts = new ListParts(selection);
+  const merger = new PageMerger(selection);
   const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
-  for (let next: RangeSelection | null = parts.nextSelection; next !== null;) {
-    const part = await readPart(calls, { ...next, countsRest: true }, readMode, {
-      first: parts.revision,
+  for (let next: RangeSelection | null = merger.nextSelection; next !== null;) {
+    const page = await readPage(calls, { ...next, countsRest: true }, readMode, {
+      first: merger.revision,
       limits: remainingLimits(),
     });
-    next = parts.add(part);
+    next = merger.add(page);
   }
-  return parts.result();
+  return merger.result();
 }
 
-/** Merges the parts of a range that arrive in separate replies. */
-class ListParts {
+/** Merges the pages of a range that arrive in separate replies. */
+class PageMerger {
   /** The selection for the next request. */
   nextSelection: RangeSelection;
   readonly #selection: RangeSelection;
@@ -63,58 +63,58 @@ class ListParts {
   readonly #compare: Compare;
   #kvs: StoredRecord[] = [];
   #count = 0;
-  #firstPart: RangeReply | null = null;
+  #firstPage: RangeReply | null = null;
 
   constructor(selection: RangeSelection) {
     const { limit, sortTarget, sortOrder, keysOnly } = selection;
-    const isUnordered = sortOrder === "none" && sortTarget !== "key";
+    const hasTargetWithoutOrder = sortOrder === "none" && sortTarget !== "key";
     this.#selection = selection;
     this.#fetchLimit = limit === 0 ? Infinity : limit + 1;
-    this.#sortsAfterLimit = isUnordered && limit > 0 && !hasFilter(selection);
+    this.#sortsAfterLimit = hasTargetWithoutOrder && limit > 0 && !hasFilter(selection);
     this.#compare = compareBy(sortTarget, sortOrder === "descend");
     this.nextSelection = {
       ...selection,
       limit: limit === 0 ? 0 : this.#fetchLimit,
-      sortOrder: isUnordered && !this.#sortsAfterLimit ? "ascend" : sortOrder,
+      sortOrder: hasTargetWithoutOrder && !this.#sortsAfterLimit ? "ascend" : sortOrder,
       sortTarget: this.#sortsAfterLimit ? "key" : sortTarget,
       // Sorting by value needs the values.
       keysOnly: keysOnly && sortTarget !== "value",
     };
   }
 
-  /** The revision at which all parts are read, or null before the first part. */
+  /** The revision at which all pages are read, or null before the first page. */
   get revision(): number | null {
-    return this.#firstPart === null ? null : this.nextSelection.revision;
+    return this.#firstPage === null ? null : this.nextSelection.revision;
   }
 
   /** Returns the selection for the next request, or null when the list is complete. */
-  add(part: RangeReply): RangeSelection | null {
+  add(page: RangeReply): RangeSelection | null {
     const { sortTarget, revision } = this.nextSelection;
-    // Parts that are sorted by key need no merge sort, even in descending order, because nodes then
-    // send the last part first.
+    // Pages that are sorted by key need no merge sort, even in descending order, because nodes then
+    // send the last page first.
     const isInKeyOrder = sortTarget === "key";
-    this.#count += part.count;
+    this.#count += page.count;
     // Copy each record as soon as it is decoded, so that its temporary view of the reply dies at
     // once. If a garbage collection finds hundreds of views alive, V8 may allocate all later ones
     // in its old generation, which doubles the cost of a list.
     const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
-    if (part.packed === undefined) for (const record of part.kvs) keep(record);
-    else visitPackedRecords(part.packed, keep);
-    if (this.#firstPart === null) this.#firstPart = part;
-    else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#fetchLimit)) {
-      // Sort only at the end, or at twice the limit. Sorting after every part would take quadratic
+    if (page.packed === undefined) for (const record of page.kvs) keep(record);
+    else visitPackedRecords(page.packed, keep);
+    if (this.#firstPage === null) this.#firstPage = page;
+    else if (!isInKeyOrder && (page.rest === null || this.#kvs.length >= 2 * this.#fetchLimit)) {
+      // Sort only at the end, or at twice the limit. Sorting after every page would take quadratic
       // time.
       this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#fetchLimit);
     }
-    if (part.rest === null) return null;
-    const missing = isInKeyOrder ? this.#fetchLimit - this.#kvs.length : this.#fetchLimit;
+    if (page.rest === null) return null;
+    const remainingLimit = isInKeyOrder ? this.#fetchLimit - this.#kvs.length : this.#fetchLimit;
     this.nextSelection = {
       ...this.nextSelection,
-      ...part.rest,
-      revision: revision === 0 ? part.revision : revision,
-      limit: missing === Infinity ? 0 : missing,
+      ...page.rest,
+      revision: revision === 0 ? page.revision : revision,
+      limit: remainingLimit === Infinity ? 0 : remainingLimit,
       // Once the limit is reached, the rest is only counted.
-      countOnly: this.#selection.countOnly || missing === 0,
+      countOnly: this.#selection.countOnly || remainingLimit === 0,
     };
     return this.nextSelection;
   }
@@ -125,11 +125,11 @@ class ListParts {
     const more = limit > 0 && this.#kvs.length > limit;
     const kvs = more ? this.#kvs.slice(0, limit) : this.#kvs;
     return {
-      revision: this.#firstPart?.revision ?? 0,
+      revision: this.#firstPage?.revision ?? 0,
       kvs: keysOnly && !this.nextSelection.keysOnly ? kvs.map(withoutValue) : kvs,
       count: this.#count,
       more,
-      ageMs: this.#firstPart?.ageMs ?? 0,
+      ageMs: this.#firstPage?.ageMs ?? 0,
     };
   }
 }

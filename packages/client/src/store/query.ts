@@ -83,7 +83,7 @@ function queryRequest(
     read: (reply) => {
       if (reply.type !== "QueryReply") return null;
       calls.observeRevision(reply.revision);
-      nodes.lineage.sawApplicationAt(reply.appliedIndex);
+      nodes.lineage.observeApplicationIndex(reply.appliedIndex);
       return { answer: reply.answer?.slice() ?? null };
     },
     effect: "read",

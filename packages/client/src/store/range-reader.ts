@@ -35,9 +35,7 @@ export interface RangeReaderOptions {
   readonly limits: RequestLimits;
 }
 
-/**
- * A {@link RecordStream} that prefetches the next part while the program consumes the current one.
- */
+/** A {@link RecordStream} that prefetches the next page while the program consumes the current one. */
 export class RangeReader extends LoopStream<StoredRecord> implements RecordStream {
   revision = 0;
   readonly #calls: ClientCalls;
@@ -51,17 +49,17 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     let { selection } = this.#options;
-    let pending: Promise<RangeReply> | null = this.#requestPart(selection, signal);
+    let pending: Promise<RangeReply> | null = this.#requestPage(selection, signal);
     const { lineage } = this.#calls.context.nodes;
     while (pending !== null) {
-      const part: RangeReply = await pending.catch(rethrowToCaller);
-      if (lineage.endedBy !== null) {
-        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
+      const page: RangeReply = await pending.catch(rethrowToCaller);
+      if (lineage.endReason !== null) {
+        throw this.#calls.takeUnreportedError() ?? historyChangedError(lineage.endReason);
       }
-      this.revision = selection.revision === 0 ? part.revision : selection.revision;
-      const kvs = part.packed === undefined ? part.kvs : unpackRecords(part.packed);
-      const rest: RangeSelection | null = this.#nextSelection(selection, { ...part, kvs });
-      pending = rest === null ? null : this.#requestPart(rest, signal);
+      this.revision = selection.revision === 0 ? page.revision : selection.revision;
+      const kvs = page.packed === undefined ? page.kvs : unpackRecords(page.packed);
+      const rest: RangeSelection | null = this.#nextSelection(selection, { ...page, kvs });
+      pending = rest === null ? null : this.#requestPage(rest, signal);
       selection = rest ?? selection;
       for (const record of kvs) yield storedRecord(record);
     }
@@ -70,29 +68,29 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
   #nextSelection(selection: RangeSelection, { rest, kvs }: RangeReply): RangeSelection | null {
     const { limit } = selection;
     if (rest === null || (limit > 0 && kvs.length >= limit)) return null;
-    const missing = limit === 0 ? 0 : limit - kvs.length;
-    return { ...selection, ...rest, revision: this.revision, limit: missing };
+    const remainingLimit = limit === 0 ? 0 : limit - kvs.length;
+    return { ...selection, ...rest, revision: this.revision, limit: remainingLimit };
   }
 
-  #requestPart(selection: RangeSelection, signal: AbortSignal): Promise<RangeReply> {
+  #requestPage(selection: RangeSelection, signal: AbortSignal): Promise<RangeReply> {
     const { readMode, limits } = this.#options;
-    const part = readPart(this.#calls, selection, readMode, {
+    const page = readPage(this.#calls, selection, readMode, {
       first: this.revision === 0 ? null : this.revision,
       limits: { ...limits, signal },
     });
     // Avoid an unhandled rejection: this promise is awaited only after the program has consumed the
-    // previous part.
-    part.catch(() => undefined);
-    return part;
+    // previous page.
+    page.catch(() => undefined);
+    return page;
   }
 }
 
 /**
- * Reads as much of a range as fits in one reply. `first` is the revision of the first part, or null
- * if this is the first. All nodes hold the same data at a given revision, so only the first part
+ * Reads as much of a range as fits in one reply. `first` is the revision of the first page, or null
+ * if this is the first. All nodes hold the same data at a given revision, so only the first page
  * needs the leader.
  */
-export function readPart(
+export function readPage(
   calls: ClientCalls,
   selection: RangeSelection & Pick<RangeRequest, "countsRest">,
   { consistency, maxStalenessMs, pinnedTo }: ReadMode,

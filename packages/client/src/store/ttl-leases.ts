@@ -11,7 +11,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { CallScope, limitsLeft } from "./call-scope.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { uptimeGapMs, SUSPENSION_MIN_MS } from "./lease.ts";
+import { readUptimeOffsetMs, SUSPENSION_MIN_MS } from "./lease.ts";
 import { newLeaseId } from "./lease-calls.ts";
 
 const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
@@ -38,15 +38,15 @@ interface WindowId {
 
 /** The keys whose deadlines lie in one short span of time. */
 interface Window {
-  /** {@link uptimeGapMs} when the window began. */
+  /** {@link readUptimeOffsetMs} when the window began. */
   readonly clockGapMs: number;
   /**
    * The grant of the shared lease, which expires at the end of the window. Null until a second key
    * needs it.
    */
-  shared: Promise<LeaseId> | null;
-  /** The result of `shared`, once it is known. */
-  granted: LeaseId | null;
+  sharedGrant: Promise<LeaseId> | null;
+  /** The result of `sharedGrant`, once it is known. */
+  sharedLeaseId: LeaseId | null;
 }
 
 /**
@@ -66,7 +66,7 @@ export function ttlArgument(ttlMs: unknown): number | null {
 export function ttlOption(passed: PassedOptions): number | null {
   const ttlMs = ttlArgument(passed.get("ttlMs"));
   if (ttlMs === null) return null;
-  const conflicting = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
+  const conflicting = ["lease", "ignoreLease"].find((name) => passed.isEnabled(name));
   if (conflicting === undefined) return ttlMs;
   throw invalidArgument(
     conflicting,
@@ -96,9 +96,9 @@ export class TtlLeases {
     write: (leaseOf: (ttlMs: number) => LeaseId, limits: RequestLimits) => Promise<Result>,
   ): Promise<Result> {
     const remainingLimits = limitsLeft(this.#calls.context.platform.stack, limits);
-    const distinctMs = [...new Set(ttlsMs)];
+    const distinctTtlsMs = [...new Set(ttlsMs)];
     for (let attempt = 1; ; attempt++) {
-      const windowIds = distinctMs.map((ttlMs) => this.#windowFor(ttlMs));
+      const windowIds = distinctTtlsMs.map((ttlMs) => this.#windowFor(ttlMs));
       const isLast = attempt === ATTEMPTS_MAX;
       const leases = await Promise.all(
         windowIds.map((windowId) =>
@@ -107,13 +107,13 @@ export class TtlLeases {
             : this.#leaseFor(windowId, remainingLimits),
         ),
       );
-      const leaseOf = (ttlMs: number): LeaseId => leases[distinctMs.indexOf(ttlMs)] as LeaseId;
+      const leaseOf = (ttlMs: number): LeaseId => leases[distinctTtlsMs.indexOf(ttlMs)] as LeaseId;
       try {
         return await write(leaseOf, remainingLimits());
       } catch (error) {
         if (isLast || leases.length === 0 || !isLeaseRefused(error)) throw error;
         for (const [at, { name }] of windowIds.entries()) {
-          if (this.#windows.get(name)?.granted === leases[at]) this.#windows.delete(name);
+          if (this.#windows.get(name)?.sharedLeaseId === leases[at]) this.#windows.delete(name);
         }
       }
     }
@@ -132,30 +132,30 @@ export class TtlLeases {
 
   async #leaseFor(windowId: WindowId, remainingLimits: () => RequestLimits): Promise<LeaseId> {
     const { name, ttlMs, endMs } = windowId;
-    const clockGapMs = uptimeGapMs(this.#calls.context.platform);
+    const uptimeOffsetMs = readUptimeOffsetMs(this.#calls.context.platform);
     const window = this.#windows.get(name);
     // Start a new window after the machine was suspended: the local clock stood still, but the
     // cluster's did not.
-    if (window === undefined || clockGapMs - window.clockGapMs >= SUSPENSION_MIN_MS) {
-      this.#addWindow(name, { clockGapMs, shared: null, granted: null });
+    if (window === undefined || uptimeOffsetMs - window.clockGapMs >= SUSPENSION_MIN_MS) {
+      this.#addWindow(name, { clockGapMs: uptimeOffsetMs, sharedGrant: null, sharedLeaseId: null });
       // The first key gets a lease of its own, so it expires exactly on time if it stays alone in
       // its window.
       return await this.#grant(ttlMs, remainingLimits());
     }
-    if (window.granted !== null) return window.granted;
-    while (window.shared !== null) {
-      const lease = await this.#awaitSharedLease(window.shared, remainingLimits());
+    if (window.sharedLeaseId !== null) return window.sharedLeaseId;
+    while (window.sharedGrant !== null) {
+      const lease = await this.#awaitSharedLease(window.sharedGrant, remainingLimits());
       if (lease !== null) return lease;
     }
-    window.shared = this.#grant(
+    window.sharedGrant = this.#grant(
       Math.max(ttlMs, Math.ceil(endMs - this.#nowMs())),
       remainingLimits(),
     ).catch((error: unknown) => {
-      window.shared = null;
+      window.sharedGrant = null;
       throw error;
     });
-    window.granted = await window.shared;
-    return window.granted;
+    window.sharedLeaseId = await window.sharedGrant;
+    return window.sharedLeaseId;
   }
 
   #addWindow(name: string, window: Window): void {
@@ -170,12 +170,12 @@ export class TtlLeases {
    * timeout or signal.
    */
   async #awaitSharedLease(
-    shared: Promise<LeaseId>,
+    sharedGrant: Promise<LeaseId>,
     limits: RequestLimits,
   ): Promise<LeaseId | null> {
     const scope = new CallScope(this.#calls, limits, "the put");
     try {
-      return await scope.race(() => shared.catch(() => null));
+      return await scope.race(() => sharedGrant.catch(() => null));
     } finally {
       scope.release();
     }

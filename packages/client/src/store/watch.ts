@@ -52,7 +52,7 @@ export interface ClientWatchOptions extends KeyRange {
    * How long an opened watch keeps retrying after an authentication or permission error, unless
    * `endsOnPermissionDenied` ends it at once.
    */
-  readonly deniedMaxMs: number;
+  readonly deniedRetryTimeoutMs: number;
   readonly onConnect: (revision: number) => void;
   readonly onDisconnect: (error: RequestError) => void;
   readonly timeoutMs: number;
@@ -68,7 +68,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   readonly #options: ClientWatchOptions;
   readonly #queue: ValueQueue<WatchChange> = new ValueQueue();
   readonly #collector: ChangeCollector;
-  readonly #log: AttemptLog = new AttemptLog();
+  readonly #attemptLog: AttemptLog = new AttemptLog();
   readonly #onAbort = (): void => this.end(canceledError());
   /** The open stream, or null. */
   #stream: LinkRequest | null = null;
@@ -86,11 +86,11 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   #denial: { readonly error: RequestError; readonly sinceMs: number } | null = null;
   #hasOpened = false;
   #retryCount = 0;
-  #readRevision = 0;
+  #lastDeliveredRevision = 0;
   /** The stream was closed in the middle of a revision, which will be sent again from its start. */
   #wasClosedMidRevision = false;
   /** This watch's share of `SharedWatchState.unreadBytes`. */
-  #countedBytes = 0;
+  #unreadBytes = 0;
   #hasEnded = false;
 
   /** @throws RequestError `closed`. */
@@ -99,7 +99,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#shared = shared;
     this.#options = options;
     this.#collector = new ChangeCollector(options, (change, bytes) => {
-      if (this.#queue.isAwaited) this.#readRevision = change.revision;
+      if (this.#queue.hasWaitingReader) this.#lastDeliveredRevision = change.revision;
       this.#queue.push(change, bytes);
     });
     this.opened = this.#opening.promise;
@@ -108,7 +108,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     calls.add(this);
     calls.context.members.start();
     addAbortListener(options.signal, this.#onAbort);
-    const unreportedError = calls.takeUnreported();
+    const unreportedError = calls.takeUnreportedError();
     if (unreportedError !== null) this.end(unreportedError);
     else if (options.signal?.aborted === true) this.#onAbort();
     else this.#findNode();
@@ -120,21 +120,21 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
 
   get revision(): number {
     const { nextRevision } = this.#collector;
-    return this.#queue.isEmpty ? Math.max(0, nextRevision - 1) : this.#readRevision;
+    return this.#queue.isEmpty ? Math.max(0, nextRevision - 1) : this.#lastDeliveredRevision;
   }
 
   next(): Promise<IteratorResult<WatchChange, undefined>> {
-    this.#readRevision = this.#queue.first?.revision ?? this.#readRevision;
+    this.#lastDeliveredRevision = this.#queue.first?.revision ?? this.#lastDeliveredRevision;
     const next = this.#queue.next();
     this.#updateUnreadBytes();
-    if (this.#stream === null && this.#stopSearching === null && this.#hasCaughtUp()) {
+    if (this.#stream === null && this.#stopSearching === null && this.#hasReaderCaughtUp()) {
       this.#findNode();
     }
     return next;
   }
 
   return(): Promise<IteratorResult<WatchChange, undefined>> {
-    this.#finish(null);
+    this.#discardAndClose(null);
     return Promise.resolve({ done: true, value: undefined });
   }
 
@@ -148,11 +148,11 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
 
   /** Ends the watch with an error, and discards unread changes. */
   end(error: RequestError): void {
-    this.#finish(error);
+    this.#discardAndClose(error);
   }
 
   historyChanged(error: RequestError): void {
-    this.#finish(error);
+    this.#discardAndClose(error);
   }
 
   leaveNode(
@@ -165,7 +165,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#onNodeLost(why, betterEndpoint);
   }
 
-  #finish(error: RequestError | null): void {
+  #discardAndClose(error: RequestError | null): void {
     if (this.#hasEnded) return;
     this.#queue.clear();
     this.#close(error);
@@ -194,7 +194,9 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     const watched = this.#shared.nodes;
     const preferred = this.#options.prefersLeader ? nodes.leader : watched.findNodeWatching(this);
     const connected =
-      this.#failedEndpoint === null ? (preferred ?? nodes.anyConnected(watched.laggard)) : null;
+      this.#failedEndpoint === null
+        ? (preferred ?? nodes.anyConnected(watched.laggingEndpoint))
+        : null;
     if (connected !== null) {
       this.#open(connected);
       return;
@@ -296,12 +298,12 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
    */
   #onDenied(error: RequestError): void {
     const { context } = this.#calls;
-    const { endsOnPermissionDenied, deniedMaxMs, onDisconnect } = this.#options;
+    const { endsOnPermissionDenied, deniedRetryTimeoutMs, onDisconnect } = this.#options;
     const nowMs = context.platform.stack.nowMs();
     const sinceMs = this.#denial?.sinceMs ?? nowMs;
     const isFinal =
       !this.#hasOpened || (endsOnPermissionDenied && error.code === "permissionDenied");
-    if (isFinal || nowMs - sinceMs >= deniedMaxMs) {
+    if (isFinal || nowMs - sinceMs >= deniedRetryTimeoutMs) {
       this.#close(error);
       return;
     }
@@ -317,7 +319,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     const { nodes, platform } = this.#calls.context;
     this.#onStreamEnded();
     this.#failedEndpoint = this.#endpoint;
-    this.#log.add(this.#endpoint, nodes.nodeIdAt(this.#endpoint), error);
+    this.#attemptLog.add(this.#endpoint, nodes.nodeIdAt(this.#endpoint), error);
     const message = `the watch lost its node: ${error.message}`;
     this.#options.onDisconnect(
       new RequestError("unreachable", "notApplied", { message, cause: error }),
@@ -342,7 +344,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   #onStreamEnded(): void {
     this.#stream = null;
     this.#shared.nodes.remove(this.#endpoint, this);
-    this.#collector.drop();
+    this.#collector.discardBuffered();
     this.#updateUnreadBytes();
   }
 
@@ -358,7 +360,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   }
 
   #timeOut(): void {
-    const attempts = this.#log.list();
+    const attempts = this.#attemptLog.list();
     const why = attempts.map((attempt) => describeAttempt(attempt)).join("; ");
     const message = `no node could serve the watch for ${this.#options.timeoutMs} ms: ${why}`;
     const error = new RequestError("unreachable", "notApplied", { message, attempts });
@@ -367,24 +369,24 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
 
   /** Backpressure. A reader that is waiting always gets the next change, however large. */
   #hasCapacity(): boolean {
-    if (this.#queue.isAwaited) return true;
-    const isWatchFull = this.#countedBytes >= UNREAD_MAX_BYTES;
+    if (this.#queue.hasWaitingReader) return true;
+    const isWatchFull = this.#unreadBytes >= UNREAD_MAX_BYTES;
     return !isWatchFull && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES;
   }
 
   /** Whether the program has read enough for the stream to be reopened. */
-  #hasCaughtUp(): boolean {
+  #hasReaderCaughtUp(): boolean {
     if (this.#hasEnded) return false;
     if (this.#queue.isEmpty) return true;
     if (this.#wasClosedMidRevision) return false;
-    const isWatchBelowHalf = this.#countedBytes < UNREAD_MAX_BYTES / 2;
+    const isWatchBelowHalf = this.#unreadBytes < UNREAD_MAX_BYTES / 2;
     return isWatchBelowHalf && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES / 2;
   }
 
   #updateUnreadBytes(): void {
     const bytes = this.#queue.bytes + this.#collector.bytes;
-    this.#shared.unreadBytes += bytes - this.#countedBytes;
-    this.#countedBytes = bytes;
+    this.#shared.unreadBytes += bytes - this.#unreadBytes;
+    this.#unreadBytes = bytes;
   }
 }
 
@@ -403,22 +405,26 @@ export class Watches {
   }
 
   /**
-   * @param at `leader` is for locks. Such a watch prefers the leader, which applies a change before
+   * @param preferredNode `leader` is for locks. Such a watch prefers the leader, which applies a change before
    * its followers learn of the commit. It also ends at the first `permissionDenied`: lease renewals
    * may still succeed, so nothing else would stop a lock contender that can no longer read its key.
    * @throws RequestError `invalid` or `closed`.
    */
-  watch(keys: Keys, options: OrDefault<WatchOptions>, at: "leader" | "any" = "any"): Watch {
+  watch(
+    keys: Keys,
+    options: OrDefault<WatchOptions>,
+    preferredNode: "leader" | "any" = "any",
+  ): Watch {
     const range = keysArgument(keys, options);
     const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_RULES);
     const { endpoints } = this.#calls.context.nodes;
     if (endpoints.length === 0) throw invalidArgument("endpoints", [], "at least one host:port");
     return new ClientWatch(this.#calls, this.#shared, {
       ...range,
-      prefersLeader: at === "leader",
-      endsOnPermissionDenied: at === "leader",
+      prefersLeader: preferredNode === "leader",
+      endsOnPermissionDenied: preferredNode === "leader",
       ...passed.limits(Infinity),
-      deniedMaxMs: passed.limits(DENIED_MAX_MS).timeoutMs,
+      deniedRetryTimeoutMs: passed.limits(DENIED_MAX_MS).timeoutMs,
       startRevision: passed.count("startRevision", 0) ?? 0,
       prevKv: passed.flag("prevKv", false),
       noPut: passed.flag("noPut", false),

@@ -11,7 +11,7 @@ const PROBE_INTERVAL_MS = 2000;
  * Watches leave a node after this many silent probe intervals. One miss is tolerated, because an
  * election or a blocked event loop can cause it.
  */
-const MISSES_MAX = 2;
+const SILENT_INTERVALS_MAX = 2;
 /** Watches leave a lagging node only if it is at least this far behind another node. */
 const LAG_MIN_MS = 1000;
 /**
@@ -20,7 +20,7 @@ const LAG_MIN_MS = 1000;
  */
 const COMPARISON_ROUNDS = 2;
 /** For this long, new watches prefer other nodes to one that has lagged. */
-const AVOID_LAGGARD_MS = 60_000;
+const AVOID_LAGGING_NODE_MS = 60_000;
 
 /** A reply older than this says nothing about how its node is doing now. */
 const REPLY_MAX_AGE_MS = 5000;
@@ -59,16 +59,16 @@ export interface ServedWatch {
 interface WatchedNode {
   readonly watches: Set<ServedWatch>;
   /** The number of watches that start at each key. */
-  readonly firstKeys: Map<string, number>;
+  readonly watchCountByFirstKey: Map<string, number>;
   /** Consecutive intervals with neither events nor a reply to a probe. */
-  misses: number;
+  silentIntervals: number;
   /** For how many more intervals this node's revision is compared with those of the other nodes. */
-  comparisons: number;
+  comparisonRoundsLeft: number;
   /** Null: no status request is in flight. */
-  status: LinkRequest | null;
+  statusRequest: LinkRequest | null;
   /** What was observed of the node in this interval. */
   health: { hasEvents: boolean; isCaughtUp: boolean; hasLeader: boolean };
-  refusal: AnswerError | null;
+  lastProbeError: AnswerError | null;
 }
 
 /**
@@ -82,23 +82,23 @@ export class WatchedNodes {
   readonly #nodes: Map<string, WatchedNode> = new Map();
   readonly #probes: NodeProbes;
   #timer: StackTimer | null = null;
-  #laggard: { readonly endpoint: string; readonly untilMs: number } | null = null;
+  #laggingNode: { readonly endpoint: string; readonly untilMs: number } | null = null;
 
   constructor(context: CallContext) {
     this.#context = context;
-    this.#probes = new NodeProbes(context, (endpoint, refusal) => {
+    this.#probes = new NodeProbes(context, (endpoint, probeError) => {
       const node = this.#nodes.get(endpoint);
       if (node === undefined) return;
-      node.refusal = refusal;
-      node.health.isCaughtUp ||= refusal === null;
+      node.lastProbeError = probeError;
+      node.health.isCaughtUp ||= probeError === null;
     });
   }
 
   /** The node that watches have recently left for a better one, if any. */
-  get laggard(): string | null {
-    const laggard = this.#laggard;
-    if (laggard === null) return null;
-    return this.#context.platform.stack.nowMs() < laggard.untilMs ? laggard.endpoint : null;
+  get laggingEndpoint(): string | null {
+    const lagging = this.#laggingNode;
+    if (lagging === null) return null;
+    return this.#context.platform.stack.nowMs() < lagging.untilMs ? lagging.endpoint : null;
   }
 
   /**
@@ -107,8 +107,14 @@ export class WatchedNodes {
    */
   findNodeWatching({ firstKey }: ServedWatch): string | null {
     const key = toLatin1(firstKey);
-    for (const [endpoint, { firstKeys, misses }] of this.#nodes) {
-      if (firstKeys.has(key) && misses === 0 && endpoint !== this.laggard) return endpoint;
+    for (const [endpoint, { watchCountByFirstKey, silentIntervals }] of this.#nodes) {
+      if (
+        watchCountByFirstKey.has(key) &&
+        silentIntervals === 0 &&
+        endpoint !== this.laggingEndpoint
+      ) {
+        return endpoint;
+      }
     }
     return null;
   }
@@ -116,12 +122,12 @@ export class WatchedNodes {
   add(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint) ?? {
       watches: new Set(),
-      firstKeys: new Map(),
-      misses: 0,
-      comparisons: 0,
-      status: null,
+      watchCountByFirstKey: new Map(),
+      silentIntervals: 0,
+      comparisonRoundsLeft: 0,
+      statusRequest: null,
       health: { hasEvents: false, isCaughtUp: true, hasLeader: false },
-      refusal: null,
+      lastProbeError: null,
     };
     node.watches.add(watch);
     countFirstKey(node, watch, 1);
@@ -134,7 +140,7 @@ export class WatchedNodes {
     if (node?.watches.delete(watch) !== true) return;
     countFirstKey(node, watch, -1);
     if (node.watches.size > 0) return;
-    node.status?.abandon();
+    node.statusRequest?.abandon();
     this.#probes.cancel(endpoint);
     this.#nodes.delete(endpoint);
     if (this.#nodes.size > 0) return;
@@ -168,13 +174,15 @@ export class WatchedNodes {
     node.health = { hasEvents: false, isCaughtUp: false, hasLeader: false };
     // On a slow link, one message of events can take several intervals.
     const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < PROBE_INTERVAL_MS;
-    node.misses = hasEvents || isReceiving || isCaughtUp ? 0 : node.misses + 1;
-    node.comparisons = isCaughtUp ? Math.max(0, node.comparisons - 1) : COMPARISON_ROUNDS;
-    if (node.misses >= MISSES_MAX) {
-      const betterEndpoint = this.#probes.bestOther(endpoint, 0)?.endpoint ?? null;
+    node.silentIntervals = hasEvents || isReceiving || isCaughtUp ? 0 : node.silentIntervals + 1;
+    node.comparisonRoundsLeft = isCaughtUp
+      ? Math.max(0, node.comparisonRoundsLeft - 1)
+      : COMPARISON_ROUNDS;
+    if (node.silentIntervals >= SILENT_INTERVALS_MAX) {
+      const betterEndpoint = this.#probes.findMostAdvancedOtherNode(endpoint, 0)?.endpoint ?? null;
       const areAllSlow = betterEndpoint === null && hasLeader && this.#reachesOtherNode(endpoint);
       if (!areAllSlow) {
-        const message = `it has not caught up with the cluster for ${MISSES_MAX * PROBE_INTERVAL_MS} ms`;
+        const message = `it has not caught up with the cluster for ${SILENT_INTERVALS_MAX * PROBE_INTERVAL_MS} ms`;
         this.#moveWatches(endpoint, node, message, betterEndpoint);
         return;
       }
@@ -185,9 +193,9 @@ export class WatchedNodes {
   #probe(endpoint: string, node: WatchedNode): void {
     const [watch] = node.watches;
     const key = watch?.firstKey ?? Uint8Array.of(0);
-    const targets = node.comparisons > 0 ? this.#context.nodes.endpoints : [endpoint];
+    const targets = node.comparisonRoundsLeft > 0 ? this.#context.nodes.endpoints : [endpoint];
     for (const target of targets) this.#probes.send(target, key);
-    if (node.comparisons > 0) node.status ??= this.#compare(endpoint, node);
+    if (node.comparisonRoundsLeft > 0) node.statusRequest ??= this.#checkLag(endpoint, node);
   }
 
   /**
@@ -195,13 +203,13 @@ export class WatchedNodes {
    * node reported earlier. A delayed status cannot cause a false alarm, because the node built it
    * after that report.
    */
-  #compare(endpoint: string, node: WatchedNode): LinkRequest {
-    const other = this.#probes.bestOther(endpoint, LAG_MIN_MS);
+  #checkLag(endpoint: string, node: WatchedNode): LinkRequest {
+    const other = this.#probes.findMostAdvancedOtherNode(endpoint, LAG_MIN_MS);
     return this.#context.nodes
       .link(endpoint)
       .request((requestId) => ({ type: "Status", requestId }), {
         onReply: (reply) => {
-          node.status = null;
+          node.statusRequest = null;
           if (reply.type !== "StatusReply") return;
           const { revision, leaderId } = reply.status;
           node.health.hasLeader = leaderId !== null;
@@ -210,7 +218,7 @@ export class WatchedNodes {
           this.#moveWatches(endpoint, node, message, other.endpoint);
         },
         onFailure: () => {
-          node.status = null;
+          node.statusRequest = null;
         },
       });
   }
@@ -230,19 +238,23 @@ export class WatchedNodes {
     message: string,
     betterEndpoint: string | null,
   ): void {
-    const untilMs = this.#context.platform.stack.nowMs() + AVOID_LAGGARD_MS;
-    if (betterEndpoint !== null) this.#laggard = { endpoint, untilMs };
+    const untilMs = this.#context.platform.stack.nowMs() + AVOID_LAGGING_NODE_MS;
+    if (betterEndpoint !== null) this.#laggingNode = { endpoint, untilMs };
     const why =
-      node.refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
+      node.lastProbeError ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
     for (const watch of node.watches) watch.leaveNode(endpoint, why, betterEndpoint);
   }
 }
 
-function countFirstKey({ firstKeys }: WatchedNode, { firstKey }: ServedWatch, step: 1 | -1): void {
+function countFirstKey(
+  { watchCountByFirstKey }: WatchedNode,
+  { firstKey }: ServedWatch,
+  step: 1 | -1,
+): void {
   const key = toLatin1(firstKey);
-  const count = (firstKeys.get(key) ?? 0) + step;
-  if (count === 0) firstKeys.delete(key);
-  else firstKeys.set(key, count);
+  const count = (watchCountByFirstKey.get(key) ?? 0) + step;
+  if (count === 0) watchCountByFirstKey.delete(key);
+  else watchCountByFirstKey.set(key, count);
 }
 
 interface ProbeReply {
@@ -258,13 +270,13 @@ interface ProbeReply {
  */
 class NodeProbes {
   readonly #context: CallContext;
-  readonly #onReply: (endpoint: string, refusal: AnswerError | null) => void;
+  readonly #onReply: (endpoint: string, probeError: AnswerError | null) => void;
   readonly #inFlight = new Map<string, LinkRequest>();
   #replies: ProbeReply[] = [];
 
   constructor(
     context: CallContext,
-    onReply: (endpoint: string, refusal: AnswerError | null) => void,
+    onReply: (endpoint: string, probeError: AnswerError | null) => void,
   ) {
     this.#context = context;
     this.#onReply = onReply;
@@ -287,7 +299,7 @@ class NodeProbes {
           if (reply.type !== "RangeReply") return;
           const { revision } = reply;
           const receivedMs = platform.stack.nowMs();
-          this.#replies = [...this.#recent(), { endpoint, revision, receivedMs }];
+          this.#replies = [...this.#recentReplies(), { endpoint, revision, receivedMs }];
           Confirmations.of(nodes.lineage).add(sentAt, revision);
         },
         // The watches get their own failure notifications.
@@ -306,10 +318,10 @@ class NodeProbes {
    * The recent reply with the highest revision that is from another node and at least `minAgeMs`
    * old.
    */
-  bestOther(endpoint: string, minAgeMs: number): ProbeReply | null {
+  findMostAdvancedOtherNode(endpoint: string, minAgeMs: number): ProbeReply | null {
     const untilMs = this.#context.platform.stack.nowMs() - minAgeMs;
     let best: ProbeReply | null = null;
-    for (const reply of this.#recent()) {
+    for (const reply of this.#recentReplies()) {
       if (reply.endpoint === endpoint || reply.receivedMs > untilMs) continue;
       if (reply.revision >= (best?.revision ?? 0)) best = reply;
     }
@@ -330,7 +342,7 @@ class NodeProbes {
     this.#replies = [];
   }
 
-  #recent(): ProbeReply[] {
+  #recentReplies(): ProbeReply[] {
     const sinceMs = this.#context.platform.stack.nowMs() - REPLY_MAX_AGE_MS;
     return this.#replies.filter(({ receivedMs }) => receivedMs > sinceMs);
   }

@@ -109,11 +109,11 @@ function prefixRange(prefix: Uint8Array): KeyRange {
 
 function isSelection(keys: unknown): keys is Readonly<Record<"prefix" | "from" | "to", unknown>> {
   if (typeof keys !== "object" || keys === null || ArrayBuffer.isView(keys)) return false;
-  return "prefix" in keys || "from" in keys || "to" in keys || isPlain(keys);
+  return "prefix" in keys || "from" in keys || "to" in keys || isPlainObject(keys);
 }
 
 /** Lets `{}` get the error message for selections, not the one for keys. */
-function isPlain(value: object): boolean {
+function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
 }

@@ -28,7 +28,7 @@ const CHEAP_COPY_MAX_BYTES = 64;
 
 /** Whether a program has asked for the bytes of any value that one watch delivered. */
 export interface ValueAccess {
-  wantsBytes: boolean;
+  hasReadRawBytes: boolean;
 }
 
 /** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
@@ -51,7 +51,7 @@ class CopiedRecord implements StoredRecord {
     enumerable: true,
     configurable: true,
     get(this: CopiedRecord) {
-      if (this.#valueAccess !== null) this.#valueAccess.wantsBytes = true;
+      if (this.#valueAccess !== null) this.#valueAccess.hasReadRawBytes = true;
       if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
       this.#sharedValue = null;
       return this.#copiedValue;
@@ -110,7 +110,7 @@ export function storedRecord(record: KeyRecord): StoredRecord {
  * those too.
  */
 export function lazilyCopiedRecord(record: KeyRecord, valueAccess: ValueAccess): StoredRecord {
-  const isDeferred = !valueAccess.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
+  const isDeferred = !valueAccess.hasReadRawBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
   return new CopiedRecord(record, isDeferred ? valueAccess : null);
 }
 

@@ -28,7 +28,7 @@ export class ArchiveReplay {
    * False once an entry has failed to apply. The store's state then no longer matches
    * {@link reached}.
    */
-  isSound = true;
+  isStateValid = true;
   readonly store: KvStateMachine;
   /** When the keys in the full backup last changed. This replay cannot restore an earlier time. */
   readonly earliestMs: number;
@@ -38,16 +38,16 @@ export class ArchiveReplay {
    */
   startMs: number;
   /** The timestamp of the last applied command, or `earliestMs` before the first. */
-  stampMs: number;
+  lastCommandTimeMs: number;
   readonly #source: ArchiveSource;
   readonly #lineage: Lineage;
-  readonly #base: BackupHeader;
+  readonly #backupHeader: BackupHeader;
   #lastApplied: Pick<BackupHeader, "index" | "term" | "timeMs">;
   /**
    * The highest timestamp among the applied changes to keys or users. It need not belong to the
    * last change, because clocks may go back.
    */
-  #latestMs = 0;
+  #maxChangeTimeMs = 0;
   #accessKnownUntilMs: number;
   /**
    * The position of the store's last state hash, and the last position whose hash matched the one
@@ -76,14 +76,14 @@ export class ArchiveReplay {
     this.#source = source;
     this.#lineage = lineage;
     this.store = store;
-    this.#base = base;
+    this.#backupHeader = base;
     const changedMs = revisionTimeMs(store);
     const { head } = lineage;
     this.isApproximate = changedMs === null;
     this.earliestMs = changedMs ?? base.timeMs;
-    this.stampMs = this.earliestMs;
+    this.lastCommandTimeMs = this.earliestMs;
     this.startMs = base.timeMs;
-    this.#capStartTime("what" in head ? Infinity : head.timeMs);
+    this.#capBackupTime("what" in head ? Infinity : head.timeMs);
     this.#lastApplied = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
     this.#accessKnownUntilMs = base.timeMs;
     this.#hashedPosition = this.reached;
@@ -93,7 +93,7 @@ export class ArchiveReplay {
   /** The newest position at which the replayed state is known to be correct. */
   get reached(): ArchivePosition {
     if (this.#hasDiverged) return this.#confirmedPosition;
-    const timeMs = Math.max(this.startMs, this.#latestMs, this.stampMs);
+    const timeMs = Math.max(this.startMs, this.#maxChangeTimeMs, this.lastCommandTimeMs);
     return { index: this.#lastApplied.index, revision: this.store.revision, timeMs };
   }
 
@@ -118,7 +118,7 @@ export class ArchiveReplay {
       for (const { entry, timeMs: atMs, isApproximate } of timedEntries(segment)) {
         if (entry.index <= this.#lastApplied.index) continue;
         if (atMs !== null) {
-          this.#capStartTime(atMs - 1);
+          this.#capBackupTime(atMs - 1);
           if (atMs > timeMs && entry.index > earlierIndex) {
             this.isApproximate ||= isApproximate;
             return "goal";
@@ -128,7 +128,7 @@ export class ArchiveReplay {
         try {
           this.#apply({ entry, timeMs: atMs, isApproximate });
         } catch (error) {
-          this.isSound = false;
+          this.isStateValid = false;
           return toProblem(segment.name, this.reached.index, error);
         }
         if (store.revision >= revision) return "goal";
@@ -139,7 +139,7 @@ export class ArchiveReplay {
 
   /** The state as a backup file. */
   *backup(): Generator<Uint8Array> {
-    const { clusterId, origin, replaces, node } = this.#base;
+    const { clusterId, origin, replaces, node } = this.#backupHeader;
     const { index, term, timeMs } = this.#lastApplied;
     const point = { clusterId, origin, replaces, node, index, term, timeMs, isStale: false };
     const header = { ...point, accessKnownUntilMs: this.#accessKnownUntilMs };
@@ -152,7 +152,7 @@ export class ArchiveReplay {
    * Lowers `startMs` to at most `timeMs`. It came from the backup's header, whose writer's clock
    * may differ from the leader's.
    */
-  #capStartTime(timeMs: number): void {
+  #capBackupTime(timeMs: number): void {
     this.startMs = Math.max(this.earliestMs, Math.min(this.startMs, timeMs));
   }
 
@@ -167,9 +167,9 @@ export class ArchiveReplay {
     // Free compacted history here. A node does that when it is idle, but a replay is never idle.
     while (store.isSweepBehind && store.sweep());
     this.#lastApplied = { index: entry.index, term: entry.term, timeMs };
-    this.stampMs = atMs ?? this.stampMs;
+    this.lastCommandTimeMs = atMs ?? this.lastCommandTimeMs;
     if (store.revision !== revision || store.access !== access) {
-      this.#latestMs = Math.max(this.#latestMs, this.stampMs);
+      this.#maxChangeTimeMs = Math.max(this.#maxChangeTimeMs, this.lastCommandTimeMs);
     }
     // Advance `#accessKnownUntilMs` past every access change, including revocations. A restored
     // cluster accepts unknown certificates that were issued after that time.

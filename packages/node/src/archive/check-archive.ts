@@ -89,14 +89,14 @@ function firstAfter(fullBackups: readonly ArchivePart[], name: string): ArchiveP
   return fullBackups.find((fullBackup) => fullBackup.name > name);
 }
 
-/** @param isCovered An earlier replay has passed this backup, so it only needs to be verified. */
+/** @param onlyVerifies An earlier replay has passed this backup, so it only needs to be verified. */
 async function checkFrom(
   source: ArchiveSource,
   lineage: Lineage,
   fullBackup: ArchivePart,
-  isCovered: boolean,
+  onlyVerifies: boolean,
 ): Promise<{ span?: ReplayedSpan; problem?: ArchiveProblem }> {
-  const replay = await (isCovered
+  const replay = await (onlyVerifies
     ? readFullBackup(source, lineage, fullBackup, new KvRestorer(null))
     : ArchiveReplay.load(source, lineage, fullBackup));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};

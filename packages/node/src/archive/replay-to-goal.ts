@@ -37,7 +37,10 @@ type Goal = ArchiveGoal & Partial<Crossing>;
  * Whether a full backup may have been taken after the goal. It can then have the right keys, but
  * newer users and leases.
  */
-function isLate(fullBackup: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal): boolean {
+function mayBeAfterGoal(
+  fullBackup: ArchivePart,
+  { revision, timeMs, earlierIndex = 0 }: Goal,
+): boolean {
   if (timeMs === undefined) return fullBackup.revision === revision;
   // The clock of the node that took the backup may be behind, so only a leader's timestamp in the
   // log proves that the backup precedes the goal's time.
@@ -53,8 +56,11 @@ function candidateBackups({ fullBackups }: Lineage, goal: Goal): ArchivePart[] {
   const eligible = fullBackups.filter(
     (fullBackup) => fullBackup.revision <= revision && fullBackup.index < laterIndex,
   );
-  const beforeGoal = eligible.filter((fullBackup) => !isLate(fullBackup, goal));
-  return [...beforeGoal.toReversed(), ...eligible.filter((fullBackup) => isLate(fullBackup, goal))];
+  const beforeGoal = eligible.filter((fullBackup) => !mayBeAfterGoal(fullBackup, goal));
+  return [
+    ...beforeGoal.toReversed(),
+    ...eligible.filter((fullBackup) => mayBeAfterGoal(fullBackup, goal)),
+  ];
 }
 
 export async function replayTo(
@@ -69,7 +75,7 @@ export async function replayTo(
   for (const fullBackup of candidateBackups(lineage, goal)) {
     // After a break in the log, skip older backups, because their replay would need the same
     // segments.
-    if (broken.newest !== null && !isLate(fullBackup, goal)) continue;
+    if (broken.newest !== null && !mayBeAfterGoal(fullBackup, goal)) continue;
     const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) {
       bypassed.push(replay);
@@ -81,11 +87,11 @@ export async function replayTo(
     const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
     // Accept a replay that breaks off exactly at the goal's time. Otherwise no restore option could
     // select the changes of users and leases that follow the last intact revision.
-    const isAtGoalTime = replay.isSound && goal.timeMs === timeMs;
+    const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
     if (problem === "goal" || isAtGoalTime) {
       const warnings = warningsFor(fullBackup, goal, [...broken.problems, ...bypassed]);
       if (problem === "goal") warnings.push(...(await clockSkewWarnings(source, lineage, goal)));
-      else warnings.push(withEffect(problem, TRUNCATED_NOTE));
+      else warnings.push(withNote(problem, TRUNCATED_NOTE));
       return finishReplay(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
     broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
@@ -105,7 +111,9 @@ async function finishReplay(
   const { folder, head } = lineage;
   const { replay, warnings: bypassed, isAtEnd } = finishedReplay;
   const { revision, timeMs: reachedMs } = replay.reached;
-  const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, lineage), replay.stampMs) : null;
+  const untilMs = isAtEnd
+    ? Math.max(await completeUntilMs(source, lineage), replay.lastCommandTimeMs)
+    : null;
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
@@ -122,9 +130,9 @@ async function finishReplay(
   if (hasChangeAfter(replay.store, timeMs)) {
     return { kind: "clockWentBack", folder, revisions: [revision] };
   }
-  const isUnproven =
-    isAtEnd && timeMs > replay.stampMs && !("what" in head) && head.isLeaderTime !== true;
-  return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isUnproven };
+  const isEndTimeUncertain =
+    isAtEnd && timeMs > replay.lastCommandTimeMs && !("what" in head) && head.isLeaderTime !== true;
+  return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isEndTimeUncertain };
 }
 
 /**
@@ -143,7 +151,7 @@ async function clockSkewWarnings(
     const what = `it has a later gap, at entry ${index}. ${CLOCK_SKEW_NOTE}`;
     return [{ name: inFolder(folder, "log"), index, what }];
   }
-  if ("what" in head) return [withEffect(head, CLOCK_SKEW_NOTE)];
+  if ("what" in head) return [withNote(head, CLOCK_SKEW_NOTE)];
   if (head.index < laterIndex || (await completeUntilMs(source, lineage)) >= timeMs) return [];
   const what = `it is dated before that time. ${CLOCK_SKEW_NOTE}`;
   return [{ name: headName(folder), index: head.index, what }];
@@ -213,8 +221,8 @@ function warningsFor(
   goal: Goal,
   bypassed: readonly ArchiveProblem[],
 ): ArchiveProblem[] {
-  if (!isLate(fullBackup, goal)) {
-    return bypassed.map((problem) => withEffect(problem, SAME_STATE_NOTE));
+  if (!mayBeAfterGoal(fullBackup, goal)) {
+    return bypassed.map((problem) => withNote(problem, SAME_STATE_NOTE));
   }
   const oldest = {
     name: fullBackup.name,
@@ -222,13 +230,11 @@ function warningsFor(
     what: "nothing older is archived",
   };
   const isBeforeLog = bypassed.length === 0 && goal.earlierIndex === 0;
-  return (isBeforeLog ? [oldest] : bypassed).map((problem) =>
-    withEffect(problem, LATE_BACKUP_NOTE),
-  );
+  return (isBeforeLog ? [oldest] : bypassed).map((problem) => withNote(problem, LATE_BACKUP_NOTE));
 }
 
-function withEffect(problem: ArchiveProblem, effect: string): ArchiveProblem {
-  return { ...problem, what: `${problem.what}. ${effect}` };
+function withNote(problem: ArchiveProblem, note: string): ArchiveProblem {
+  return { ...problem, what: `${problem.what}. ${note}` };
 }
 
 export function noFullBackup({ folder }: Lineage): ArchiveProblem {

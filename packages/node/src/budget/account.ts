@@ -7,7 +7,7 @@ import { ALLOWANCE_BYTES, maxAttainableBytes, maxRequestBytes, Usage, USES } fro
  * After a search for clients to evict has failed, it is not repeated for this long, because each
  * search visits every account.
  */
-const SEARCH_PAUSE_MS = 100;
+const EVICTION_RETRY_MS = 100;
 
 /** Why memory was refused. `tooLarge` if it could never be granted. */
 export interface Shortfall {
@@ -30,7 +30,7 @@ export interface Reservation {
 }
 
 /** The operations that an account needs from its memory budget. */
-export interface Ledger {
+export interface BudgetOperations {
   readonly clock: Clock;
   poolOf(owner: Owner): Pool;
   /** Counts and describes a refusal. */
@@ -46,18 +46,18 @@ export class Account implements PoolAccount {
   user: User;
   progressMs = 0;
   isClosed = false;
-  readonly #ledger: Ledger;
+  readonly #budget: BudgetOperations;
   readonly #onEvicted: (reason: string) => void;
   #owner: Owner;
   #pool: Pool;
-  #lastFailedSearchMs = -Infinity;
+  #lastFailedEvictionAtMs = -Infinity;
 
-  constructor(ledger: Ledger, owner: Owner, onEvicted: (reason: string) => void) {
-    this.#ledger = ledger;
+  constructor(budget: BudgetOperations, owner: Owner, onEvicted: (reason: string) => void) {
+    this.#budget = budget;
     this.#onEvicted = onEvicted;
     this.#owner = owner;
-    this.#pool = ledger.poolOf(owner);
-    this.user = this.#pool.userOf(owner);
+    this.#pool = budget.poolOf(owner);
+    this.user = this.#pool.getOrCreateUser(owner);
     this.user.holders.add(this);
   }
 
@@ -90,11 +90,11 @@ export class Account implements PoolAccount {
     for (const use of USES) this.#pool.add(this, use, -this.usage[use]);
     this.#pool.remove(this);
     this.#owner = owner;
-    this.#pool = this.#ledger.poolOf(owner);
+    this.#pool = this.#budget.poolOf(owner);
     this.#attachToUser();
     for (const use of USES) this.#pool.add(this, use, this.usage[use]);
     if (this.waiting.size > 0) this.#pool.block(this);
-    this.#pool.settleOverdraft();
+    this.#pool.evictToCapacity();
   }
 
   /**
@@ -109,7 +109,7 @@ export class Account implements PoolAccount {
   tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
-    if (!this.findRoom(need)) return this.#ledger.refuse(this.#owner, use, bytes);
+    if (!this.tryMakeRoom(need)) return this.#budget.refuse(this.#owner, use, bytes);
     this.charge(use, bytes);
     return null;
   }
@@ -126,7 +126,7 @@ export class Account implements PoolAccount {
     usage.add(use, bytes);
     this.#pool.add(this, use, bytes);
     if (wasIdle || (bytes < 0 && (use === "replies" || use === "requests"))) this.noteProgress();
-    if (bytes > 0) this.#pool.settleOverdraft();
+    if (bytes > 0) this.#pool.evictToCapacity();
     if (this.isClosed && usage.total === 0) this.#pool.remove(this);
   }
 
@@ -155,7 +155,7 @@ export class Account implements PoolAccount {
    */
   noteProgress(): void {
     const { requests, replies } = this.usage;
-    if (requests + replies > ALLOWANCE_BYTES) this.progressMs = this.#ledger.clock.nowMs();
+    if (requests + replies > ALLOWANCE_BYTES) this.progressMs = this.#budget.clock.nowMs();
   }
 
   /**
@@ -175,14 +175,14 @@ export class Account implements PoolAccount {
   /** Like {@link reserve}, with all fields of a {@link MemoryNeed}. */
   reserveFor(need: MemoryNeed, done: (shortfall: Shortfall | null) => void): Reservation {
     const { use, bytes, isEssential } = need;
-    const claim = new Claim(this, need, this.#ledger, done);
+    const claim = new Claim(this, need, this.#budget, done);
     const isNext = isEssential || !this.#waitsFor(use);
     if (isNext && !this.isClosed && this.#pool.fits(this, claim)) {
       claim.grant();
     } else if (this.isClosed || bytes > this.largestBytes) {
       claim.refuseSoon();
     } else {
-      claim.sinceMs = this.#ledger.clock.nowMs();
+      claim.sinceMs = this.#budget.clock.nowMs();
       this.waiting.add(claim);
       this.#pool.block(this);
     }
@@ -190,7 +190,7 @@ export class Account implements PoolAccount {
   }
 
   /** Whether `need` fits now, if necessary after evicting stalled or much larger clients. */
-  findRoom(need: MemoryNeed): boolean {
+  tryMakeRoom(need: MemoryNeed): boolean {
     return !this.isClosed && (this.#pool.fits(this, need) || this.#evictFor(need));
   }
 
@@ -211,13 +211,13 @@ export class Account implements PoolAccount {
    * may be in the middle of sending.
    */
   evict(): void {
-    const reason = this.#ledger.noteEviction(this.#owner, this.usage.reclaimable);
+    const reason = this.#budget.noteEviction(this.#owner, this.usage.reclaimable);
     this.close();
-    this.#ledger.clock.soon(() => this.#onEvicted(reason));
+    this.#budget.clock.soon(() => this.#onEvicted(reason));
   }
 
   #attachToUser(): void {
-    this.user = this.#pool.userOf(this.#owner);
+    this.user = this.#pool.getOrCreateUser(this.#owner);
     this.user.holders.add(this);
   }
 
@@ -228,10 +228,10 @@ export class Account implements PoolAccount {
   }
 
   #evictFor(need: MemoryNeed): boolean {
-    const nowMs = this.#ledger.clock.nowMs();
-    if (nowMs < this.#lastFailedSearchMs + SEARCH_PAUSE_MS) return false;
+    const nowMs = this.#budget.clock.nowMs();
+    if (nowMs < this.#lastFailedEvictionAtMs + EVICTION_RETRY_MS) return false;
     if (this.#pool.makeRoom(this, need)) return true;
-    this.#lastFailedSearchMs = nowMs;
+    this.#lastFailedEvictionAtMs = nowMs;
     return false;
   }
 }
@@ -245,7 +245,7 @@ class Claim implements Reservation, Waiter {
   sinceMs = 0;
   isGranted = false;
   readonly #account: Account;
-  readonly #ledger: Ledger;
+  readonly #budget: BudgetOperations;
   /**
    * The callback for the result. Null once it has been called, or the claim was granted or
    * released.
@@ -255,7 +255,7 @@ class Claim implements Reservation, Waiter {
   constructor(
     account: Account,
     need: MemoryNeed,
-    ledger: Ledger,
+    budget: BudgetOperations,
     done: (shortfall: Shortfall | null) => void,
   ) {
     this.use = need.use;
@@ -264,7 +264,7 @@ class Claim implements Reservation, Waiter {
     this.isUpload = need.isUpload === true;
     this.keepsWaiting = need.keepsWaiting;
     this.#account = account;
-    this.#ledger = ledger;
+    this.#budget = budget;
     this.#done = done;
   }
 
@@ -279,16 +279,16 @@ class Claim implements Reservation, Waiter {
     this.#account.waiting.delete(this);
     this.#done = null;
     if (isGranted) this.grant();
-    done?.(isGranted ? null : this.#ledger.refuse(this.#account.owner, this.use, this.bytes));
+    done?.(isGranted ? null : this.#budget.refuse(this.#account.owner, this.use, this.bytes));
   }
 
   decide(): void {
-    if (this.#account.waiting.has(this)) this.settle(this.#account.findRoom(this));
+    if (this.#account.waiting.has(this)) this.settle(this.#account.tryMakeRoom(this));
   }
 
   refuseSoon(): void {
     this.#account.waiting.delete(this);
-    this.#ledger.clock.soon(() => this.settle(false));
+    this.#budget.clock.soon(() => this.settle(false));
   }
 
   resize(bytes: number, use: MemoryUse = this.use): void {

@@ -1,5 +1,5 @@
 import type { Clock } from "../ports/clock.ts";
-import { Account, type Ledger, type Shortfall } from "./account.ts";
+import { Account, type BudgetOperations, type Shortfall } from "./account.ts";
 import { Pool, type User } from "./pool.ts";
 import type { Owner, MemoryUse } from "./shares.ts";
 import { maxRequestBytes, USES } from "./shares.ts";
@@ -30,7 +30,7 @@ export class MemoryBudget {
   readonly refusals: Map<MemoryUse, number> = new Map(USES.map((use) => [use, 0]));
   evictions = 0;
   readonly #onShortage: MemoryBudgetOptions["onShortage"];
-  readonly #ledger: Ledger;
+  readonly #operations: BudgetOperations;
 
   constructor({ totalBytes, clock, onShortage }: MemoryBudgetOptions) {
     const clampedShareBytes = Math.max(
@@ -42,7 +42,7 @@ export class MemoryBudget {
     this.users = new Pool(totalBytes - unauthenticatedBytes, clock);
     this.strangers = new Pool(unauthenticatedBytes, clock);
     this.#onShortage = onShortage;
-    this.#ledger = {
+    this.#operations = {
       clock,
       poolOf: (owner) => this.#poolOf(owner),
       refuse: (...refused) => this.#refuse(...refused),
@@ -59,7 +59,7 @@ export class MemoryBudget {
    * closed the account to free memory.
    */
   open(owner: Owner, onEvicted: (reason: string) => void): Account {
-    return new Account(this.#ledger, owner, onEvicted);
+    return new Account(this.#operations, owner, onEvicted);
   }
 
   largestUsers(): User[] {

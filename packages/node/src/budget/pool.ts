@@ -39,6 +39,10 @@ export interface PoolAccount {
 export interface Waiter {
   readonly use: MemoryUse;
   readonly bytes: number;
+  /**
+   * Whether the request keeps a lease alive or frees space in the store, and so may use the pool's
+   * reserve.
+   */
   readonly isEssential: boolean;
   readonly isUpload?: boolean;
   /**
@@ -65,8 +69,8 @@ export class Pool {
   readonly usage: Usage = new Usage();
   readonly users: Map<string, User> = new Map();
   readonly #clock: Clock;
-  readonly #blocked = new Set<PoolAccount>();
-  readonly #loans = new Set<() => void>();
+  readonly #blockedAccounts = new Set<PoolAccount>();
+  readonly #loanRecalls = new Set<() => void>();
   /**
    * The usage of the largest user. It is approximate, because it is updated only on charges and
    * eviction searches.
@@ -82,11 +86,11 @@ export class Pool {
 
   get waitingCount(): number {
     let count = 0;
-    for (const { waiting } of this.#blocked) count += waiting.size;
+    for (const { waiting } of this.#blockedAccounts) count += waiting.size;
     return count;
   }
 
-  userOf(owner: Owner): User {
+  getOrCreateUser(owner: Owner): User {
     let user = this.users.get(owner.name);
     if (user === undefined) {
       user = { owner, usage: new Usage(), holders: new Set(), uploadBytes: 0, slowUploadBytes: 0 };
@@ -95,37 +99,37 @@ export class Pool {
     return user;
   }
 
-  remove(holder: PoolAccount): void {
-    const { owner, holders } = holder.user;
-    this.#blocked.delete(holder);
-    if (holders.delete(holder) && holders.size === 0) this.users.delete(owner.name);
+  remove(account: PoolAccount): void {
+    const { owner, holders } = account.user;
+    this.#blockedAccounts.delete(account);
+    if (holders.delete(account) && holders.size === 0) this.users.delete(owner.name);
   }
 
-  add(holder: PoolAccount, use: MemoryUse, bytes: number): void {
-    holder.user.usage.add(use, bytes);
+  add(account: PoolAccount, use: MemoryUse, bytes: number): void {
+    account.user.usage.add(use, bytes);
     this.usage.add(use, bytes);
-    if (holder.user.usage.total > this.#largestUserUsage.total) {
-      this.#largestUserUsage = holder.user.usage;
+    if (account.user.usage.total > this.#largestUserUsage.total) {
+      this.#largestUserUsage = account.user.usage;
     }
-    if (bytes < 0 && this.#blocked.size > 0) this.#grantSoon();
+    if (bytes < 0 && this.#blockedAccounts.size > 0) this.#grantSoon();
   }
 
-  fits(holder: PoolAccount, need: MemoryNeed, freedBytes = 0): boolean {
+  fits(account: PoolAccount, need: MemoryNeed, freedBytes = 0): boolean {
     const { use, bytes, isEssential } = need;
     const demand: Demand = {
       use,
       bytes,
       isEssential,
-      account: holder.usage,
-      user: holder.user.usage,
-      isSmall: this.#isSmall(holder, need),
-      uploadBytes: uploadBytesBefore(holder.user, need),
+      account: account.usage,
+      user: account.user.usage,
+      isSmallUser: this.#isSmallUser(account, need),
+      uploadBytes: otherUploadBytes(account.user, need),
     };
     return fits(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
   }
 
   /** Disconnects the largest connections of the largest user, until the pool is within its capacity. */
-  settleOverdraft(): void {
+  evictToCapacity(): void {
     while (this.usage.total > this.capacityBytes) {
       const victim = largest(largest(this.users.values())?.holders ?? []);
       if (victim === null) return;
@@ -137,37 +141,40 @@ export class Pool {
    * Frees memory for `need` by disconnecting stalled or much larger clients. Returns whether `need`
    * fits now.
    */
-  makeRoom(holder: PoolAccount, need: MemoryNeed): boolean {
+  makeRoom(account: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
     // Do not evict for an upload that waits behind its user's other uploads: those soon finish, or
     // turn out to be slow and stop counting.
-    if ((uploadBytesBefore(holder.user, need) ?? 0) > 0) return false;
+    if ((otherUploadBytes(account.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
     this.#largestUserUsage = largest(this.users.values())?.usage ?? this.#largestUserUsage;
     // If only the requester's own user is over its share, disconnecting other users would not help.
-    const isBlockedByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
-    while (!this.fits(holder, need)) {
+    const isBlockedByOthers = this.fits(account, need, this.usage.total - account.user.usage.total);
+    while (!this.fits(account, need)) {
       const victim = isBlockedByOthers
-        ? (this.#findStalled(holder, this.users.values()) ?? this.#findOversized(holder, need))
-        : this.#findStalled(holder, [holder.user]);
+        ? (this.#findStalled(account, this.users.values()) ?? this.#findOversized(account, need))
+        : this.#findStalled(account, [account.user]);
       if (victim === null) return false;
       victim.evict();
     }
     return true;
   }
 
-  /** Call when `holder` has a new waiter. */
-  block(holder: PoolAccount): void {
-    this.#blocked.add(holder);
+  /** Call when `account` has a new waiter. */
+  block(account: PoolAccount): void {
+    this.#blockedAccounts.add(account);
     this.#recallLoans();
     this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
   }
 
-  /** See `Account.borrow`. */
+  /**
+   * Registers a loan of spare memory: `recall` is called when a request needs that memory. Returns
+   * a function that ends the loan, or null if requests are already waiting. See `Account.borrow`.
+   */
   lend(recall: () => void): (() => void) | null {
-    if (this.#blocked.size > 0) return null;
-    this.#loans.add(recall);
-    return () => void this.#loans.delete(recall);
+    if (this.#blockedAccounts.size > 0) return null;
+    this.#loanRecalls.add(recall);
+    return () => void this.#loanRecalls.delete(recall);
   }
 
   stop(): void {
@@ -176,21 +183,23 @@ export class Pool {
   }
 
   #recallLoans(): void {
-    for (const recall of this.#loans) recall();
+    for (const recall of this.#loanRecalls) recall();
   }
 
-  #isSmall({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
+  #isSmallUser({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
     return 4 * (user.usage.total + bytes) <= this.#largestUserUsage.total;
   }
 
   /** The largest stalled connection of a user that holds at least as much as the requester's. */
   #findStalled(requester: PoolAccount, users: Iterable<User>): PoolAccount | null {
-    const staleMs = this.#clock.nowMs() - STALLED_MS;
-    const isStalled = (holder: PoolAccount): boolean => {
-      const { replies, requests } = holder.usage;
+    const stallCutoffMs = this.#clock.nowMs() - STALLED_MS;
+    const isStalled = (account: PoolAccount): boolean => {
+      const { replies, requests } = account.usage;
       // A client whose request waits for memory does not count as stalled.
-      const bytes = replies + (holder.waiting.size === 0 ? requests : 0);
-      return holder !== requester && bytes > ALLOWANCE_BYTES && holder.progressMs <= staleMs;
+      const bytes = replies + (account.waiting.size === 0 ? requests : 0);
+      return (
+        account !== requester && bytes > ALLOWANCE_BYTES && account.progressMs <= stallCutoffMs
+      );
     };
     const largerUsers = [...users].filter(({ usage }) => usage.total >= requester.user.usage.total);
     return largest(largerUsers.flatMap(({ holders }) => [...holders].filter(isStalled)));
@@ -203,7 +212,7 @@ export class Pool {
   #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
     // Evict nobody if enough memory will be freed when the pending requests finish. The exception
     // is a user with little memory, who should not have to wait for that.
-    if (!this.#isSmall(requester, need) && this.fits(requester, need, this.usage.pending)) {
+    if (!this.#isSmallUser(requester, need) && this.fits(requester, need, this.usage.pending)) {
       return null;
     }
     const user = largest(this.users.values());
@@ -228,16 +237,16 @@ export class Pool {
    */
   #grant(overdueMs: number): void {
     const heldBy = ({ usage, user }: PoolAccount): number => usage.total + user.usage.total;
-    for (const holder of [...this.#blocked].toSorted((a, b) => heldBy(a) - heldBy(b))) {
+    for (const account of [...this.#blockedAccounts].toSorted((a, b) => heldBy(a) - heldBy(b))) {
       const blockedUses = new Set<MemoryUse>();
-      for (const waiter of holder.waiting) {
-        if (!this.#blocked.has(holder)) break;
+      for (const waiter of account.waiting) {
+        if (!this.#blockedAccounts.has(account)) break;
         if (blockedUses.has(waiter.use) && !waiter.isEssential) continue;
-        if (this.fits(holder, waiter)) {
+        if (this.fits(account, waiter)) {
           waiter.settle(true);
         } else if (waiter.sinceMs > overdueMs) {
           blockedUses.add(waiter.use);
-        } else if (this.makeRoom(holder, waiter)) {
+        } else if (this.makeRoom(account, waiter)) {
           waiter.settle(true);
         } else {
           blockedUses.add(waiter.use);
@@ -246,7 +255,7 @@ export class Pool {
           overdueMs = -Infinity;
         }
       }
-      if (holder.waiting.size === 0) this.#blocked.delete(holder);
+      if (account.waiting.size === 0) this.#blockedAccounts.delete(account);
     }
   }
 
@@ -254,7 +263,7 @@ export class Pool {
     const nowMs = this.#clock.nowMs();
     this.#sweeper = null;
     this.#grant(nowMs - EVICT_AFTER_MS);
-    for (const { waiting } of this.#blocked) {
+    for (const { waiting } of this.#blockedAccounts) {
       for (const waiter of waiting) {
         if (waiter.sinceMs > nowMs - WAIT_MAX_MS) break;
         if (waiter.keepsWaiting?.() === true) {
@@ -267,7 +276,9 @@ export class Pool {
         }
       }
     }
-    if (this.#blocked.size > 0) this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+    if (this.#blockedAccounts.size > 0) {
+      this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+    }
   }
 }
 
@@ -276,10 +287,7 @@ export class Pool {
  * The limit is lifted when most of that memory belongs to slow uploads, so that they cannot block
  * the others.
  */
-function uploadBytesBefore(
-  { uploadBytes, slowUploadBytes }: User,
-  need: MemoryNeed,
-): number | null {
+function otherUploadBytes({ uploadBytes, slowUploadBytes }: User, need: MemoryNeed): number | null {
   return need.isUpload === true && 2 * slowUploadBytes <= uploadBytes ? uploadBytes : null;
 }
 

@@ -30,9 +30,9 @@ export class PortClients {
   /** Whether a new connection of `owner` would be kept, and not disconnected at once. */
   admits(owner: Owner): boolean {
     if (owner.kind !== "user" || this.#clients.size < this.#connectionsMax) return true;
-    const { unauthenticated, byUser, largest } = this.#groupByUser();
+    const { unauthenticated, byUser, largestGroup } = this.#groupByUser();
     if (this.#clients.size - unauthenticated.length < this.#connectionsMax) return true;
-    return largest.length > (byUser.get(owner.name)?.length ?? 0) + 1;
+    return largestGroup.length > (byUser.get(owner.name)?.length ?? 0) + 1;
   }
 
   /** Disconnects others as needed, or `client` itself if its user holds the most. */
@@ -52,18 +52,18 @@ export class PortClients {
 
   /** A user loses its newest connection, because the older ones are more likely to hold leases and watches. */
   #chooseVictim(added: PortClient): PortClient | undefined {
-    const { unauthenticated, largest } = this.#groupByUser();
+    const { unauthenticated, largestGroup } = this.#groupByUser();
     if (this.#clients.size - unauthenticated.length <= this.#connectionsMax) {
       return unauthenticated.length > SPARE_LOGINS ? unauthenticated[0] : undefined;
     }
-    const isSpared = added.owner().kind === "privileged" && largest.at(-1) === added;
-    return largest.at(isSpared ? -2 : -1);
+    const keepsAddedClient = added.owner().kind === "privileged" && largestGroup.at(-1) === added;
+    return largestGroup.at(keepsAddedClient ? -2 : -1);
   }
 
   #groupByUser(): {
     unauthenticated: PortClient[];
     byUser: Map<string, PortClient[]>;
-    largest: PortClient[];
+    largestGroup: PortClient[];
   } {
     const unauthenticated: PortClient[] = [];
     const byUser = new Map<string, PortClient[]>();
@@ -76,7 +76,7 @@ export class PortClients {
       byUser.set(name, group);
       if (group.length > largestGroup.length) largestGroup = group;
     }
-    return { unauthenticated, byUser, largest: largestGroup };
+    return { unauthenticated, byUser, largestGroup: largestGroup };
   }
 }
 

@@ -50,7 +50,7 @@ export class Usage {
    * The memory that stays in use until clients close their connections, watches or lock waits.
    * Waiting does not free it.
    */
-  get lasting(): number {
+  get longLived(): number {
     return this.connections + this.watches + this.waiters;
   }
 
@@ -72,7 +72,7 @@ export interface Demand {
    * Whether the requesting user holds far less memory than the largest user, and so is not the
    * cause of a shortage.
    */
-  readonly isSmall: boolean;
+  readonly isSmallUser: boolean;
   /** For an upload, what its user's other uploads hold. Otherwise null. */
   readonly uploadBytes: number | null;
 }
@@ -82,7 +82,7 @@ export const ALLOWANCE_BYTES: number = 8 * 1024;
 
 /**
  * The part of a pool that is reserved for essential requests (`Demand.isEssential`). Users that
- * hold little memory (`Demand.isSmall`) may use half of it for any request.
+ * hold little memory (`Demand.isSmallUser`) may use half of it for any request.
  */
 const RESERVE_FRACTION = 1 / 16;
 
@@ -103,7 +103,7 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   const margin = (account.total + user.total + 2 * bytes) / 4;
   if (isEssential && freeBytes - bytes >= margin / 16) return true;
   if (use === "connections" || use === "watches" || use === "waiters") {
-    if (!hasShareFor(demand, capacityBytes)) return false;
+    if (!fitsLongLivedLimit(demand, capacityBytes)) return false;
   } else if (account.requests + account.pending + account.replies + bytes <= ALLOWANCE_BYTES) {
     if (use !== "backups") return true;
   }
@@ -119,18 +119,18 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   ) {
     return false;
   }
-  return freeBytes - bytes >= (demand.isSmall ? reserveBytes / 2 : margin + reserveBytes);
+  return freeBytes - bytes >= (demand.isSmallUser ? reserveBytes / 2 : margin + reserveBytes);
 }
 
 /**
  * Connections, watches and waits hold memory until the client ends them, so they must leave some
  * for their user's requests.
  */
-function hasShareFor({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
+function fitsLongLivedLimit({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
   // The per-user limit is half of the pool. It rises to 5/8 for additional connections, but not for
   // a single connection that already holds much memory in keep-alive streams.
-  const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
-  return user.lasting + bytes <= share * capacityBytes;
+  const share = use === "connections" && account.longLived <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
+  return user.longLived + bytes <= share * capacityBytes;
 }
 
 /** The most that one request can get once all work in progress has ended. It follows from {@link fits}. */
@@ -138,7 +138,7 @@ export function maxAttainableBytes(
   capacityBytes: number,
   { pool, user, account }: Readonly<Record<"pool" | "user" | "account", Usage>>,
 ): number {
-  const takenBytes = pool.lasting + (account.lasting + user.lasting) / 4;
+  const takenBytes = pool.longLived + (account.longLived + user.longLived) / 4;
   return maxRequestBytes(capacityBytes) - Math.ceil(takenBytes / 1.5);
 }
 

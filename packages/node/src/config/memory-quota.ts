@@ -4,11 +4,11 @@ import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 const MIB = 1024 * 1024;
 
 /*
- * The sizing rule: a node's peak memory stays below BASE + FACTOR * quota. See
+ * The sizing rule: a node's peak memory stays below BASE_BYTES + MEMORY_PER_QUOTA * quota. See
  * docs/guides/sizing.md.
  */
 const BASE_BYTES = 320 * MIB;
-const FACTOR = 3;
+const MEMORY_PER_QUOTA = 3;
 
 const BUDGET_BASE_BYTES = 32 * MIB;
 const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
@@ -26,7 +26,7 @@ const KEY_MIN_BYTES = 256;
 const QUOTA_MIN_BYTES = 8 * MIB;
 
 /** The smallest memory limit for which the rule holds. */
-const MEMORY_MIN_BYTES = BASE_BYTES + FACTOR * QUOTA_MIN_BYTES;
+const MEMORY_MIN_BYTES = BASE_BYTES + MEMORY_PER_QUOTA * QUOTA_MIN_BYTES;
 
 /** The limit of this process's cgroup (v1 or v2), or Infinity. */
 export function memoryLimitBytes(): number {
@@ -42,7 +42,7 @@ export function memoryLimitBytes(): number {
  */
 export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
   if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
-  const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / FACTOR / MIB) * MIB;
+  const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / MEMORY_PER_QUOTA / MIB) * MIB;
   const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
   // If memory is left over after the highest default quota, use it to allow more keys, by lowering
   // the minimum average key size.
@@ -56,7 +56,8 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
  * buffers await garbage collection.
  */
 export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
-  const spareBytes = limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - FACTOR * quotaBytes;
+  const spareBytes =
+    limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - MEMORY_PER_QUOTA * quotaBytes;
   const extraBytes = Math.min(BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
   return Math.floor((BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
 }
@@ -76,7 +77,7 @@ export function memoryNotice(
 ): { readonly level: "info" | "warn"; readonly text: string } | null {
   const { maxBytes, keyMinBytes } = storeLimits;
   const mib = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
-  const neededBytes = BASE_BYTES + FACTOR * maxBytes;
+  const neededBytes = BASE_BYTES + MEMORY_PER_QUOTA * maxBytes;
   if (neededBytes > limitBytes) {
     const remedy = limitBytes < MEMORY_MIN_BYTES ? "" : ", or lower --store-max-bytes";
     const text =

@@ -18,7 +18,7 @@ export type { NodeConfig } from "./settings.ts";
 export type RawSettings = Readonly<Record<string, unknown>>;
 
 /** The problem that is reported for a missing required setting. */
-export const MISSING = "is missing";
+export const MISSING_PROBLEM = "is missing";
 
 const REQUIRED = ["name", "data-dir", "cluster-id", "initial-cluster"];
 
@@ -44,7 +44,11 @@ export function parseNodeConfig(
   for (const { flag: key, placeholder, description } of Object.values(SETTINGS)) {
     const isOptional = !REQUIRED.includes(key) || (key === "name" && values.autoJoin === true);
     if (isOptional || Object.hasOwn(raw, key)) continue;
-    faults.push({ key, problem: MISSING, remedy: `--${key} ${placeholder ?? ""}: ${description}` });
+    faults.push({
+      key,
+      problem: MISSING_PROBLEM,
+      remedy: `--${key} ${placeholder ?? ""}: ${description}`,
+    });
   }
   faults.push(...timingFaults(values), ...startModeFaults(values));
   faults.push(...securityFaults(raw), ...etcdFaults(raw));

@@ -440,6 +440,8 @@ export function normalizeName(name: string): string {
  * `interval` or the suffix `ms`.
  */
 export function findSimilarSetting(name: string): string | undefined {
-  const plain = normalizeName(name).replace("interval", "");
-  return Object.keys(SETTINGS).find((key) => [plain, `${plain}ms`].includes(normalizeName(key)));
+  const normalized = normalizeName(name).replace("interval", "");
+  return Object.keys(SETTINGS).find((key) =>
+    [normalized, `${normalized}ms`].includes(normalizeName(key)),
+  );
 }

@@ -138,8 +138,8 @@ export function wholeNumber(unit: string, min: number, max: number): ValueType<n
     placeholder: { milliseconds: "MS", bytes: "BYTES" }[unit] ?? "N",
     range: [min, max],
     parse: (raw) => {
-      const isText = typeof raw === "number" || typeof raw === "string";
-      const value = isText ? parseWholeNumber(String(raw)) : null;
+      const isNumberOrString = typeof raw === "number" || typeof raw === "string";
+      const value = isNumberOrString ? parseWholeNumber(String(raw)) : null;
       if (value !== null && value >= min && value <= max) return valid(value);
       const range = `from ${min} to ${max}`;
       return fault(raw, `is not a whole number of ${unit} ${range}`, `a number ${range}`);

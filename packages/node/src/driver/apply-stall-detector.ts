@@ -2,7 +2,7 @@
  * The cluster counts as stalled when no entry was applied for this multiple of the average interval
  * between applies.
  */
-const STALL_GAPS = 2;
+const STALL_GAP_FACTOR = 2;
 
 /**
  * A pause longer than this no longer counts as a stall: more likely, clients have simply stopped
@@ -15,19 +15,19 @@ const STALL_MAX_MS = 60;
  * collection, a checkpoint or a slow sync. Background work should then yield the CPU and the disk.
  */
 export class ApplyStallDetector {
-  readonly #sinceMs: number;
-  #lastMs: number;
+  readonly #startedMs: number;
+  #lastAppliedMs: number;
   #iterations = 0;
 
   constructor(nowMs: number) {
-    this.#sinceMs = nowMs;
-    this.#lastMs = nowMs;
+    this.#startedMs = nowMs;
+    this.#lastAppliedMs = nowMs;
   }
 
   /** Call after each event loop iteration that applied entries. */
   applied(nowMs: number): void {
     this.#iterations += 1;
-    this.#lastMs = nowMs;
+    this.#lastAppliedMs = nowMs;
   }
 
   /**
@@ -36,8 +36,8 @@ export class ApplyStallDetector {
    */
   stallRemainingMs(nowMs: number): number {
     if (this.#iterations === 0) return 0;
-    const usualGapMs = (this.#lastMs - this.#sinceMs) / this.#iterations;
-    const gapMs = nowMs - this.#lastMs;
-    return gapMs > STALL_GAPS * usualGapMs ? Math.max(0, Math.ceil(STALL_MAX_MS - gapMs)) : 0;
+    const usualGapMs = (this.#lastAppliedMs - this.#startedMs) / this.#iterations;
+    const gapMs = nowMs - this.#lastAppliedMs;
+    return gapMs > STALL_GAP_FACTOR * usualGapMs ? Math.max(0, Math.ceil(STALL_MAX_MS - gapMs)) : 0;
   }
 }

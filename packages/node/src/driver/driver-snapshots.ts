@@ -51,21 +51,21 @@ export class DriverSnapshots {
   readonly #intake: SnapshotIntake;
   readonly #restorer: SnapshotRestorer;
   /** The durable snapshot. */
-  #stored: SnapshotPoint;
+  #storedPoint: SnapshotPoint;
   #storedBytes: number;
   /** A received snapshot, to be loaded once the switch to it is durable. */
   #pendingInstall: SnapshotPoint | null = null;
   /**
    * Why the latest snapshot failed its check. For a snapshot from the leader, this is cleared once
-   * the commit index reaches `neededUntil`.
+   * the commit index reaches `clearAtIndex`.
    */
-  #rejected: { readonly failure: string; readonly neededUntil: LogIndex } | null = null;
+  #lastRejection: { readonly failure: string; readonly clearAtIndex: LogIndex } | null = null;
 
   /** `stored`: the snapshot that the recovered log follows. */
   constructor(options: DriverSnapshotsOptions, stored: SnapshotPoint) {
     const { nodeId, core, store, clock, observer } = options;
     this.#options = options;
-    this.#stored = stored;
+    this.#storedPoint = stored;
     this.#storedBytes = this.#readSize();
     this.#restorer = new SnapshotRestorer(options);
     this.#sender = new SnapshotSender(
@@ -91,7 +91,7 @@ export class DriverSnapshots {
       random: options.random,
       logBytes: options.logBytes,
       snapshotBytes: () => this.#storedBytes,
-      awaitedBytes: () => this.#sender.awaitedBytes,
+      catchUpSnapshotBytes: () => this.#sender.catchUpSnapshotBytes,
       onTaken: (name, work) => this.#onTaken(name, work),
       onRejected: (name, reason) => this.#reject(null, name, reason),
     });
@@ -115,13 +115,13 @@ export class DriverSnapshots {
 
   status(): SnapshotStatus {
     return {
-      index: this.#stored.lastIncludedIndex,
+      index: this.#storedPoint.lastIncludedIndex,
       bytes: this.#storedBytes,
       takingIndex: this.#taker.takingIndex,
       sending: this.#sender.progress(),
       receiving: this.#intake.progress,
       installing: this.#restorer.progress,
-      failure: this.#rejected?.failure ?? null,
+      failure: this.#lastRejection?.failure ?? null,
     };
   }
 
@@ -145,7 +145,7 @@ export class DriverSnapshots {
 
   /** Loads the stored snapshot at startup. `done` may be called synchronously. */
   load(done: () => void): void {
-    const { lastIncludedIndex } = this.#stored;
+    const { lastIncludedIndex } = this.#storedPoint;
     if (lastIncludedIndex === 0) {
       done();
       return;
@@ -158,10 +158,10 @@ export class DriverSnapshots {
    */
   handleOutput(output: Output, view: RaftView): void {
     if (output.installed !== null) {
-      this.#taker.restart();
+      this.#taker.reset();
       this.#pendingInstall = output.installed;
     }
-    for (const chunk of output.snapshotChunks) this.#intake.take(chunk);
+    for (const chunk of output.snapshotChunks) this.#intake.handleChunk(chunk);
     for (const peer of output.snapshotsToSend) this.#sender.request(peer, view);
     for (const ack of output.snapshotAcks) this.#sender.acknowledged(ack);
   }
@@ -170,15 +170,17 @@ export class DriverSnapshots {
   observe(view: RaftView): void {
     this.#sender.observe(view);
     this.#intake.committed(view.commitIndex);
-    if (view.commitIndex >= (this.#rejected?.neededUntil ?? Infinity)) this.#rejected = null;
+    if (view.commitIndex >= (this.#lastRejection?.clearAtIndex ?? Infinity)) {
+      this.#lastRejection = null;
+    }
   }
 
   /** The switch to the snapshot that ends at `point` is durable. */
-  switched(point: SnapshotPoint, view: RaftView): void {
-    this.#stored = point;
-    this.#rejected = null;
+  onSnapshotDurable(point: SnapshotPoint, view: RaftView): void {
+    this.#storedPoint = point;
+    this.#lastRejection = null;
     this.#storedBytes = this.#readSize();
-    this.#sender.stored(point, view);
+    this.#sender.onSnapshotDurable(point, view);
     if (this.#pendingInstall?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
   }
 
@@ -192,8 +194,8 @@ export class DriverSnapshots {
   }
 
   /** Call after each batch of applied entries. */
-  appliedAll(): void {
-    this.#taker.appliedAll();
+  onBatchApplied(): void {
+    this.#taker.onBatchApplied();
     this.#startIfDue();
   }
 
@@ -221,10 +223,10 @@ export class DriverSnapshots {
    */
   retake(): void {
     const { core, stateMachine } = this.#options;
-    const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#stored;
+    const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#storedPoint;
     const isLoading = this.#pendingInstall !== null || this.#restorer.progress !== null;
     if (isLoading || stateMachine.isMidEntry === true || core.view().snapshotIndex > index) return;
-    this.#taker.startAgain({ index, term });
+    this.#taker.retake({ index, term });
   }
 
   /** Starts nothing new. A partly received snapshot is kept for the next start. */
@@ -253,8 +255,8 @@ export class DriverSnapshots {
     const snapshotLabel = from === null ? "its snapshot" : `the snapshot from ${from}`;
     const failure = `${snapshotLabel} at index ${index} failed its check (${reason})`;
     // Report each failure only once, because a leader keeps resending the same file.
-    if (failure === this.#rejected?.failure) return;
-    this.#rejected = { failure, neededUntil: from === null ? Infinity : index };
+    if (failure === this.#lastRejection?.failure) return;
+    this.#lastRejection = { failure, clearAtIndex: from === null ? Infinity : index };
     this.#options.observer.onSnapshotRejected?.(name, failure);
   }
 

@@ -12,7 +12,7 @@ export interface EntryApplierOptions<Result> {
   /** Commands that are waiting to be applied. */
   readonly proposals: PendingProposals<Result>;
   /** Membership changes that are waiting to be committed. */
-  readonly changes: PendingProposals<null>;
+  readonly memberChanges: PendingProposals<null>;
   readonly reads: PendingReads;
   /** Called after each entry. */
   readonly onApplied: (entry: LogEntry) => void;
@@ -78,8 +78,8 @@ export class EntryApplier<Result> {
   supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
     this.#backlog = NO_ENTRIES;
     this.#awaitsSnapshot = true;
-    this.#options.proposals.overtaken(index, leaderId);
-    this.#options.changes.overtaken(index, leaderId);
+    this.#options.proposals.supersededBySnapshot(index, leaderId);
+    this.#options.memberChanges.supersededBySnapshot(index, leaderId);
   }
 
   /** The state machine has been restored to `index`. */
@@ -98,26 +98,26 @@ export class EntryApplier<Result> {
     assert(entry.index === this.#lastApplied + 1, `applying ${entry.index} out of order`);
     this.#lastApplied = entry.index;
     if (entry.kind === "command") this.#applyCommand(entry, leaderId);
-    else this.#skip(entry, leaderId);
+    else this.#applyNonCommand(entry, leaderId);
     this.#options.onApplied(entry);
   }
 
   #applyCommand(entry: LogEntry, leaderId: NodeId | null): void {
-    const { stateMachine, observer, proposals, changes } = this.#options;
+    const { stateMachine, observer, proposals, memberChanges } = this.#options;
     const result = stateMachine.apply(entry);
     observer.onApplied?.(entry, result);
     proposals.applied(entry, result, leaderId);
-    changes.dropped(entry.index, leaderId);
+    memberChanges.dropped(entry.index, leaderId);
   }
 
   /**
    * No-ops and configurations bypass the state machine. The core adopts a configuration on append.
    */
-  #skip(entry: LogEntry, leaderId: NodeId | null): void {
-    const { observer, proposals, changes } = this.#options;
+  #applyNonCommand(entry: LogEntry, leaderId: NodeId | null): void {
+    const { observer, proposals, memberChanges } = this.#options;
     observer.onApplied?.(entry, null);
     proposals.dropped(entry.index, leaderId);
-    if (entry.kind === "configuration") changes.applied(entry, null, leaderId);
-    else changes.dropped(entry.index, leaderId);
+    if (entry.kind === "configuration") memberChanges.applied(entry, null, leaderId);
+    else memberChanges.dropped(entry.index, leaderId);
   }
 }

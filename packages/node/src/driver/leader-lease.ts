@@ -10,7 +10,7 @@ const DRIFT_MARGIN = 0.9;
 
 interface SentRound {
   readonly round: number;
-  readonly notBeforeMs: number;
+  readonly earliestSendMs: number;
 }
 
 /**
@@ -23,10 +23,10 @@ interface SentRound {
  */
 export class LeaderLease {
   readonly #durationMs: number;
-  readonly #stallMs: number;
+  readonly #stallThresholdMs: number;
   #term: Term = 0;
   /** Rounds that no quorum has acknowledged yet, oldest first. */
-  #rounds: SentRound[] = [];
+  #unconfirmedRounds: SentRound[] = [];
   #newestRound = 0;
   #leaseStartMs = Number.NEGATIVE_INFINITY;
   #lastTickMs: number;
@@ -48,20 +48,20 @@ export class LeaderLease {
     // interval of them, plus one tick that may be due at once.
     const noVoteMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
     this.#durationMs = noVoteMs * DRIFT_MARGIN;
-    this.#stallMs = heartbeatIntervalMs + tickIntervalMs;
+    this.#stallThresholdMs = heartbeatIntervalMs + tickIntervalMs;
     this.#lastTickMs = nowMs;
   }
 
   /** Call on each tick. After a stall, all earlier rounds are discarded. */
   ticked(nowMs: number): void {
-    if (nowMs - this.#lastTickMs > this.#stallMs) this.#drop();
+    if (nowMs - this.#lastTickMs > this.#stallThresholdMs) this.#reset();
     this.#lastTickMs = nowMs;
   }
 
   /** `view` is the core's state after inputs that it received no earlier than `beforeMs`. */
   observe(view: RaftView, beforeMs: number): void {
     if (view.role !== "leader" || view.currentTerm !== this.#term) {
-      this.#drop();
+      this.#reset();
       this.#newestRound = 0;
       this.#term = view.currentTerm;
     }
@@ -69,10 +69,10 @@ export class LeaderLease {
     if (view.transferTarget !== null) this.revoke(view.currentTerm);
     if (view.round > this.#newestRound) {
       this.#newestRound = view.round;
-      this.#rounds.push({ round: view.round, notBeforeMs: beforeMs });
+      this.#unconfirmedRounds.push({ round: view.round, earliestSendMs: beforeMs });
     }
-    while ((this.#rounds[0]?.round ?? Number.POSITIVE_INFINITY) <= view.confirmedRound) {
-      this.#leaseStartMs = this.#rounds.shift()?.notBeforeMs ?? this.#leaseStartMs;
+    while ((this.#unconfirmedRounds[0]?.round ?? Number.POSITIVE_INFINITY) <= view.confirmedRound) {
+      this.#leaseStartMs = this.#unconfirmedRounds.shift()?.earliestSendMs ?? this.#leaseStartMs;
     }
   }
 
@@ -84,14 +84,14 @@ export class LeaderLease {
   }
 
   holds(nowMs: number): boolean {
-    const isLate = nowMs - this.#lastTickMs > this.#stallMs;
+    const isLate = nowMs - this.#lastTickMs > this.#stallThresholdMs;
     return (
       this.#term !== this.#revokedTerm && !isLate && nowMs < this.#leaseStartMs + this.#durationMs
     );
   }
 
-  #drop(): void {
-    this.#rounds = [];
+  #reset(): void {
+    this.#unconfirmedRounds = [];
     this.#leaseStartMs = Number.NEGATIVE_INFINITY;
   }
 }

@@ -28,7 +28,7 @@ export class PendingProposals<Result> {
   readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
   readonly #timeoutTicks: number;
   /** The term of all proposals without a deadline; null if there are none. */
-  #ledTerm: Term | null = null;
+  #leaderTerm: Term | null = null;
   #firstDeadlineTick = Number.POSITIVE_INFINITY;
 
   /** After leadership is lost, proposals wait at most `timeoutTicks` for their outcome. */
@@ -45,7 +45,7 @@ export class PendingProposals<Result> {
     this.noteLeadership(term, nowTick);
     const displaced = this.#byIndex.get(index);
     this.#byIndex.set(index, { term, done, deadlineTick: null });
-    this.#ledTerm = term;
+    this.#leaderTerm = term;
     // The displaced proposal's entry was truncated from this log, but another server may still hold
     // it and commit it.
     this.#fail(displaced, "unknown", null);
@@ -56,8 +56,8 @@ export class PendingProposals<Result> {
    * leader).
    */
   noteLeadership(leaderTerm: Term | null, nowTick: number): void {
-    if (this.#ledTerm === null || this.#ledTerm === leaderTerm) return;
-    this.#ledTerm = null;
+    if (this.#leaderTerm === null || this.#leaderTerm === leaderTerm) return;
+    this.#leaderTerm = null;
     const deadlineTick = nowTick + this.#timeoutTicks;
     for (const pending of this.#byIndex.values()) pending.deadlineTick ??= deadlineTick;
     this.#firstDeadlineTick = Math.min(this.#firstDeadlineTick, deadlineTick);
@@ -83,7 +83,7 @@ export class PendingProposals<Result> {
    * A snapshot replaced the log up to `index`, so the outcome of proposals in that range is
    * unknown.
    */
-  overtaken(index: LogIndex, leaderId: NodeId | null): void {
+  supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
     const superseded = this.#byIndex.entries().filter(([at]) => at <= index);
     for (const [at] of superseded) this.#byIndex.delete(at);
     for (const [, pending] of superseded) this.#fail(pending, "unknown", leaderId);

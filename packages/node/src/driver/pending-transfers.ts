@@ -30,7 +30,7 @@ export class PendingTransfers {
   }
 
   /** The core has restarted the transfer. */
-  renew(nowTick: number): void {
+  extendDeadlines(nowTick: number): void {
     const deadlineTick = nowTick + this.#timeoutTicks;
     this.#pending = this.#pending.map((transfer) => ({ ...transfer, deadlineTick }));
   }

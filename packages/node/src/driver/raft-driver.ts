@@ -58,7 +58,7 @@ export class RaftDriver<Result> {
   readonly #onContradicted: RaftDriverOptions<Result>["onContradicted"];
   readonly #proposals: PendingProposals<Result>;
   readonly #reads = new PendingReads();
-  readonly #changes: PendingProposals<null>;
+  readonly #memberChanges: PendingProposals<null>;
   readonly #transfers: PendingTransfers;
   readonly #applier: EntryApplier<Result>;
   readonly #snapshots: DriverSnapshots;
@@ -75,10 +75,10 @@ export class RaftDriver<Result> {
   /**
    * Messages that wait for a batch to become durable, in the order in which the core produced them.
    */
-  #deferred: DeferredEnvelope[] = [];
+  #deferredMessages: DeferredEnvelope[] = [];
   #durableSequence = 0;
   #persistInFlight = false;
-  readonly #beforeNextBatch: (() => void)[] = [];
+  readonly #queuedProposers: (() => void)[] = [];
   #stopped: Promise<void> | null = null;
   #onIdle: (() => void) | null = null;
 
@@ -94,14 +94,14 @@ export class RaftDriver<Result> {
     this.#observer = options.observer;
     this.#onContradicted = options.onContradicted;
     this.#proposals = new PendingProposals(2 * config.electionTicks);
-    this.#changes = new PendingProposals(2 * config.electionTicks);
+    this.#memberChanges = new PendingProposals(2 * config.electionTicks);
     this.#transfers = new PendingTransfers(2 * config.electionTicks);
     this.#applier = new EntryApplier(
       {
         stateMachine: options.stateMachine,
         observer: options.observer,
         proposals: this.#proposals,
-        changes: this.#changes,
+        memberChanges: this.#memberChanges,
         reads: this.#reads,
         onApplied: (entry) => this.#snapshots.applied(entry),
       },
@@ -125,7 +125,7 @@ export class RaftDriver<Result> {
         // appear frozen if ticks were skipped.
         quietTicks: () =>
           config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
-        pass: (count) => {
+        onSkipped: (count) => {
           this.#tickCount += count;
           this.#core.passQuietTicks(count);
         },
@@ -181,10 +181,10 @@ export class RaftDriver<Result> {
     this.#stopping = true;
     this.#ticks.stop();
     this.#snapshots.stop();
-    this.#proposeWaiting();
+    this.#runQueuedProposers();
     const { leaderId } = this.#core.view();
     this.#proposals.stop(leaderId);
-    this.#changes.stop(leaderId);
+    this.#memberChanges.stop(leaderId);
     this.#reads.stop(leaderId);
     this.#transfers.stop(leaderId);
     this.#stopped = this.#whenIdle(isStuck).then((isIdle) => {
@@ -247,9 +247,9 @@ export class RaftDriver<Result> {
    * next tick (decision 0011).
    */
   beforeNextBatch(propose: () => void): void {
-    this.#beforeNextBatch.push(propose);
+    this.#queuedProposers.push(propose);
     this.#scheduleStep();
-    if (!this.#stepScheduled) this.#proposeWaiting();
+    if (!this.#stepScheduled) this.#runQueuedProposers();
   }
 
   /**
@@ -268,7 +268,7 @@ export class RaftDriver<Result> {
     this.#wake();
     const result = this.#core.changeMembers(target, options);
     if (result.kind === "accepted") {
-      this.#changes.add(result.index, result.term, this.#tickCount, done);
+      this.#memberChanges.add(result.index, result.term, this.#tickCount, done);
       this.#scheduleStep();
     } else if (result.kind === "refused") {
       done(result);
@@ -460,18 +460,18 @@ export class RaftDriver<Result> {
   }
 
   #tick(): void {
-    this.#proposeWaiting();
+    this.#runQueuedProposers();
     const nowMs = this.#clock.nowMs();
     this.#tickCount++;
     this.#slowLinks.beforeTick(this.#lastView);
     this.#core.tick();
-    if (this.#slowLinks.resumeTransfer()) this.#transfers.renew(this.#tickCount);
+    if (this.#slowLinks.resumeTransfer()) this.#transfers.extendDeadlines(this.#tickCount);
     const view = this.#core.view();
     this.#lease?.ticked(nowMs);
     this.#lease?.observe(view, nowMs);
     this.#snapshots.tick();
     this.#proposals.expire(this.#tickCount, view.leaderId);
-    this.#changes.expire(this.#tickCount, view.leaderId);
+    this.#memberChanges.expire(this.#tickCount, view.leaderId);
     this.#transfers.settle(view, this.#tickCount);
     this.#scheduleStep();
   }
@@ -482,7 +482,7 @@ export class RaftDriver<Result> {
    */
   #needsTicks(): boolean {
     if (this.#lease !== null && this.#core.role === "leader") return true;
-    const pending = this.#proposals.size + this.#changes.size + this.#transfers.size;
+    const pending = this.#proposals.size + this.#memberChanges.size + this.#transfers.size;
     return pending > 0 || this.#snapshots.needsTicks;
   }
 
@@ -524,7 +524,7 @@ export class RaftDriver<Result> {
     this.#clock.soon(() => {
       this.#ticks.wake();
       // These proposals are part of this step, and need not schedule another.
-      if (!this.#isBusy()) this.#proposeWaiting();
+      if (!this.#isDiskBusy()) this.#runQueuedProposers();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
       this.#ticks.sleep();
@@ -532,18 +532,18 @@ export class RaftDriver<Result> {
   }
 
   /** Whether a new entry would queue at this node's disk, and most likely at the followers' too. */
-  #isBusy(): boolean {
+  #isDiskBusy(): boolean {
     return this.#persistInFlight && this.#core.commitIndex < this.#core.lastLogIndex;
   }
 
-  #proposeWaiting(): void {
-    while (this.#beforeNextBatch.length > 0) this.#beforeNextBatch.shift()?.();
+  #runQueuedProposers(): void {
+    while (this.#queuedProposers.length > 0) this.#queuedProposers.shift()?.();
   }
 
   #step(): void {
     const nowMs = this.#clock.nowMs();
-    this.#sendDurable();
-    this.#pauseOrResume();
+    this.#sendDeferred();
+    this.#pauseOrResumeApplying();
     if (!this.#core.hasOutput() && !this.#applier.hasBacklog) {
       this.#transport.flush();
       const view = this.#core.view();
@@ -563,27 +563,27 @@ export class RaftDriver<Result> {
     }
     this.#snapshots.handleOutput(output, view);
     this.#apply(output.committedEntries, view.leaderId);
-    this.#pauseOrResume();
+    this.#pauseOrResumeApplying();
     this.#answerReads(output, view.leaderId);
     if (this.#core.hasOutput() || this.#applier.needsTurn) this.#scheduleStep();
   }
 
   /** Sends, in order, the deferred messages whose batches are now durable. */
-  #sendDurable(): void {
-    if (this.#deferred.length === 0) return;
+  #sendDeferred(): void {
+    if (this.#deferredMessages.length === 0) return;
     const waiting: DeferredEnvelope[] = [];
-    for (const envelope of this.#deferred) {
+    for (const envelope of this.#deferredMessages) {
       if (envelope.afterSequence <= this.#durableSequence) this.#sendOne(envelope);
       else waiting.push(envelope);
     }
-    this.#deferred = waiting;
+    this.#deferredMessages = waiting;
   }
 
   #send(output: Output): void {
     for (const envelope of output.messages) this.#sendOne(envelope);
     for (const envelope of output.messagesAfterPersist) {
       if (envelope.afterSequence <= this.#durableSequence) this.#sendOne(envelope);
-      else addWaiting(this.#deferred, envelope);
+      else addWaiting(this.#deferredMessages, envelope);
     }
   }
 
@@ -602,7 +602,7 @@ export class RaftDriver<Result> {
       this.#observer.onPersisted?.(batch, this.#clock.nowMs() - startMs);
       this.#core.persisted(batch.sequence);
       if (batch.snapshot !== undefined && !this.#stopping) {
-        this.#snapshots.switched(batch.snapshot.point, this.#core.view());
+        this.#snapshots.onSnapshotDurable(batch.snapshot.point, this.#core.view());
       }
       this.#scheduleStep();
       this.#onIdle?.();
@@ -612,9 +612,9 @@ export class RaftDriver<Result> {
   #observe(view: RaftView): void {
     const before = this.#lastView;
     this.#lastView = view;
-    const ledTerm = view.role === "leader" && view.leaderId !== null ? view.currentTerm : null;
-    this.#proposals.noteLeadership(ledTerm, this.#tickCount);
-    this.#changes.noteLeadership(ledTerm, this.#tickCount);
+    const leaderTerm = view.role === "leader" && view.leaderId !== null ? view.currentTerm : null;
+    this.#proposals.noteLeadership(leaderTerm, this.#tickCount);
+    this.#memberChanges.noteLeadership(leaderTerm, this.#tickCount);
     this.#snapshots.observe(view);
     this.#transfers.settle(view, this.#tickCount);
     this.#observer.onStep?.(before, view);
@@ -623,7 +623,7 @@ export class RaftDriver<Result> {
   #apply(entries: readonly LogEntry[], leaderId: NodeId | null): void {
     if (entries.length === 0 && !this.#applier.hasBacklog) return;
     this.#applier.applyTurn(entries, leaderId);
-    this.#snapshots.appliedAll();
+    this.#snapshots.onBatchApplied();
     this.#applier.answerReads();
   }
 
@@ -632,9 +632,9 @@ export class RaftDriver<Result> {
    * full. That follower soon stops acknowledging entries, which bounds its log. A leader keeps
    * applying with a full log, to serve reads and lease renewals.
    */
-  #pauseOrResume(): void {
-    const isHeldBack = this.#snapshots.isLogFull && this.#core.role !== "leader";
-    const isPaused = isHeldBack || this.#applier.hasBacklog || this.#snapshots.isInstalling;
+  #pauseOrResumeApplying(): void {
+    const isFollowerLogFull = this.#snapshots.isLogFull && this.#core.role !== "leader";
+    const isPaused = isFollowerLogFull || this.#applier.hasBacklog || this.#snapshots.isInstalling;
     if (isPaused !== this.#isApplyingPaused) this.#core.pauseApplying(isPaused);
     this.#isApplyingPaused = isPaused;
   }

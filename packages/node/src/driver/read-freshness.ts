@@ -29,7 +29,7 @@ export class ReadFreshness {
   readonly #node: Dependencies;
   #freshAtMs: number | null = null;
   /** The oldest message whose commit index has not been applied yet. */
-  #unapplied: { readonly index: LogIndex; readonly atMs: number } | null = null;
+  #unappliedCommit: { readonly index: LogIndex; readonly atMs: number } | null = null;
   #lastActiveMs: number | null = null;
   /** When the last message from the leader arrived. */
   #leaderContactMs: number | null = null;
@@ -38,7 +38,7 @@ export class ReadFreshness {
    * stall, and `detectedMs` is when it was detected.
    */
   #stall: { readonly sinceMs: number; readonly detectedMs: number } | null = null;
-  #confirmStartMs: number | null = null;
+  #readIndexRequestedMs: number | null = null;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -50,12 +50,17 @@ export class ReadFreshness {
     const isNewLeader = role === "leader" && confirmedRound === 0;
     if (this.#stall === null && !isNewLeader) return;
     const { electionTimeoutMs } = this.#node.identity;
-    if (this.#confirmStartMs !== null && nowMs - this.#confirmStartMs < electionTimeoutMs) return;
-    this.#confirmStartMs = nowMs;
+    if (
+      this.#readIndexRequestedMs !== null &&
+      nowMs - this.#readIndexRequestedMs < electionTimeoutMs
+    ) {
+      return;
+    }
+    this.#readIndexRequestedMs = nowMs;
     this.#node.driver.readIndex(({ kind }) => {
       if (kind !== "ready" || nowMs < (this.#stall?.detectedMs ?? 0)) return;
       this.#stall = null;
-      this.#confirmStartMs = null;
+      this.#readIndexRequestedMs = null;
       this.#freshAtMs = Math.max(this.#freshAtMs ?? nowMs, nowMs);
     });
   }
@@ -72,14 +77,14 @@ export class ReadFreshness {
     }
     if (this.#stall !== null) return;
     if (lastApplied >= message.leaderCommit) this.#freshAtMs = atMs;
-    else this.#unapplied ??= { index: message.leaderCommit, atMs };
+    else this.#unappliedCommit ??= { index: message.leaderCommit, atMs };
   }
 
   /** Call when the state machine has advanced to `lastApplied`. */
   applied(lastApplied: LogIndex): void {
-    if (this.#unapplied === null || lastApplied < this.#unapplied.index) return;
-    this.#freshAtMs = Math.max(this.#freshAtMs ?? 0, this.#unapplied.atMs);
-    this.#unapplied = null;
+    if (this.#unappliedCommit === null || lastApplied < this.#unappliedCommit.index) return;
+    this.#freshAtMs = Math.max(this.#freshAtMs ?? 0, this.#unappliedCommit.atMs);
+    this.#unappliedCommit = null;
   }
 
   /** The upper bound on the state's age, or {@link UNKNOWN_AGE_MS}. */
@@ -109,6 +114,6 @@ export class ReadFreshness {
 
   #markStall(sinceMs: number, detectedMs: number): void {
     this.#stall = { sinceMs: this.#stall?.sinceMs ?? sinceMs, detectedMs };
-    this.#confirmStartMs = null;
+    this.#readIndexRequestedMs = null;
   }
 }

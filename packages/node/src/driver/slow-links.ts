@@ -34,7 +34,7 @@ export class SlowLinks {
 
   /** `view` may be a few ticks old. */
   beforeTick(view: RaftView): void {
-    for (const peer of this.#overdue(view)) {
+    for (const peer of this.#findSilentPeers(view)) {
       if (this.#transport.isCongested?.(peer) === true) this.#core.peerDelayed(peer);
     }
     const target = view.transferTarget === null ? null : this.#core.view().transferTarget;
@@ -69,7 +69,7 @@ export class SlowLinks {
   }
 
   /** The peers that this node depends on and has not heard from for half an election timeout. */
-  #overdue(view: RaftView): NodeId[] {
+  #findSilentPeers(view: RaftView): NodeId[] {
     const isOverdue = (silentTicks: number): boolean => 2 * silentTicks >= this.#electionTicks;
     if (view.role === "leader") {
       return view.peers.filter(({ silentTicks }) => isOverdue(silentTicks)).map(({ id }) => id);

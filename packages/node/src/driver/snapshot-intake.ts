@@ -62,7 +62,7 @@ export class SnapshotIntake {
   }
 
   /** Handles a chunk from the current leader. The leader retransmits chunks that are ignored. */
-  take(chunk: SnapshotChunk): void {
+  handleChunk(chunk: SnapshotChunk): void {
     const { message } = chunk;
     if (this.#isInstalling || !isWellFormed(message)) return;
     if (this.#incoming !== null && !isChunkOf(message, this.#incoming)) {

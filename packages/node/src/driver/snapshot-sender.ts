@@ -23,11 +23,11 @@ export interface SnapshotSenderOptions {
 }
 
 /** A follower that was sent a snapshot of `bytes` in `term`. */
-interface ServedFollower {
+interface SnapshotRecipient {
   readonly term: Term;
   readonly bytes: number;
   /** The leader's last index when the follower had received the snapshot. */
-  readonly throughIndex: LogIndex;
+  readonly catchUpIndex: LogIndex;
   /**
    * The follower's process has exited since, so its silence does not mean that it is busy loading
    * the snapshot.
@@ -47,22 +47,22 @@ export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #transfers = new Map<NodeId, SnapshotTransfer>();
   /** Followers that need a snapshot that is not durable yet. */
-  readonly #waiting = new Set<NodeId>();
+  readonly #waitingPeers = new Set<NodeId>();
   /**
    * Followers that have received a snapshot. A follower acknowledges the snapshot, and maybe later
    * entries, before it has loaded it, and never reports when loading is done. So it stays in this
    * map for the rest of the term, and delays log compaction while it lags.
    */
-  readonly #served = new Map<NodeId, ServedFollower>();
+  readonly #recipients = new Map<NodeId, SnapshotRecipient>();
   #view: RaftView | null = null;
-  #stored: SnapshotPoint;
+  #storedPoint: SnapshotPoint;
   #nextSendMs = 0;
-  #pause: Timer | null = null;
+  #pauseTimer: Timer | null = null;
 
-  /** `stored` is the durable snapshot, with index 0 if there is none. */
+  /** `onSnapshotDurable` is the durable snapshot, with index 0 if there is none. */
   constructor(options: SnapshotSenderOptions, stored: SnapshotPoint) {
     this.#options = options;
-    this.#stored = stored;
+    this.#storedPoint = stored;
   }
 
   /**
@@ -70,34 +70,34 @@ export class SnapshotSender {
    * lacks entries that a compaction would discard. Null if there is none. A silent follower counts
    * only if it has the whole snapshot, because loading that may block its event loop.
    */
-  get awaitedBytes(): number | null {
+  get catchUpSnapshotBytes(): number | null {
     const view = this.#view;
     if (view === null) return null;
     const sizes = [...this.#transfers.values()]
       .filter(
-        ({ isReachable, isRefused, isStored, silentTicks, lastIncludedIndex }) =>
-          (isReachable && !isRefused && silentTicks < this.#timeoutTicks) ||
-          (isStored && logContinuesFrom(lastIncludedIndex, view)),
+        ({ isReachable, wasRejected, isFullyStored, silentTicks, lastIncludedIndex }) =>
+          (isReachable && !wasRejected && silentTicks < this.#timeoutTicks) ||
+          (isFullyStored && logContinuesFrom(lastIncludedIndex, view)),
       )
       .map(({ progress }) => progress.totalBytes);
-    for (const [id, { term, bytes, throughIndex, hasExited }] of this.#served) {
+    for (const [id, { term, bytes, catchUpIndex, hasExited }] of this.#recipients) {
       const peer = view.peers.find((candidate) => candidate.id === id);
       if (term !== view.currentTerm || peer === undefined || peer.state === "snapshot") {
-        this.#served.delete(id);
+        this.#recipients.delete(id);
         continue;
       }
       // Entries in flight do not count: they may be lost with their connection.
-      const isAwaited = hasExited
-        ? peer.matchIndex < throughIndex && peer.silentTicks < this.#timeoutTicks
-        : peer.matchIndex < throughIndex || this.#options.wouldCompact(peer.matchIndex + 1);
-      if (isAwaited && logContinuesFrom(peer.matchIndex, view)) sizes.push(bytes);
+      const isCatchingUp = hasExited
+        ? peer.matchIndex < catchUpIndex && peer.silentTicks < this.#timeoutTicks
+        : peer.matchIndex < catchUpIndex || this.#options.wouldCompact(peer.matchIndex + 1);
+      if (isCatchingUp && logContinuesFrom(peer.matchIndex, view)) sizes.push(bytes);
     }
     return sizes.length === 0 ? null : Math.max(...sizes);
   }
 
   peerDown(peer: NodeId): void {
-    const served = this.#served.get(peer);
-    if (served !== undefined) served.hasExited = true;
+    const recipient = this.#recipients.get(peer);
+    if (recipient !== undefined) recipient.hasExited = true;
   }
 
   get isSending(): boolean {
@@ -116,17 +116,17 @@ export class SnapshotSender {
       current.restart();
     } else {
       this.#end(peer);
-      if (logContinuesFrom(this.#stored.lastIncludedIndex, view)) this.#begin(peer, view);
-      else this.#waiting.add(peer);
+      if (logContinuesFrom(this.#storedPoint.lastIncludedIndex, view)) this.#begin(peer, view);
+      else this.#waitingPeers.add(peer);
     }
     this.#pump();
   }
 
   /** `point` is durable now. */
-  stored(point: SnapshotPoint, view: RaftView): void {
-    this.#stored = point;
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
+  onSnapshotDurable(point: SnapshotPoint, view: RaftView): void {
+    this.#storedPoint = point;
+    const waiting = [...this.#waitingPeers];
+    this.#waitingPeers.clear();
     for (const peer of waiting) {
       if (needsSnapshot(view, peer)) this.request(peer, view);
     }
@@ -143,7 +143,7 @@ export class SnapshotSender {
    */
   observe(view: RaftView): void {
     this.#view = view;
-    if (this.#transfers.size + this.#waiting.size === 0) return;
+    if (this.#transfers.size + this.#waitingPeers.size === 0) return;
     const obsolete: NodeId[] = [];
     for (const [peer, transfer] of this.#transfers) {
       const { term } = transfer;
@@ -151,12 +151,17 @@ export class SnapshotSender {
         this.#end(peer);
       } else if (!needsSnapshot(view, peer)) {
         const bytes = transfer.progress.totalBytes;
-        this.#served.set(peer, { term, bytes, throughIndex: view.lastLogIndex, hasExited: false });
+        this.#recipients.set(peer, {
+          term,
+          bytes,
+          catchUpIndex: view.lastLogIndex,
+          hasExited: false,
+        });
         this.#end(peer);
       } else {
         transfer.isReachable = isResponsive(view, peer);
         // A follower that has the whole snapshot is about to install it, outdated or not.
-        if (!transfer.isStored && !this.#isUsable(transfer, view)) obsolete.push(peer);
+        if (!transfer.isFullyStored && !this.#isUsable(transfer, view)) obsolete.push(peer);
       }
     }
     // The oldest transfer had priority for the bandwidth and still did not finish in time, so it
@@ -164,8 +169,8 @@ export class SnapshotSender {
     const [oldestPeer, ...newerPeers] = obsolete;
     for (const peer of newerPeers) this.request(peer, view);
     if (oldestPeer !== undefined) this.request(oldestPeer, view);
-    for (const peer of this.#waiting) {
-      if (!needsSnapshot(view, peer)) this.#waiting.delete(peer);
+    for (const peer of this.#waitingPeers) {
+      if (!needsSnapshot(view, peer)) this.#waitingPeers.delete(peer);
     }
     this.#pump();
   }
@@ -180,10 +185,10 @@ export class SnapshotSender {
 
   stop(): void {
     for (const peer of this.#transfers.keys()) this.#end(peer);
-    this.#waiting.clear();
-    this.#served.clear();
-    this.#pause?.cancel();
-    this.#pause = null;
+    this.#waitingPeers.clear();
+    this.#recipients.clear();
+    this.#pauseTimer?.cancel();
+    this.#pauseTimer = null;
   }
 
   get #timeoutTicks(): number {
@@ -194,25 +199,25 @@ export class SnapshotSender {
    * Whether the transfer is worth continuing: the log still continues from its snapshot, and either
    * the follower has not rejected that snapshot or there is no newer one.
    */
-  #isUsable({ term, lastIncludedIndex, isRefused }: SnapshotTransfer, view: RaftView): boolean {
-    const isNewest = lastIncludedIndex === this.#stored.lastIncludedIndex;
+  #isUsable({ term, lastIncludedIndex, wasRejected }: SnapshotTransfer, view: RaftView): boolean {
+    const isNewest = lastIncludedIndex === this.#storedPoint.lastIncludedIndex;
     return (
       term === view.currentTerm &&
       logContinuesFrom(lastIncludedIndex, view) &&
-      (isNewest || !isRefused)
+      (isNewest || !wasRejected)
     );
   }
 
   #begin(to: NodeId, view: RaftView): void {
     const { nodeId, store, resendTicks, chunkMaxBytes } = this.#options;
     const reader = store.open();
-    if (reader?.name.lastIncludedIndex !== this.#stored.lastIncludedIndex) {
+    if (reader?.name.lastIncludedIndex !== this.#storedPoint.lastIncludedIndex) {
       reader?.close();
-      this.#waiting.add(to);
+      this.#waitingPeers.add(to);
       return;
     }
     const { currentTerm: term } = view;
-    const point = this.#stored;
+    const point = this.#storedPoint;
     const transfer = new SnapshotTransfer({
       to,
       leaderId: nodeId,
@@ -227,7 +232,7 @@ export class SnapshotSender {
   }
 
   #end(peer: NodeId): void {
-    this.#waiting.delete(peer);
+    this.#waitingPeers.delete(peer);
     this.#transfers.get(peer)?.close();
     this.#transfers.delete(peer);
   }
@@ -240,7 +245,7 @@ export class SnapshotSender {
   #pump(): void {
     const { clock, bytesPerSecond, send, onSending } = this.#options;
     const transfers = [...this.#transfers.values()];
-    if (this.#pause !== null || transfers.some(({ isReading }) => isReading)) return;
+    if (this.#pauseTimer !== null || transfers.some(({ isReading }) => isReading)) return;
     const [next] = transfers
       .filter(({ isReady }) => isReady)
       .sort((one, other) => one.retransmissions - other.retransmissions);
@@ -252,8 +257,8 @@ export class SnapshotSender {
     }
     const nowMs = clock.nowMs();
     next.readChunk((message) => {
-      const tookMs = (message.data.length / bytesPerSecond) * 1000;
-      this.#nextSendMs = Math.max(nowMs, this.#nextSendMs) + tookMs;
+      const rateLimitDelayMs = (message.data.length / bytesPerSecond) * 1000;
+      this.#nextSendMs = Math.max(nowMs, this.#nextSendMs) + rateLimitDelayMs;
       if (!next.hasBegun) onSending(next.to, message, message.totalBytes);
       send(next.to, message);
       this.#pump();
@@ -261,8 +266,8 @@ export class SnapshotSender {
   }
 
   #pauseFor(waitMs: number): void {
-    this.#pause = this.#options.clock.after(waitMs, () => {
-      this.#pause = null;
+    this.#pauseTimer = this.#options.clock.after(waitMs, () => {
+      this.#pauseTimer = null;
       this.#pump();
     });
   }

@@ -21,7 +21,7 @@ export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
  * The fraction of the log's growth allowance that is available when a snapshot begins. The rest is
  * released as the snapshot progresses.
  */
-const RELEASED_AT_START = 1 / 4;
+const INITIAL_ALLOWANCE_FRACTION = 1 / 4;
 
 /**
  * How much the log has grown during the snapshot in progress (`appliedBytes`), and how much growth
@@ -40,8 +40,8 @@ const CHUNK_BYTES = 128 * 1024;
  * Under load, chunks grow so that a snapshot is written this many times as fast as the log grows.
  * Neither the log nor old values can be freed until it is finished.
  */
-const PACE = 16;
-const PACED_MAX_BYTES = 512 * 1024;
+const WRITE_SPEED_FACTOR = 16;
+const GROWN_CHUNK_MAX_BYTES = 512 * 1024;
 
 /** Past this size, a snapshot pauses while the cluster is stalled. Smaller ones finish quickly. */
 const PAUSE_FROM_BYTES = 8 * 1024 * 1024;
@@ -83,7 +83,7 @@ const GROWN_LOG_FACTOR = 4;
  * Bytes of applied entries that trigger a snapshot: `logBytes`, or a fraction of the latest
  * snapshot's `snapshotBytes` if that is more.
  */
-export function dueBytes(logBytes: number, snapshotBytes: number): number {
+export function snapshotThresholdBytes(logBytes: number, snapshotBytes: number): number {
   return Math.max(logBytes, snapshotBytes * STATE_SHARE);
 }
 
@@ -112,7 +112,7 @@ export interface SnapshotTakerOptions {
    * faster than the snapshot is sent, so the log may grow to that size. It does so only if writes
    * outpace the transfer, or if the follower has to wait for other transfers.
    */
-  readonly awaitedBytes: () => number | null;
+  readonly catchUpSnapshotBytes: () => number | null;
   /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
   readonly onTaken: (name: SnapshotName, work: SnapshotWork) => boolean;
   /**
@@ -131,7 +131,7 @@ interface SnapshotJob {
   bytes: number;
   readonly stallDetector: ApplyStallDetector;
   /** The timer that ends the current pause, or null. */
-  pause: Timer | null;
+  pauseTimer: Timer | null;
   /** A writer operation is in flight. */
   isIoInFlight: boolean;
   hasEnded: boolean;
@@ -149,7 +149,7 @@ export class SnapshotTaker {
    * Applied bytes when a due snapshot began to wait for the state to free memory; null if none
    * waits.
    */
-  #waitedFromBytes: number | null = null;
+  #appliedBytesAtWaitStart: number | null = null;
   #jitterFactor = 1;
   #lastApplied: EntryId | null = null;
   #job: SnapshotJob | null = null;
@@ -168,12 +168,16 @@ export class SnapshotTaker {
     if (this.#job === null) return null;
     const { writer, bytes, expectedBytes } = this.#job;
     // Use the default threshold, because a small configured `logBytes` must not throttle writes.
-    const allowedBytes = dueBytes(SNAPSHOT_LOG_DEFAULT_BYTES, this.#options.snapshotBytes());
+    const allowedBytes = snapshotThresholdBytes(
+      SNAPSHOT_LOG_DEFAULT_BYTES,
+      this.#options.snapshotBytes(),
+    );
     const progress = bytes < expectedBytes ? bytes / expectedBytes : 1;
     return {
       snapshotIndex: writer.name.lastIncludedIndex,
       appliedBytes: this.#appliedBytes,
-      releasedBytes: allowedBytes * (RELEASED_AT_START + (1 - RELEASED_AT_START) * progress),
+      releasedBytes:
+        allowedBytes * (INITIAL_ALLOWANCE_FRACTION + (1 - INITIAL_ALLOWANCE_FRACTION) * progress),
     };
   }
 
@@ -183,11 +187,11 @@ export class SnapshotTaker {
   }
 
   /** Call after each event loop iteration that applied entries. */
-  appliedAll(): void {
+  onBatchApplied(): void {
     const job = this.#job;
     if (job === null) return;
     job.stallDetector.applied(this.#options.clock.nowMs());
-    if (job.pause !== null) this.#schedule(job);
+    if (job.pauseTimer !== null) this.#schedule(job);
   }
 
   /** False if {@link startIfDue} does nothing until more entries are applied. */
@@ -196,7 +200,10 @@ export class SnapshotTaker {
   }
 
   get #thresholdBytes(): number {
-    return this.#jitterFactor * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
+    return (
+      this.#jitterFactor *
+      snapshotThresholdBytes(this.#options.logBytes, this.#options.snapshotBytes())
+    );
   }
 
   /** Starts a snapshot of the current state, if one is due. */
@@ -205,11 +212,11 @@ export class SnapshotTaker {
     if (this.#appliedBytes < thresholdBytes || this.#job !== null || this.#lastApplied === null) {
       return;
     }
-    const awaitedBytes = this.#options.awaitedBytes();
+    const catchUpSnapshotBytes = this.#options.catchUpSnapshotBytes();
     const allowedBytes =
-      awaitedBytes === null
+      catchUpSnapshotBytes === null
         ? thresholdBytes
-        : Math.max(OVERDUE_FACTOR * thresholdBytes, awaitedBytes);
+        : Math.max(OVERDUE_FACTOR * thresholdBytes, catchUpSnapshotBytes);
     if (this.#appliedBytes - this.#uncountedBytes(thresholdBytes) < allowedBytes) return;
     if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
@@ -223,15 +230,15 @@ export class SnapshotTaker {
   }
 
   /** Starts a snapshot if it fits, even if nothing was applied since the one that ends at `stored`. */
-  startAgain(stored: EntryId): void {
+  retake(stored: EntryId): void {
     if (this.#job === null) this.#start(this.#lastApplied ?? stored);
   }
 
   /** The state is about to be replaced, so the snapshot in progress is obsolete. */
-  restart(): void {
+  reset(): void {
     this.stop();
     this.#appliedBytes = 0;
-    this.#waitedFromBytes = null;
+    this.#appliedBytesAtWaitStart = null;
     this.#lastApplied = null;
   }
 
@@ -241,7 +248,7 @@ export class SnapshotTaker {
     if (job === null) return;
     this.#job = null;
     job.hasEnded = true;
-    job.pause?.cancel();
+    job.pauseTimer?.cancel();
     release(job);
     if (!job.isIoInFlight) job.writer.abort();
   }
@@ -253,8 +260,8 @@ export class SnapshotTaker {
    */
   #waitsForFreeing(): boolean {
     if (this.#options.stateMachine.isFreeing !== true) return false;
-    this.#waitedFromBytes ??= this.#appliedBytes;
-    return this.#appliedBytes < 2 * this.#waitedFromBytes;
+    this.#appliedBytesAtWaitStart ??= this.#appliedBytes;
+    return this.#appliedBytes < 2 * this.#appliedBytesAtWaitStart;
   }
 
   /**
@@ -281,7 +288,7 @@ export class SnapshotTaker {
       if (isOutOfSpace) diskSpace?.ranOut();
     };
     this.#appliedBytes = 0;
-    this.#waitedFromBytes = null;
+    this.#appliedBytesAtWaitStart = null;
     const job: SnapshotJob = {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term, onDiscarded),
@@ -289,7 +296,7 @@ export class SnapshotTaker {
       expectedBytes: diskSpace?.expectedBytes ?? this.#options.snapshotBytes(),
       bytes: 0,
       stallDetector: new ApplyStallDetector(clock.nowMs()),
-      pause: null,
+      pauseTimer: null,
       isIoInFlight: false,
       hasEnded: false,
     };
@@ -299,8 +306,8 @@ export class SnapshotTaker {
 
   #schedule(job: SnapshotJob): void {
     const { clock } = this.#options;
-    job.pause?.cancel();
-    job.pause = null;
+    job.pauseTimer?.cancel();
+    job.pauseTimer = null;
     clock.soon(() => {
       if (job.hasEnded) return;
       // Do not pause once the log nears its growth allowance: the writes may be stalled because
@@ -309,7 +316,7 @@ export class SnapshotTaker {
       const mayPause = job.bytes >= PAUSE_FROM_BYTES && !isNearAllowance;
       const pauseMs = mayPause ? job.stallDetector.stallRemainingMs(clock.nowMs()) : 0;
       if (pauseMs === 0) this.#writeChunk(job);
-      else job.pause = clock.after(pauseMs, () => this.#schedule(job));
+      else job.pauseTimer = clock.after(pauseMs, () => this.#schedule(job));
     });
   }
 
@@ -320,7 +327,10 @@ export class SnapshotTaker {
       void filling.then(() => this.#schedule(job));
       return;
     }
-    const behindBytes = Math.min(PACE * this.#appliedBytes - job.bytes, PACED_MAX_BYTES);
+    const behindBytes = Math.min(
+      WRITE_SPEED_FACTOR * this.#appliedBytes - job.bytes,
+      GROWN_CHUNK_MAX_BYTES,
+    );
     const chunk = snapshot?.read(Math.max(CHUNK_BYTES, behindBytes)) ?? null;
     if (chunk === null) {
       release(job);

@@ -35,7 +35,7 @@ export class SnapshotTransfer {
   #isAllSent = false;
   #silentTicks = 0;
   /** The highest offset that the follower has ever acknowledged. */
-  #furthestBytes = 0;
+  #highestAckedOffset = 0;
   #retransmissions = 0;
   #isReachable = true;
   #hasBegun = false;
@@ -70,15 +70,15 @@ export class SnapshotTransfer {
   }
 
   /** The follower has the whole snapshot and is verifying it. */
-  get isStored(): boolean {
+  get isFullyStored(): boolean {
     return this.#storedBytes === this.#options.reader.totalBytes;
   }
 
   /**
    * The follower had the whole snapshot and started over, so the leader's file may be corrupted.
    */
-  get isRefused(): boolean {
-    return !this.isStored && this.#furthestBytes === this.#options.reader.totalBytes;
+  get wasRejected(): boolean {
+    return !this.isFullyStored && this.#highestAckedOffset === this.#options.reader.totalBytes;
   }
 
   /** At least one chunk has been sent. */
@@ -123,8 +123,8 @@ export class SnapshotTransfer {
     const { reader } = this.#options;
     if (snapshotId !== reader.name.snapshotId || nextOffset > reader.totalBytes) return;
     this.#silentTicks = 0;
-    if (nextOffset > this.#furthestBytes) {
-      this.#furthestBytes = nextOffset;
+    if (nextOffset > this.#highestAckedOffset) {
+      this.#highestAckedOffset = nextOffset;
       this.#retransmissions = 0;
     }
     if (nextOffset < this.#storedBytes || nextOffset > this.#sentBytes) {

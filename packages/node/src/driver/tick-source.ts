@@ -25,7 +25,7 @@ export interface QuietTickReceiver {
   /** How many of the next ticks have no effect beyond being counted, unless an input comes first. */
   quietTicks(): number;
   /** Called instead of `tick`, to report `count` quiet ticks that were skipped. */
-  pass(count: number): void;
+  onSkipped(count: number): void;
 }
 
 /**
@@ -77,7 +77,7 @@ export class TickSource {
     const count = Math.min(this.#dueTicks(), this.#quietTicks);
     this.#quietTicks = 0;
     this.#nextTickMs += count * this.#options.intervalMs;
-    if (count > 0) this.#options.sleep?.pass(count);
+    if (count > 0) this.#options.sleep?.onSkipped(count);
     return true;
   }
 
@@ -89,18 +89,19 @@ export class TickSource {
     const isLate = this.#dueTicks() > 0;
     this.#quietTicks = isLate ? 0 : (this.#options.sleep?.quietTicks() ?? 0);
     this.#maySleep = this.#quietTicks > 0;
-    const hasMoved = Math.abs(this.#plannedMs - this.#wakeMs) > this.#options.intervalMs / 2;
-    if (isLate || hasMoved) this.#arm();
+    const hasWakeTimeChanged =
+      Math.abs(this.#plannedWakeMs - this.#wakeMs) > this.#options.intervalMs / 2;
+    if (isLate || hasWakeTimeChanged) this.#arm();
   }
 
-  get #plannedMs(): number {
+  get #plannedWakeMs(): number {
     return this.#nextTickMs + this.#quietTicks * this.#options.intervalMs;
   }
 
   #arm(): void {
     const { clock } = this.#options;
     this.#timer?.cancel();
-    this.#wakeMs = this.#plannedMs;
+    this.#wakeMs = this.#plannedWakeMs;
     this.#timer = clock.after(Math.max(0, this.#wakeMs - clock.nowMs()), () => this.#fire());
   }
 
@@ -144,7 +145,7 @@ export class TickSource {
   }
 
   #startsElection(ticks: number): boolean {
-    const left = this.#options.ticksUntilElection();
-    return left !== null && left <= ticks;
+    const ticksLeft = this.#options.ticksUntilElection();
+    return ticksLeft !== null && ticksLeft <= ticks;
   }
 }

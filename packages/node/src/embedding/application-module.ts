@@ -6,7 +6,7 @@ import { validate } from "./application-claim.ts";
 
 const EXPORT_EXAMPLE = "export default () => new MyApplication()";
 const RUN_REMEDY = "run it with node to see where";
-const LINKED = "linked";
+const LINKED_SENTINEL = "linked";
 
 /**
  * Loads the module of the setting `app`. Its default export is an application, or a function that
@@ -43,11 +43,14 @@ export async function checkApplicationModule(path: string): Promise<void> {
   await requireFile(path);
   // All imports are parsed and linked before any is evaluated. The first import then throws, so the
   // application's module never runs.
-  const [throwingModule, target] = [moduleUrl(`throw "${LINKED}";`), pathToFileURL(path).href];
+  const [throwingModule, target] = [
+    moduleUrl(`throw "${LINKED_SENTINEL}";`),
+    pathToFileURL(path).href,
+  ];
   const source = `import ${JSON.stringify(throwingModule)}; import application from ${JSON.stringify(target)};`;
   await attempt(path, "failed to load", RUN_REMEDY, () =>
     import(moduleUrl(source)).catch((error: unknown) => {
-      if (error === LINKED) return;
+      if (error === LINKED_SENTINEL) return;
       const lacksExport = String(error).includes(`${target}' does not provide an export`);
       throw lacksExport ? new Error(`it has no default export, such as ${EXPORT_EXAMPLE}`) : error;
     }),

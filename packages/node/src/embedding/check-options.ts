@@ -7,15 +7,15 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Maps each option to the names that users may mistakenly write for it, separated by spaces. */
 type Spellings = Readonly<Record<string, string>>;
 
-const SHARED: Spellings = {
+const SHARED_SPELLINGS: Spellings = {
   application: "stateMachine fsm",
   settings: "setting",
   onFailure: "onError onFail",
   restoreFrom: "restore restoreFile fromBackup",
 };
 
-const NODE: Spellings = {
-  ...SHARED,
+const NODE_SPELLINGS: Spellings = {
+  ...SHARED_SPELLINGS,
   id: "name nodeId nodeName",
   members: "peers nodes initialCluster endpoints",
   dataDirectory: "dataDir dataPath dir directory",
@@ -27,8 +27,8 @@ const NODE: Spellings = {
   etcdListen: "etcdApi listenClientUrls",
 };
 
-const CLUSTER: Spellings = {
-  ...SHARED,
+const CLUSTER_SPELLINGS: Spellings = {
+  ...SHARED_SPELLINGS,
   size: "nodes nodeCount count members replicas clusterSize",
   secure: "",
   daemons: "",
@@ -50,7 +50,7 @@ const MANAGED_SETTINGS = ["name", "data-dir", "initial-cluster"];
  */
 export function checkNodeOptions(options: unknown): void {
   const fields = requireObject(options);
-  const faults = ignoredOptions(fields, NODE);
+  const faults = ignoredOptions(fields, NODE_SPELLINGS);
   const clusterId = settingsOf(fields)["cluster-id"] ?? "quorate";
   if (fields["clusterId"] === undefined && clusterId !== "quorate") {
     const problem = "has no effect in settings; use the option clusterId";
@@ -78,7 +78,7 @@ export function checkNodeOptions(options: unknown): void {
 /** @throws ConfigError as {@link checkNodeOptions} does, for `startCluster`. */
 export function checkClusterOptions(options: unknown): void {
   const fields = requireObject(options);
-  const faults = ignoredOptions(fields, CLUSTER);
+  const faults = ignoredOptions(fields, CLUSTER_SPELLINGS);
   const size = fields["size"] ?? 3;
   if (!Number.isInteger(Number(size))) {
     faults.push({

@@ -21,7 +21,7 @@ const PROBE_TIMEOUT_MS = 1000;
 export async function requireNoExistingCluster(config: NodeConfig, dialer: Dialer): Promise<void> {
   const [existingMember] = await findMembersWithOrigin(config, dialer);
   if (existingMember === undefined) return;
-  throw lostData(
+  throw lostDataError(
     config,
     `holds no data, but ${existingMember} reports that the cluster already exists`,
   );
@@ -37,7 +37,7 @@ export async function explainRefusal(
   { peer, refusal, hasOrigin }: PeerRefusal,
   dialer: Dialer,
 ): Promise<StorageError | null> {
-  if (excludesDialer(refusal)) return refusedCopy(config, peer, refusal);
+  if (excludesDialer(refusal)) return refusedCopyError(config, peer, refusal);
   // Nodes of separately created clusters (lineages) refuse each other. If only the peer has an
   // origin, this node's lineage is the newer one, created after its data was lost.
   const isNewerLineage =
@@ -45,7 +45,10 @@ export async function explainRefusal(
     !hasOrigin &&
     (await findMembersWithOrigin(config, dialer)).includes(peer);
   if (refusal.code !== "wrongIncarnation" && !isNewerLineage) return null;
-  return lostData(config, `is not the data directory that ${peer} has on record for this member`);
+  return lostDataError(
+    config,
+    `is not the data directory that ${peer} has on record for this member`,
+  );
 }
 
 /**
@@ -71,7 +74,7 @@ async function findMembersWithOrigin(config: NodeConfig, dialer: Dialer): Promis
   return hellos.flatMap((hello) => (hello?.origin === undefined ? [] : [hello.from]));
 }
 
-function lostData({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageError {
+function lostDataError({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageError {
   return new StorageError({
     code: "notBootstrapped",
     subject: dataDirectory,
@@ -86,7 +89,7 @@ function lostData({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageE
  * The error for a node that runs on a copy of a member's data directory. The remedy is cautious,
  * because the original may still be running, and replacing the member would remove it.
  */
-function refusedCopy(
+function refusedCopyError(
   { dataDirectory, nodeId }: NodeConfig,
   peer: NodeId,
   { message }: HelloRefused,

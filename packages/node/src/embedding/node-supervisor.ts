@@ -13,21 +13,21 @@ interface RestartOptions {
 
 /** Keeps an embedded node usable across a recovery, which stops its server and starts a new one. */
 export class NodeSupervisor {
-  readonly #stopped = new AbortController();
-  readonly #restart: RestartOptions;
+  readonly #stopController = new AbortController();
+  readonly #restartOptions: RestartOptions;
   /** Between two servers, only the last status is kept, so that the old store can be freed. */
-  #current: QuorateServer | NodeStatus;
+  #serverOrLastStatus: QuorateServer | NodeStatus;
   #restarting: Promise<void> | null = null;
   #failure: Error | null = null;
 
   constructor(initialServer: QuorateServer, restart: RestartOptions) {
-    this.#current = initialServer;
-    this.#restart = restart;
+    this.#serverOrLastStatus = initialServer;
+    this.#restartOptions = restart;
   }
 
   /** Null while the node is sealed. */
   get server(): QuorateServer | null {
-    return "stop" in this.#current ? this.#current : null;
+    return "stop" in this.#serverOrLastStatus ? this.#serverOrLastStatus : null;
   }
 
   get failure(): Error | null {
@@ -35,24 +35,26 @@ export class NodeSupervisor {
   }
 
   status(): NodeStatus {
-    return "stop" in this.#current ? this.#current.status() : this.#current;
+    return "stop" in this.#serverOrLastStatus
+      ? this.#serverOrLastStatus.status()
+      : this.#serverOrLastStatus;
   }
 
   /** Call once the server has stopped because it was sealed. */
   restart(): void {
-    const { launch, onFailure } = this.#restart;
-    const { signal } = this.#stopped;
+    const { launch, onFailure } = this.#restartOptions;
+    const { signal } = this.#stopController;
     if (signal.aborted) return;
     const lastStatus = this.status();
     const text = "is sealed for a recovery that has not finished: run quorate recover";
     const waiting = { reason: "init", text, name: lastStatus.nodeId, initialCluster: [] } as const;
-    this.#current = {
+    this.#serverOrLastStatus = {
       ...lastStatus,
       leaderId: null,
       waiting: { ...waiting, reservation: null, isSealed: true },
     };
     this.#restarting = launch(signal).then(
-      (server) => void (this.#current = server),
+      (server) => void (this.#serverOrLastStatus = server),
       (error: Error) => {
         if (error === signal.reason) return;
         this.#failure = error;
@@ -62,7 +64,7 @@ export class NodeSupervisor {
   }
 
   async stop(): Promise<void> {
-    this.#stopped.abort();
+    this.#stopController.abort();
     await this.#restarting;
     await this.server?.stop();
   }

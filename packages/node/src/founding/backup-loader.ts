@@ -76,7 +76,7 @@ export class BackupLoader {
    *
    * @throws BackupError, or a QuorateError whose message says what is wrong.
    */
-  finish(origin: OriginId): { first: InitialState; chunks: Iterable<Uint8Array> } {
+  finish(origin: OriginId): { initialState: InitialState; chunks: Iterable<Uint8Array> } {
     const dependencies = this.#dependencies;
     const { id, header } = this.#decoder.finish();
     const { backupId, revision } = this.#plan;
@@ -84,7 +84,9 @@ export class BackupLoader {
     finishBackupContent(this.#restorer, header);
     assert(this.#loadedState !== null, "the restorer finished without a state");
     const state = this.#loadedState;
-    const application = this.#restorer.hasApplication ? [...this.#applicationReader.chunks] : null;
+    const applicationChunks = this.#restorer.hasApplication
+      ? [...this.#applicationReader.chunks]
+      : null;
     if (revision <= state.revision) {
       throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
     }
@@ -93,7 +95,7 @@ export class BackupLoader {
         "it is from a cluster that requires TLS: start the nodes with a cluster key (quorate up --secure)",
       );
     }
-    if (application !== null && dependencies.application === undefined) {
+    if (applicationChunks !== null && dependencies.application === undefined) {
       throw new UnfitBackupError(
         "it holds the state of an application: restore it on nodes that embed that application",
       );
@@ -107,8 +109,8 @@ export class BackupLoader {
       // `untilMs` is derived from it.
       state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
     }
-    const first = { origin, index, term, stateHash: state.digest() };
-    return { first, chunks: snapshotChunks(state, application) };
+    const initialState = { origin, index, term, stateHash: state.digest() };
+    return { initialState, chunks: snapshotChunks(state, applicationChunks) };
   }
 
   /**
@@ -116,7 +118,7 @@ export class BackupLoader {
    * state back, because this restore may still be abandoned. Call this only after the chunks of
    * {@link finish} were read: it consumes the only copy of the application's chunks.
    */
-  async tryApplication(
+  async verifyApplicationState(
     withProgress: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,
   ): Promise<void> {
     const { application, clock } = this.#dependencies;
@@ -136,10 +138,13 @@ function* drain(chunks: Uint8Array[]): Iterable<Uint8Array> {
   }
 }
 
-function* snapshotChunks(state: KvState, application: Uint8Array[] | null): Iterable<Uint8Array> {
+function* snapshotChunks(
+  state: KvState,
+  applicationChunks: Uint8Array[] | null,
+): Iterable<Uint8Array> {
   const snapshot = new KvSnapshot(
     state,
-    application === null ? null : queueOf(application),
+    applicationChunks === null ? null : queueOf(applicationChunks),
     () => undefined,
   );
   try {

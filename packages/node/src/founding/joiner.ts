@@ -7,6 +7,7 @@ import { PollLoop } from "./poll-loop.ts";
 
 export interface JoinerOptions {
   readonly status: () => NodeStatus;
+  /** Whether this node may replace a silent member that has the same name. */
   readonly mayReplace: boolean;
   readonly staysLearner: boolean;
   readonly search: ClusterSearch;
@@ -26,7 +27,7 @@ export class Joiner {
 
   constructor(options: JoinerOptions) {
     this.#options = options;
-    this.#loop = new PollLoop(options.clock, () => this.#round());
+    this.#loop = new PollLoop(options.clock, () => this.#repeatJoinRequest());
   }
 
   start(): void {
@@ -37,7 +38,7 @@ export class Joiner {
     this.#loop.stop();
   }
 
-  async #round(): Promise<void> {
+  async #repeatJoinRequest(): Promise<void> {
     const { search, mayReplace, staysLearner, log } = this.#options;
     const status = this.#options.status();
     const id = status.nodeId;

@@ -81,18 +81,21 @@ export class RestoreIntake {
     attempt.receivedBytes += bytes.length;
     if (attempt.receivedBytes < plan.sizeBytes) return;
     attempt.loader = null;
-    const { first, chunks } = loader.finish(origin);
+    const { initialState, chunks } = loader.finish(origin);
     const { stage, log, onBug } = this.#options;
     const write = async (): Promise<void> => {
       try {
         if (this.#attempt !== attempt || stage.state?.origin === origin) return;
-        await stage.write(first, this.#withProgress(attempt, chunks), async () => {
-          await loader.tryApplication((applicationChunks) =>
+        await stage.write(initialState, this.#withProgress(attempt, chunks), async () => {
+          await loader.verifyApplicationState((applicationChunks) =>
             this.#withProgress(attempt, applicationChunks),
           );
           this.#requireCurrent(attempt);
         });
-        log.info({ backup: plan.backupId, stateHash: first.stateHash }, "has verified the backup");
+        log.info(
+          { backup: plan.backupId, stateHash: initialState.stateHash },
+          "has verified the backup",
+        );
       } catch (error) {
         if (this.#attempt === attempt) attempt.failure = messageOrRethrow(error);
       }

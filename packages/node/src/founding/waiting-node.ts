@@ -35,12 +35,13 @@ import type {
 export interface WaitingNodeOptions extends RestoreDependencies {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
+  /** Whether this node may replace a silent member that has the same name. */
   readonly mayReplace: boolean;
   /**
    * Present if `quorate recover` has sealed this node (set its data aside after a lost quorum).
    * Such a node creates a cluster only by the recovery's plan, and never joins one.
    */
-  readonly sealed?: Pick<SealedNode, "text" | "allows" | "hold"> | undefined;
+  readonly sealed?: Pick<SealedNode, "text" | "allows" | "upgradeHoldRows"> | undefined;
   readonly directory: WaitingDirectory;
   readonly search: ClusterSearch;
   readonly clock: Clock;
@@ -70,7 +71,7 @@ export class WaitingNode {
   readonly #intake: RestoreIntake;
   readonly #outcome = Promise.withResolvers<WaitOutcome>();
   #record: WaitingRecord;
-  #reason: WaitingReason = "init";
+  #waitReason: WaitingReason = "init";
   #statusText = WAITING_FOR_INIT;
   #needsOperator = false;
 
@@ -78,7 +79,7 @@ export class WaitingNode {
   constructor(options: WaitingNodeOptions) {
     const { directory, clock, random } = options;
     this.#options = options;
-    this.#loop = new PollLoop(clock, () => this.#round().catch((error) => this.#fail(error)));
+    this.#loop = new PollLoop(clock, () => this.#pollCluster().catch((error) => this.#fail(error)));
     const onBug = (error: unknown): void => this.#fail(error);
     this.#intake = new RestoreIntake({ ...options, stage: directory.stage, onBug });
     this.#record = directory.record ?? {
@@ -95,7 +96,7 @@ export class WaitingNode {
    * cluster, the id under which it joins: the name plus a random suffix.
    */
   get id(): NodeId {
-    return this.#reason === "init" ? this.#options.name : this.#joiningId;
+    return this.#waitReason === "init" ? this.#options.name : this.#joiningId;
   }
 
   get incarnation(): string {
@@ -111,8 +112,16 @@ export class WaitingNode {
     const reservation = this.#record.reservations[0] ?? null;
     const text = (this.#options.sealed?.text ?? this.#statusText).slice(0, TEXT_MAX_UNITS);
     const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
-    const admission = this.#reason === "admission" ? { needsOperator: this.#needsOperator } : {};
-    const common = { reason: this.#reason, text, name, initialCluster, reservation, ...admission };
+    const admission =
+      this.#waitReason === "admission" ? { needsOperator: this.#needsOperator } : {};
+    const common = {
+      reason: this.#waitReason,
+      text,
+      name,
+      initialCluster,
+      reservation,
+      ...admission,
+    };
     const { memoryLimitBytes } = this.#options;
     const limit = memoryLimitBytes === undefined ? {} : { memoryLimitBytes };
     return { ...common, ...sealed, acceptsUnrecorded: true, ...limit };
@@ -198,7 +207,7 @@ export class WaitingNode {
   #reserve(request: FoundRequest): string | null {
     const { name, initialCluster } = this.#options;
     const { incarnation, reservations } = this.#record;
-    if (this.#reason !== "init") return this.#statusText;
+    if (this.#waitReason !== "init") return this.#statusText;
     if (this.#options.sealed?.allows(request) === false) return this.status.text;
     if (!includesFounder(request.founders, { id: name, incarnation })) {
       return "has another data directory than this reservation names";
@@ -248,7 +257,7 @@ export class WaitingNode {
       nodeId: name,
       configuration: configurationOf({ voters: idsOf(founders), origin }),
       staysLearner: false,
-      peers: this.#options.sealed?.hold ?? [],
+      peers: this.#options.sealed?.upgradeHoldRows ?? [],
       ...(restore === undefined || state === null
         ? {}
         : { restored: { ...state, addresses: restore.addresses } }),
@@ -258,10 +267,10 @@ export class WaitingNode {
     return true;
   }
 
-  async #round(): Promise<void> {
+  async #pollCluster(): Promise<void> {
     const { name, search } = this.#options;
     const { reservations } = this.#record;
-    const survey = withoutReplaced(await search.survey(), reservations[0]);
+    const survey = withoutSuperseded(await search.survey(), reservations[0]);
     // Discard the survey if a new reservation was made meanwhile, because its replies predate that
     // reservation.
     if (!this.#checkStillWaiting() || reservations !== this.#record.reservations) return;
@@ -292,8 +301,8 @@ export class WaitingNode {
     const id = this.#joiningId;
     // Switch to the joining id first: the leader probes this node, and must find the id that it is
     // asked to add.
-    if (this.#reason === "init") {
-      [this.#reason, this.#statusText] = ["admission", "is asking to join"];
+    if (this.#waitReason === "init") {
+      [this.#waitReason, this.#statusText] = ["admission", "is asking to join"];
     }
     const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner: false });
     if (!this.#checkStillWaiting()) return;
@@ -318,7 +327,7 @@ export class WaitingNode {
 
   #setWaitReason(reason: WaitingReason, text: string, needsOperator = false): void {
     const { name, log } = this.#options;
-    this.#reason = reason;
+    this.#waitReason = reason;
     this.#statusText = text;
     this.#needsOperator = needsOperator;
     if (!this.#loop.shouldLog(text)) return;
@@ -347,7 +356,10 @@ export class WaitingNode {
  * Drops the members of the cluster that a restore supersedes. This node must not join them if they
  * come back during the restore.
  */
-function withoutReplaced(survey: SurveyResult, reservation: Reservation | undefined): SurveyResult {
+function withoutSuperseded(
+  survey: SurveyResult,
+  reservation: Reservation | undefined,
+): SurveyResult {
   const supersededOrigins = reservation?.restore?.replaces ?? [];
   const members = survey.members.filter(
     ({ hello }) => !supersededOrigins.includes(hello.origin ?? ""),

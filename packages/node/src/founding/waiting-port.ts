@@ -100,7 +100,7 @@ export class WaitingPort {
       clock,
       connection,
       memory,
-      reads: clients.reads,
+      readScheduler: clients.readScheduler,
       // Backpressure: replies are built at once, so stop reading requests while too many reply
       // bytes are unread.
       isHolding: () => connection.queuedBytes > UNREAD_MAX_BYTES,

@@ -116,8 +116,8 @@ async function examine(
   if (isVerifying) {
     const state = await replayState(path, log, onProgress);
     facts.push(...stateFacts(state));
-    if (state.differsAt !== null) {
-      const problem = `the state differs from the leader's at entry ${state.differsAt}`;
+    if (state.hashMismatchIndex !== null) {
+      const problem = `the state differs from the leader's at entry ${state.hashMismatchIndex}`;
       const advice = ["Compare the members with quorate status, and replace the one that differs."];
       return { verdict: "damaged", problem, facts, advice };
     }

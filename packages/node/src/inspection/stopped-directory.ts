@@ -54,14 +54,14 @@ export class StoppedDirectory {
         fs.copyFileSync(original, copy, fs.constants.COPYFILE_FICLONE);
         fs.chmodSync(copy, 0o600);
       } catch (error) {
-        throw this.explain(fromSystemError(original, "reading it", error));
+        throw this.translateError(fromSystemError(original, "reading it", error));
       }
     }
     return join(this.#scratch, name);
   }
 
   /** Rewrites an error about a scratch copy so that it names the original file. */
-  explain(error: StorageError): StorageError {
+  translateError(error: StorageError): StorageError {
     if (error.code === "full") {
       return new StorageError({
         code: "full",

@@ -56,6 +56,6 @@ export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean
       entries: scan.entries,
     };
   } catch (error) {
-    throw error instanceof StorageError ? directory.explain(error) : error;
+    throw error instanceof StorageError ? directory.translateError(error) : error;
   }
 }

@@ -37,7 +37,7 @@ export interface StoredState {
    * The first entry at which the leader's recorded state hash differed from the replayed one. Null
    * if none did, or a later hash matched.
    */
-  readonly differsAt: LogIndex | null;
+  readonly hashMismatchIndex: LogIndex | null;
 }
 
 /** Receives the fraction of the work that is done, from 0 to 1. */
@@ -53,21 +53,23 @@ export async function replayState(
   log: StoredLog,
   onProgress: OnProgress,
 ): Promise<StoredState> {
-  const application = new AbsentApplication();
+  const application = new StubApplication();
   const store = new KvStateMachine(application);
   const { lastIncludedIndex } = log.snapshot;
   const hasApplicationState =
     lastIncludedIndex > 0 &&
     (await loadSnapshot(store, directory, log, (fraction) => onProgress(fraction / 2)));
   const index = Math.max(lastIncludedIndex, log.hardState.commitIndex);
-  let differsAt: LogIndex | null = null;
+  let hashMismatchIndex: LogIndex | null = null;
   for (const entry of log.entries) {
     if (entry.kind !== "command" || entry.index <= lastIncludedIndex) continue;
     if (entry.index > index) break;
     const result = store.apply(entry);
-    if (result.kind === "maintained" && !application.hasReplied) {
-      differsAt =
-        result.isConfirmed === true ? null : (differsAt ?? result.difference?.index ?? null);
+    if (result.kind === "maintained" && !application.hasAppliedCommand) {
+      hashMismatchIndex =
+        result.isConfirmed === true
+          ? null
+          : (hashMismatchIndex ?? result.difference?.index ?? null);
     }
     onProgress((1 + (entry.index - lastIncludedIndex) / (index - lastIncludedIndex)) / 2);
   }
@@ -77,9 +79,9 @@ export async function replayState(
     keys: store.keyCount,
     leases: store.leaseCount,
     storeBytes: store.payloadBytes,
-    hasApplication: application.hasReplied || hasApplicationState,
-    stateHash: application.hasReplied ? null : store.stateHash(),
-    differsAt,
+    hasApplication: application.hasAppliedCommand || hasApplicationState,
+    stateHash: application.hasAppliedCommand ? null : store.stateHash(),
+    hashMismatchIndex,
   };
 }
 
@@ -153,11 +155,11 @@ export async function checkSnapshot(
 }
 
 /** A stub for the user's application, so that the key-value store can be replayed without it. */
-class AbsentApplication implements Application {
-  hasReplied = false;
+class StubApplication implements Application {
+  hasAppliedCommand = false;
 
   apply(): Uint8Array {
-    this.hasReplied = true;
+    this.hasAppliedCommand = true;
     return new Uint8Array(0);
   }
 

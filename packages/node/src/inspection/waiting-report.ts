@@ -54,7 +54,7 @@ function readWaitingRecord(directory: StoppedDirectory): StoredRecord | null {
     const isEmpty = database.prepare("SELECT 1 FROM sqlite_master").get() === undefined;
     return isEmpty ? null : readStoredRecord(database, directory.path);
   } catch (error) {
-    throw directory.explain(fromSystemError(path, "reading it", error));
+    throw directory.translateError(fromSystemError(path, "reading it", error));
   } finally {
     database?.close();
   }

@@ -5,7 +5,7 @@ import { workOfBytes, workOfMs } from "../ports/work.ts";
  * A reply's bytes count this many times toward a command's cost, because they are copied, encoded,
  * and written to a socket.
  */
-const REPLY_PASSES = 4;
+const REPLY_COST_FACTOR = 4;
 /** The approximate window, in commands, of the moving estimates of work and reply size. */
 const WORK_SAMPLES = 16;
 const REPLY_SAMPLES = 256;
@@ -38,7 +38,7 @@ export class ApplicationCost {
   readonly #clock: Stopwatch;
   #commandWork = 0;
   #replyBytes = 0;
-  #hashMs = 0;
+  #lastHashDurationMs = 0;
   /** Rate limiter state. For each use of `hash`, when its time budget will be fully refilled. */
   readonly #refilledAtMs = { check: -Infinity, status: -Infinity };
 
@@ -62,15 +62,15 @@ export class ApplicationCost {
    * means that every check calls it.
    */
   get hashPeriodMs(): number {
-    if (this.#hashMs <= QUICK_HASH_MS) return 0;
-    return 2 ** Math.ceil(Math.log2(this.#hashMs / SCHEDULED_SHARE));
+    if (this.#lastHashDurationMs <= QUICK_HASH_MS) return 0;
+    return 2 ** Math.ceil(Math.log2(this.#lastHashDurationMs / SCHEDULED_SHARE));
   }
 
   measureCommand(apply: () => Uint8Array | null): Uint8Array | null {
     const beganMs = this.#clock.nowMs();
     const reply = apply();
     const bytes = reply?.length ?? 0;
-    const work = workOfMs(this.#clock.nowMs() - beganMs) + REPLY_PASSES * workOfBytes(bytes);
+    const work = workOfMs(this.#clock.nowMs() - beganMs) + REPLY_COST_FACTOR * workOfBytes(bytes);
     this.work += work;
     this.#commandWork += (work - this.#commandWork) / WORK_SAMPLES;
     this.#replyBytes = Math.max(bytes, this.#replyBytes * (1 - 1 / REPLY_SAMPLES));
@@ -95,9 +95,9 @@ export class ApplicationCost {
     const [share, refilledAtMs] = [HASH_SHARES[use], Math.max(beganMs, this.#refilledAtMs[use])];
     if ((refilledAtMs - beganMs) * share > HASH_BURST_MS) return null;
     const value = hash();
-    this.#hashMs = this.#clock.nowMs() - beganMs;
-    this.#refilledAtMs[use] = refilledAtMs + this.#hashMs / share;
-    this.work += workOfMs(this.#hashMs);
+    this.#lastHashDurationMs = this.#clock.nowMs() - beganMs;
+    this.#refilledAtMs[use] = refilledAtMs + this.#lastHashDurationMs / share;
+    this.work += workOfMs(this.#lastHashDurationMs);
     return value;
   }
 }

@@ -36,8 +36,8 @@ export class ApplicationSave implements SavedChunks {
   #batchBytes = 0;
   #sizeBytes = 0;
   #state: "open" | "complete" | "failed" | "released" = "open";
-  #pulling: Promise<void>;
-  #filling: Promise<void> | null = null;
+  #pendingChunk: Promise<void>;
+  #pendingBatch: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(state: Uint8Array | ChunkIterator, host: SaveHost) {
@@ -46,8 +46,8 @@ export class ApplicationSave implements SavedChunks {
     this.#host = host;
     // Pull the first chunk now: a generator's body starts only at its first `next()`, and it must
     // capture the state before the next command is applied.
-    this.#pulling = this.#pull();
-    if (isSingleBuffer) this.#pulling = this.#pull();
+    this.#pendingChunk = this.#pull();
+    if (isSingleBuffer) this.#pendingChunk = this.#pull();
   }
 
   get isEnded(): boolean {
@@ -63,7 +63,7 @@ export class ApplicationSave implements SavedChunks {
 
   fill(clock: Clock): Promise<void> | null {
     if (this.#state !== "open" || this.#queue.length > 0) return null;
-    return (this.#filling ??= this.#pullBatch(clock));
+    return (this.#pendingBatch ??= this.#pullBatch(clock));
   }
 
   release(): void {
@@ -87,7 +87,7 @@ export class ApplicationSave implements SavedChunks {
     } catch (cause) {
       this.#host.onThrown(cause);
     }
-    await this.#pulling;
+    await this.#pendingChunk;
     this.#host.onClosed();
   }
 
@@ -98,13 +98,13 @@ export class ApplicationSave implements SavedChunks {
     this.#batchBytes = 0;
     const slice = new TimeSlice(clock);
     const [endBytes, endMs] = [this.#sizeBytes + BATCH_BYTES, clock.nowMs() + BATCH_MS];
-    await this.#pulling;
+    await this.#pendingChunk;
     for (let count = 0; count < BATCH_CHUNKS && this.#state === "open"; count++) {
-      await (this.#pulling = this.#pull());
+      await (this.#pendingChunk = this.#pull());
       await slice.yieldIfExpired();
       if (this.#sizeBytes >= endBytes || clock.nowMs() >= endMs) break;
     }
-    this.#filling = null;
+    this.#pendingBatch = null;
   }
 
   /** Pulls one chunk. With a synchronous iterator, the chunk is queued before this returns. */

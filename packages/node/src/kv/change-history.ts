@@ -39,7 +39,7 @@ export class ChangeHistory {
     }
     const lister = new ChangeLister(versions, selection, revision);
     const rest = isOldestFirst ? lister.listOldestFirst() : lister.listNewestFirst();
-    const changes = lister.found.map((version) => this.#readChange(version));
+    const changes = lister.selectedVersions.map((version) => this.#readChange(version));
     return { revision, compactRevision: Math.max(0, versions.compactRevision), changes, rest };
   }
 
@@ -80,10 +80,10 @@ export class ChangeHistory {
 
   /** The oldest readable revision whose time is known. */
   #oldestTimedRevision(): TimedRevision | null {
-    const { firstTimed, versions } = this.#state;
-    if (firstTimed === null) return null;
-    const revision = Math.max(firstTimed.revision, versions.compactRevision);
-    return { revision, timeMs: this.#timeOf(revision) ?? firstTimed.timeMs };
+    const { firstTimedRevision, versions } = this.#state;
+    if (firstTimedRevision === null) return null;
+    const revision = Math.max(firstTimedRevision.revision, versions.compactRevision);
+    return { revision, timeMs: this.#timeOf(revision) ?? firstTimedRevision.timeMs };
   }
 
   /**

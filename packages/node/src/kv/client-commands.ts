@@ -51,14 +51,14 @@ export class ClientCommands {
   }
 
   /** Whether a change passes the permission and session checks of {@link apply}. */
-  admits(command: Change & CommandEnvelope, clusterTimeMs: number): boolean {
+  wouldApply(command: Change & CommandEnvelope, clusterTimeMs: number): boolean {
     const { session, principal = null } = command;
     this.#rights = this.#resolveRights(principal);
     if (this.#checkAccess(command) !== null) return false;
     if (session === null) return true;
     return (
       !this.#isOtherUsersSession(session.sessionId) &&
-      this.#state.sessions.admits(session, clusterTimeMs)
+      this.#state.sessions.wouldAccept(session, clusterTimeMs)
     );
   }
 
@@ -202,8 +202,8 @@ export class ClientCommands {
     if (outstanding >= LIMITS.sessionWrites.value) {
       return { kind: "sessionFull", revision, outstanding };
     }
-    const { kept, reply } = this.#applyChange(command);
-    sessions.storeResponse(sessionId, serial, kept);
+    const { storedResult, reply } = this.#applyChange(command);
+    sessions.storeResponse(sessionId, serial, storedResult);
     return reply;
   }
 
@@ -248,7 +248,7 @@ export class ClientCommands {
     });
     if (answer !== null && request.session !== null) sessions.replies.add(index, answer);
     return {
-      kept: { kind: "commandApplied", revision, at: { index, term } },
+      storedResult: { kind: "commandApplied", revision, at: { index, term } },
       reply:
         answer === null
           ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }

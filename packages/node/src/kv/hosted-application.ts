@@ -31,8 +31,8 @@ export class HostedApplication {
   savedBytes = 0;
   /** Incremented whenever the application's state may have changed. */
   changeCount = 0;
-  readonly #saves = new Set<ApplicationSave>();
-  readonly #closed = new AbortController();
+  readonly #openSaves = new Set<ApplicationSave>();
+  readonly #closeController = new AbortController();
   #loading: Promise<void> | null = null;
   readonly #application: AnyApplication;
   readonly #takesContext: boolean;
@@ -84,7 +84,7 @@ export class HostedApplication {
    * Lets a typed application validate a command, and returns the bytes to propose. Does not read
    * the state, so it may be called during a load.
    */
-  screen(command: Uint8Array): Uint8Array {
+  screenCommand(command: Uint8Array): Uint8Array {
     const application = this.#application as {
       [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
     };
@@ -117,9 +117,9 @@ export class HostedApplication {
       },
       onThrown: (cause) => (failure ??= fail("save", `threw ${describe(cause)}`, { cause })),
       onComplete: (sizeBytes) => (this.savedBytes = sizeBytes),
-      onClosed: () => this.#saves.delete(save),
+      onClosed: () => this.#openSaves.delete(save),
     });
-    this.#saves.add(save);
+    this.#openSaves.add(save);
     return save;
   }
 
@@ -136,29 +136,29 @@ export class HostedApplication {
 
   /** Unlike the other methods, it never throws. Do not call it during a load. */
   query(query: Uint8Array): QueryResult {
-    if (this.#failure !== null || this.#closed.signal.aborted) return { code: "stopping" };
+    if (this.#failure !== null || this.#closeController.signal.aborted) return { code: "stopping" };
     return runQuery(this.#application, unpooledCopy(query));
   }
 
   /** Abandons any save or load. Resolves once the application has returned from them. */
   async close(): Promise<void> {
-    this.#closed.abort();
+    this.#closeController.abort();
     await Promise.allSettled([this.#closeSaves(), this.#loading]);
   }
 
   async #closeSaves(): Promise<void> {
-    await Promise.all(Array.from(this.#saves, (save) => save.close()));
+    await Promise.all(Array.from(this.#openSaves, (save) => save.close()));
   }
 
   async #load(chunks: Chunks, clock: Clock): Promise<void> {
     await this.#closeSaves();
     this.#throwIfFailed();
     const readFailure = new AbortController();
-    const feed = this.#feed(chunks, new TimeSlice(clock), readFailure);
+    const feed = this.#streamChunks(chunks, new TimeSlice(clock), readFailure);
     try {
       // The iterator has no `return` method, so the application cannot close `feed`, and the next
       // line detects any unread chunks.
-      await this.#consume({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
+      await this.#callLoad({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
       if ((await feed.next()).done !== true) this.#fail("load", "returned before the last chunk");
     } catch (cause) {
       if (!readFailure.signal.aborted) this.#fail("load", `threw ${describe(cause)}`, { cause });
@@ -169,7 +169,7 @@ export class HostedApplication {
     this.#throwIfFailed();
   }
 
-  async *#feed(
+  async *#streamChunks(
     chunks: Chunks,
     slice: TimeSlice,
     readFailure: AbortController,
@@ -178,7 +178,7 @@ export class HostedApplication {
     try {
       for await (const chunk of chunks) {
         await slice.yieldIfExpired();
-        this.#closed.signal.throwIfAborted();
+        this.#closeController.signal.throwIfAborted();
         sizeBytes += chunk.length;
         yield chunk;
       }
@@ -189,7 +189,7 @@ export class HostedApplication {
     this.savedBytes = sizeBytes;
   }
 
-  async #consume(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #callLoad(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const application = this.#application;
     if (!loadsChunks(application)) {
       const joiner = new ChunkJoiner();

@@ -85,10 +85,10 @@ export interface LeaseView extends Lease {
 export class KvStateMachine implements StateMachine<KvResult> {
   readonly applicationCost: ApplicationCost;
   #state = new KvState();
-  readonly #commandsOf = (entry: LogEntry): ClientCommands =>
+  readonly #createClientCommands = (entry: LogEntry): ClientCommands =>
     new ClientCommands(this.#state, entry, this.#requireApplication);
   /** Spreads the work of a large entry over several event loop iterations. */
-  #splitWork = new SplitWork(this.#state, this.#commandsOf);
+  #splitWork = new SplitWork(this.#state, this.#createClientCommands);
   #isSnapshotOpen = false;
   #isLoading = false;
   /** The state hash at the last `maintain` command, or null if that computed none. */
@@ -96,11 +96,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** The cluster time of the last `maintain` command. */
   #maintainedAtMs = 0;
   /** See {@link replayThrough}. */
-  #replayIndex = 0;
+  #lastReplayedIndex = 0;
   /** See {@link holdChanges}. */
-  #heldFrom = Infinity;
+  #retainChangesFrom = Infinity;
   /** See {@link stopAt}. */
-  #lastRevision = Infinity;
+  #stopRevision = Infinity;
   readonly #application: HostedApplication | null;
 
   /**
@@ -118,8 +118,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application !== null;
   }
 
+  /** Lets a typed application validate a command, and returns the bytes to propose. */
   screenCommand(command: Uint8Array): Uint8Array {
-    return this.#application?.screen(command) ?? command;
+    return this.#application?.screenCommand(command) ?? command;
   }
 
   /** Read access to the application. Null if there is none, or while its state is half loaded. */
@@ -150,7 +151,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * they do not hash the application again.
    */
   replayThrough(index: number): void {
-    this.#replayIndex = index;
+    this.#lastReplayedIndex = index;
   }
 
   apply(entry: LogEntry): KvResult {
@@ -167,7 +168,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
       state.versions.compact(state.revision);
     }
     const changeCount = state.versions.changes.end - end;
-    this.#splitWork.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * changeCount, this.#heldFrom);
+    this.#splitWork.sweep(
+      SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * changeCount,
+      this.#retainChangesFrom,
+    );
     state.versions.work += ENTRY_WORK + workOfBytes(entry.data.length);
     return result;
   }
@@ -177,12 +181,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * remaining changes and lease expiries. Afterwards the store may only be saved, not used further.
    */
   stopAt(revision: number): void {
-    this.#lastRevision = revision;
+    this.#stopRevision = revision;
   }
 
   /** @param partWork The work budget of one call. Tests pass a small one to reach every yield point. */
   prepare(entry: LogEntry, partWork?: number): boolean {
-    return this.#splitWork.prepare(entry, this.#heldFrom, partWork);
+    return this.#splitWork.prepare(entry, this.#retainChangesFrom, partWork);
   }
 
   get isMidEntry(): boolean {
@@ -239,6 +243,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application?.savedBytes ?? 0;
   }
 
+  /** The size of the values stored since the last snapshot that share their memory with log entries. */
   get borrowedBytes(): number {
     return this.#state.versions.borrowedBytes;
   }
@@ -247,8 +252,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.grownBytes;
   }
 
+  /** Whether compacted history is waiting to be freed, and no watch is retaining it. */
   get isFreeing(): boolean {
-    return this.isSweepBehind && this.changes.start < this.#heldFrom;
+    return this.isSweepBehind && this.changes.start < this.#retainChangesFrom;
   }
 
   /** The restorer's `finish` throws a `KvSnapshotError` if the snapshot cannot be loaded. */
@@ -265,15 +271,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
       assert(isApplicationLoaded || !hasApplication, "the application has not loaded its state");
       this.#isLoading = false;
       noteDropped(this.#state.versions.reservedBytes);
-      this.#state.versions.pins.abandon();
+      this.#state.versions.pins.invalidateAll();
       this.#state = state;
-      this.#splitWork = new SplitWork(state, this.#commandsOf);
+      this.#splitWork = new SplitWork(state, this.#createClientCommands);
       this.#lastCheck = null;
-      this.#heldFrom = Infinity;
+      this.#retainChangesFrom = Infinity;
     };
     return new KvRestorer(onLoaded, { load });
   }
 
+  /** Returns a restorer that only verifies a snapshot, without loading it. */
   check(): StateRestorer {
     return new KvRestorer(null);
   }
@@ -389,7 +396,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { versions } = this.#state;
     const version = versions.changes.versionAt(position);
     const kv = versions.recordOf(version);
-    const before = isPreviousWanted ? versions.beforeRevisionOf(version) : NONE;
+    const before = isPreviousWanted ? versions.versionBeforeRevision(version) : NONE;
     const prevKv = before === NONE ? null : versions.recordOf(before);
     return { type: kv.version === 0 ? "delete" : "put", kv, prevKv };
   }
@@ -400,12 +407,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * them.
    */
   holdChanges(from: number): void {
-    this.#heldFrom = from;
+    this.#retainChangesFrom = from;
   }
 
   /** Frees a small batch of compacted history. Returns whether there may be more. */
   sweep(): boolean {
-    return this.#state.versions.sweep(SWEPT_PER_ENTRY * 16, this.#heldFrom);
+    return this.#state.versions.sweep(SWEPT_PER_ENTRY * 16, this.#retainChangesFrom);
   }
 
   /**
@@ -573,12 +580,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { proposedAtMs: timeMs } = command;
     state.stampTime(timeMs);
     if (timeMs !== undefined && hasFeature(state, "stamps")) {
-      state.firstTimed ??= { revision, timeMs };
+      state.firstTimedRevision ??= { revision, timeMs };
     }
     switch (command.kind) {
       case "changes":
       case "mixedChanges":
-        return this.#commandsOf(entry).applyAll(command.changes, this.#lastRevision);
+        return this.#createClientCommands(entry).applyAll(command.changes, this.#stopRevision);
       case "maintain":
         return this.#maintain(entry, command);
       case "upgrade":
@@ -596,7 +603,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         state.markEtcdApi(command.isServed);
         return { kind: "upgraded", revision: state.revision };
       default:
-        return this.#commandsOf(entry).apply(command);
+        return this.#createClientCommands(entry).apply(command);
     }
   }
 
@@ -626,13 +633,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }: { readonly compactRevision: number; readonly check: StateCheck | null },
   ): KvResult {
     const state = this.#state;
-    this.#splitWork.expireLeases(this.#lastRevision);
+    this.#splitWork.expireLeases(this.#stopRevision);
     const { versions, revision } = state;
     if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
       versions.compact(compactRevision, state.servesEtcd);
     }
     const localCheck = this.#lastCheck;
-    this.#lastCheck = this.#checkAt(index);
+    this.#lastCheck = this.#computeStateCheck(index);
     const result = { kind: "maintained", revision, difference: null } as const;
     if (localCheck === null || check === null) return result;
     if (check.index !== localCheck.index || check.hashVersion !== localCheck.hashVersion) {
@@ -647,7 +654,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * It does not fall back to the store's hash alone, because a match would wrongly clear an alarm
    * about diverged application state.
    */
-  #checkAt(index: number): StateCheck | null {
+  #computeStateCheck(index: number): StateCheck | null {
     const storeHash = this.#state.digest();
     const application = this.#application;
     if (application?.hasHash !== true) {
@@ -655,7 +662,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
     const isDue = this.applicationCost.isHashDue(this.#maintainedAtMs, this.clusterTimeMs);
     this.#maintainedAtMs = this.clusterTimeMs;
-    const applicationHash = application.hashForCheck(isDue && index > this.#replayIndex);
+    const applicationHash = application.hashForCheck(isDue && index > this.#lastReplayedIndex);
     if (applicationHash === null) return null;
     const stateHash = shortHash(storeHash + applicationHash);
     const applicationVersionBits = application.hashVersion << 2;

@@ -22,7 +22,7 @@ const DEFAULT_READ_OPTIONS = { revision: 0, limit: 0, keysOnly: false } as const
 /** Estimates the memory that the records of one reply would take, if it were built now. */
 export class ReplySize {
   readonly #state: KvState;
-  #scansLeft: number = SCANNED_MAX;
+  #keysLeftToScan: number = SCANNED_MAX;
 
   constructor(state: KvState) {
     this.#state = state;
@@ -76,10 +76,10 @@ export class ReplySize {
       bytes +=
         RECORD_BYTES + (read.keysOnly ? versions.keyOf(version).length : versions.bytesOf(version));
       count += 1;
-      if (!isOneKey(range)) this.#scansLeft -= 1;
-      return count !== read.limit && this.#scansLeft >= 0;
+      if (!isOneKey(range)) this.#keysLeftToScan -= 1;
+      return count !== read.limit && this.#keysLeftToScan >= 0;
     });
-    return this.#scansLeft < 0 && !isOneKey(range) ? this.#worstCaseBytes() : bytes;
+    return this.#keysLeftToScan < 0 && !isOneKey(range) ? this.#worstCaseBytes() : bytes;
   }
 
   #worstCaseBytes(): number {

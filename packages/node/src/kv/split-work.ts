@@ -27,7 +27,7 @@ interface PreparedEntry {
   readonly command: DecodedCommand;
   readonly run: TransactionRun | null;
   /** Whether the decision to stage the entry's writes, or not to, has been made. */
-  isDecided?: boolean;
+  isStagingDecided?: boolean;
 }
 
 /**
@@ -38,47 +38,51 @@ interface PreparedEntry {
  */
 export class SplitWork {
   readonly #state: KvState;
-  readonly #commandsOf: (entry: LogEntry) => ClientCommands;
+  readonly #createClientCommands: (entry: LogEntry) => ClientCommands;
   /** The backlog of compacted changes to free. Each applied entry adds to it. */
   #sweepBacklog = 0;
-  #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
+  #leaseExpiry: { readonly hashBefore: string; readonly expiredLeases: Iterator<Lease> } | null =
+    null;
   /** The expired lease whose keys are being deleted. */
   #endingLease: LeaseId | null = null;
   #prepared: PreparedEntry | null = null;
 
-  constructor(state: KvState, commandsOf: (entry: LogEntry) => ClientCommands) {
+  constructor(state: KvState, createClientCommands: (entry: LogEntry) => ClientCommands) {
     this.#state = state;
-    this.#commandsOf = commandsOf;
+    this.#createClientCommands = createClientCommands;
   }
 
   /** The state hash after the last whole entry, if the next is partly applied. Otherwise null. */
   get hashBeforeEntry(): string | null {
-    return this.#expiry?.hashBefore ?? null;
+    return this.#leaseExpiry?.hashBefore ?? null;
   }
 
-  /** See `StateMachine.prepare`. Changes from position `heldFrom` on are not freed. */
-  prepare(entry: LogEntry, heldFrom: number, partWork: number = PART_WORK): boolean {
+  /** See `StateMachine.prepare`. Changes from position `retainFrom` on are not freed. */
+  prepare(entry: LogEntry, retainFrom: number, partWork: number = PART_WORK): boolean {
     const { data } = entry;
     if (this.#sweepBacklog > 0) {
-      this.sweep(0, heldFrom);
+      this.sweep(0, retainFrom);
       return true;
     }
     const state = this.#state;
     if (mayWriteMany(data)) {
       if (this.#prepared?.entry !== entry) this.#prepared = this.#begin(entry, partWork);
       if (this.#prepared.run?.advance(partWork) === true) return true;
-      return this.#stage(this.#prepared, partWork) || state.advance(partWork);
+      return this.#stage(this.#prepared, partWork) || state.advanceStagedWrites(partWork);
     }
     if (!isMaintenance(data)) return false;
-    if (this.#expiry === null) {
+    if (this.#leaseExpiry === null) {
       const command = decodeCommand(data);
       if (command.kind !== "maintain") return false;
       const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
       if (timeMs < state.leases.noneEndsBeforeMs) return false;
       state.stampTime(command.proposedAtMs);
-      this.#expiry = { hashBefore: state.digest(), due: state.leases.dueAt(timeMs) };
+      this.#leaseExpiry = {
+        hashBefore: state.digest(),
+        expiredLeases: state.leases.expiredAt(timeMs),
+      };
     }
-    return this.#endLeases(this.#expiry.due, partWork);
+    return this.#endLeases(this.#leaseExpiry.expiredLeases, partWork);
   }
 
   /**
@@ -94,21 +98,25 @@ export class SplitWork {
   /** Ends the expired leases that {@link prepare} has not already ended. */
   expireLeases(lastRevision: number): void {
     const { leases, clusterTimeMs } = this.#state;
-    this.#endLeases(this.#expiry?.due ?? leases.dueAt(clusterTimeMs), Infinity, lastRevision);
-    this.#expiry = null;
+    this.#endLeases(
+      this.#leaseExpiry?.expiredLeases ?? leases.expiredAt(clusterTimeMs),
+      Infinity,
+      lastRevision,
+    );
+    this.#leaseExpiry = null;
   }
 
   /**
    * Adds `changes` to the backlog of compacted changes to free, and frees as many as one part's
    * budget allows.
    */
-  sweep(changes: number, heldFrom: number): void {
+  sweep(changes: number, retainFrom: number): void {
     const { versions } = this.#state;
     const endWork = versions.work + PART_WORK;
     this.#sweepBacklog += changes;
     while (this.#sweepBacklog > 0 && versions.work < endWork) {
       const count = Math.min(this.#sweepBacklog, SWEPT_PER_STEP);
-      this.#sweepBacklog = versions.sweep(count, heldFrom) ? this.#sweepBacklog - count : 0;
+      this.#sweepBacklog = versions.sweep(count, retainFrom) ? this.#sweepBacklog - count : 0;
     }
   }
 
@@ -134,15 +142,17 @@ export class SplitWork {
    * change will be accepted.
    */
   #stage(prepared: PreparedEntry, partWork: number): boolean {
-    const { entry, command, run, isDecided = false } = prepared;
+    const { entry, command, run, isStagingDecided = false } = prepared;
     const state = this.#state;
-    prepared.isDecided = true;
-    if (isDecided || (command.kind !== "txn" && command.kind !== "leaseRevoke")) return false;
+    prepared.isStagingDecided = true;
+    if (isStagingDecided || (command.kind !== "txn" && command.kind !== "leaseRevoke")) {
+      return false;
+    }
     const count =
       command.kind === "txn" ? run?.writeCount : state.leases.keysOf(command.leaseId).size;
     if ((count ?? 0) * WRITE_WORK <= partWork) return false;
     const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
-    if (!this.#commandsOf(entry).admits(command, timeMs)) return false;
+    if (!this.#createClientCommands(entry).wouldApply(command, timeMs)) return false;
     state.stampTime(command.proposedAtMs);
     state.stampUser(state.access.rightsOf(command.principal));
     if (command.kind === "leaseRevoke") state.stage(state.deleteKeysOf(command.leaseId));
@@ -150,13 +160,13 @@ export class SplitWork {
     return true;
   }
 
-  /** Ends the leases in `due`. Returns true if it stopped because the budget `workMax` ran out. */
-  #endLeases(due: Iterator<Lease>, workMax: number, lastRevision = Infinity): boolean {
+  /** Ends the leases in `expiredLeases`. Returns true if it stopped because the budget `workMax` ran out. */
+  #endLeases(expiredLeases: Iterator<Lease>, workMax: number, lastRevision = Infinity): boolean {
     const state = this.#state;
     const endWork = state.versions.work + workMax;
     while (state.versions.work < endWork) {
       if (this.#endingLease === null) {
-        const next = due.next();
+        const next = expiredLeases.next();
         if (next.done === true) return false;
         const { id } = next.value;
         if (state.revision >= lastRevision && state.leases.keysOf(id).size > 0) return false;
@@ -164,7 +174,7 @@ export class SplitWork {
         if (isLarge) state.stage(state.deleteKeysOf(id));
         this.#endingLease = id;
       }
-      if (state.advance(endWork - state.versions.work)) break;
+      if (state.advanceStagedWrites(endWork - state.versions.work)) break;
       state.endLease(this.#endingLease);
       this.#endingLease = null;
     }

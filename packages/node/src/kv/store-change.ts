@@ -18,7 +18,7 @@ import { NONE } from "./mvcc/version-table.ts";
 
 /** The result of a change: what its session stores, and the reply to the waiting client. */
 export interface AppliedChange {
-  readonly kept: ChangeResult;
+  readonly storedResult: ChangeResult;
   readonly reply: KvResult;
 }
 
@@ -75,7 +75,7 @@ export function changeStore(
     ? changeKey(state, command, at)
     : applyStoreChange(state, command, at, owner);
   if ("reply" in outcome) return outcome;
-  if ("kind" in outcome) return { kept: outcome, reply: outcome };
+  if ("kind" in outcome) return { storedResult: outcome, reply: outcome };
   return refusedChange(state, outcome, at);
 }
 
@@ -85,7 +85,7 @@ export function refusedChange(
   { index, term }: EntryId,
 ): AppliedChange {
   return {
-    kept: { kind: "refused", revision, code: refusal.code, at: { index, term } },
+    storedResult: { kind: "refused", revision, code: refusal.code, at: { index, term } },
     reply: { kind: "refusal", revision, refusal },
   };
 }
@@ -187,9 +187,12 @@ function transact(
   const { hasChanged, answer } = outcome;
   if (hasChanged) state.revision += 1;
   const { revision } = state;
-  const kept = { kind: "txn", revision, hasChanged, at } as const;
-  if (answer !== null) return { kept, reply: { kind: "txnAnswer", revision, at, answer } };
-  return { kept, reply: { kind: "refusal", revision, refusal: replyTooLarge(kept) } };
+  const storedResult = { kind: "txn", revision, hasChanged, at } as const;
+  if (answer !== null) return { storedResult, reply: { kind: "txnAnswer", revision, at, answer } };
+  return {
+    storedResult,
+    reply: { kind: "refusal", revision, refusal: replyTooLarge(storedResult) },
+  };
 }
 
 function replyTooLarge({ revision, hasChanged }: ChangeResult & { kind: "txn" }): StoreRefusal {

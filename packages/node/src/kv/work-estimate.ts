@@ -61,7 +61,7 @@ export class WorkEstimate {
    */
   #keyWork = 0;
   #writtenBytes = 0;
-  readonly #hasLargeDeletes: boolean;
+  readonly #allowsLargeDeletes: boolean;
   #deleteWork = 0;
   /** The work of the scans for conditions and deletes, if no limit stops them. */
   #unlimitedScanWork = 0;
@@ -69,8 +69,10 @@ export class WorkEstimate {
   constructor(state: KvState, scanWork: number) {
     this.#state = state;
     this.#scanEndWork = state.versions.work + scanWork;
-    this.#hasLargeDeletes = hasFeature(state, "largeRevisions");
-    this.#deletesLeft = this.#hasLargeDeletes ? state.versions.keyCount : LEGACY_LIMITS.deleted;
+    this.#allowsLargeDeletes = hasFeature(state, "largeRevisions");
+    this.#deletesLeft = this.#allowsLargeDeletes
+      ? state.versions.keyCount
+      : LEGACY_LIMITS.deletedKeys;
   }
 
   /**
@@ -142,7 +144,7 @@ export class WorkEstimate {
    * on scanned keys does not stop such a scan.
    */
   #ofUnlimitedScan(range: KeyRange, extent: Extent): number {
-    if (!this.#hasLargeDeletes) return this.#ofScan(extent, this.#revision);
+    if (!this.#allowsLargeDeletes) return this.#ofScan(extent, this.#revision);
     const { work } = this.#costOfScan(extent, this.#revision, Infinity);
     if (!isOneKey(range)) this.#unlimitedScanWork += work;
     return work;
@@ -153,10 +155,13 @@ export class WorkEstimate {
     // A compacted revision makes the store refuse the transaction before reading, so do not charge
     // for reading that far back.
     const isReadable = revision > 0 && revision >= this.#state.versions.compactRevision;
-    const at = isReadable ? revision : this.#revision;
+    const readRevision = isReadable ? revision : this.#revision;
     const extent = this.#extentOf(selection);
     const isByValue = sortTarget === "value" && !countOnly && !isOneKey(selection);
-    return this.#ofScan(extent, at) + (isByValue ? this.#ofSort(selection, extent, at) : 0);
+    return (
+      this.#ofScan(extent, readRevision) +
+      (isByValue ? this.#ofSort(selection, extent, readRevision) : 0)
+    );
   }
 
   /** A scan that stops at the limit on scanned keys. */

@@ -10,18 +10,18 @@ import { checkApplicationModule, loadApplication } from "../embedding/applicatio
 const SETTLE_MS = 100;
 
 /**
- * Checks the application module passed to `quorate up --app`. If `depth` is "link", the module is
+ * Checks the application module passed to `quorate up --app`. If `mode` is "link", the module is
  * only checked statically. Otherwise it is loaded. The module may print, exit or leave timers
  * running, so this runs in a child process, which sends the result to its parent and exits.
  */
-export async function checkApp(path: string, depth: string): Promise<never> {
+export async function checkApp(path: string, mode: string): Promise<never> {
   process.on("uncaughtExceptionMonitor", (error) => {
     const problem = `${path} failed to load: ${String(error)}`;
     process.send?.({ fault: { problem, remedy: "run it with node", details: describe(error) } });
   });
   let fault: object | null = null;
   try {
-    await (depth === "link" ? checkApplicationModule(path) : loadApplication(path));
+    await (mode === "link" ? checkApplicationModule(path) : loadApplication(path));
     await delay(SETTLE_MS);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

@@ -25,10 +25,10 @@ export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;
   readonly #cues: SimulatedCue[] = [];
 
-  constructor(start: SteppedClusterSetup, missingRule: MissingRule | undefined) {
+  constructor(setup: SteppedClusterSetup, missingRule: MissingRule | undefined) {
     const traces = new Map<NodeId, Trace>();
     super({
-      ...start,
+      ...setup,
       config: { plainElections: true },
       coreClass: recordingCoreClass(traces, missingRule),
       isChecked: missingRule === undefined,

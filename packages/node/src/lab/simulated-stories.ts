@@ -23,11 +23,11 @@ type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | 
 })[];
 
 interface SimulatedStory {
-  readonly start: SteppedClusterSetup;
+  readonly setup: SteppedClusterSetup;
   /** A Raft core that lacks the rule that this story demonstrates. */
-  readonly withoutRule: typeof RaftCore;
+  readonly coreWithoutRule: typeof RaftCore;
   /**
-   * The rule to omit when the story is recorded for playback, where `withoutRule` is not used. Not
+   * The rule to omit when the story is recorded for playback, where `coreWithoutRule` is not used. Not
    * needed for pre-vote, which recordings never use.
    */
   readonly missingRule?: MissingRule;
@@ -38,11 +38,11 @@ interface SimulatedStory {
 
 const STORIES: Readonly<Record<string, SimulatedStory>> = {
   "figure-8": {
-    start: {
+    setup: {
       logs: { n1: [1, 2], n2: [1, 2], n3: [1, 2], n4: [1], n5: [1, 3] },
       currentTerms: { n1: 3, n2: 3, n3: 3, n4: 3 },
     },
-    withoutRule: WithoutCommitRule,
+    coreWithoutRule: WithoutCommitRule,
     missingRule: "commit",
     prepare: (cluster) => cluster.crash("n5"),
     *play(cluster) {
@@ -62,8 +62,8 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
     },
   },
   "naive-change": {
-    start: { logs: { n1: [], n2: [], n3: [], n4: [], n5: [] }, voters: ["n1", "n2", "n3"] },
-    withoutRule: WithoutJointConsensus,
+    setup: { logs: { n1: [], n2: [], n3: [], n4: [], n5: [] }, voters: ["n1", "n2", "n3"] },
+    coreWithoutRule: WithoutJointConsensus,
     missingRule: "joint",
     prepare: electFirst,
     *play(cluster) {
@@ -90,8 +90,8 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
     },
   },
   "slow-link": {
-    start: { logs: { n1: [], n2: [], n3: [] } },
-    withoutRule: WithoutPreVote,
+    setup: { logs: { n1: [], n2: [], n3: [] } },
+    coreWithoutRule: WithoutPreVote,
     prepare: electFirst,
     *play(cluster) {
       cluster.isolate("n3");
@@ -107,10 +107,10 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
 /** Runs a story on simulated servers, with or without the Raft rule that it demonstrates. */
 export function simulateStory(name: string, hasRule: boolean): Scene[] {
   const story = getStory(name);
-  const coreClass = hasRule ? RaftCore : story.withoutRule;
+  const coreClass = hasRule ? RaftCore : story.coreWithoutRule;
   // Without the rule, turn the invariant checkers off: they would stop the run at the first
   // violation, before its effects are visible.
-  const cluster = new Cluster({ ...story.start, coreClass, isChecked: hasRule });
+  const cluster = new Cluster({ ...story.setup, coreClass, isChecked: hasRule });
   story.prepare(cluster);
   return Array.from(story.play(cluster), () =>
     cluster.ids.map((id) => captureNodeState(cluster, id)),
@@ -126,7 +126,7 @@ export function recordStory(
   hasRule: boolean,
 ): { scenes: Scene[]; parts: SimulatedCue[][] } {
   const story = getStory(name);
-  const cluster = new RecordingCluster(story.start, hasRule ? undefined : story.missingRule);
+  const cluster = new RecordingCluster(story.setup, hasRule ? undefined : story.missingRule);
   story.prepare(cluster);
   const parts = [cluster.takeCues()];
   const scenes = Array.from(story.play(cluster), () => {

@@ -66,9 +66,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
    * diverged histories). Reset to 0 if the proposal fails.
    */
   #epochTerm = 0;
-  #applicationChecksDue = 0;
+  #applicationChecksLeft = 0;
   /** The cluster time of the application's last command. */
-  #commandAtMs = 0;
+  #lastApplicationCommandMs = 0;
   #appliedIndex = 0;
   #appliedTerm = 0;
   /** What {@link #appliedIndex} was at the last step. */
@@ -125,10 +125,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
     // Application commands do not change the revision, so request two state checks explicitly: one
     // computes the hashes, and the next compares them.
     if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
-      this.#applicationChecksDue = 2;
-      this.#commandAtMs = this.#node.store.clusterTimeMs;
-    } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
-      if (this.#haveMembersHashed()) this.#applicationChecksDue -= 1;
+      this.#applicationChecksLeft = 2;
+      this.#lastApplicationCommandMs = this.#node.store.clusterTimeMs;
+    } else if (result?.kind === "maintained" && this.#applicationChecksLeft > 0) {
+      if (this.#haveMembersHashed()) this.#applicationChecksLeft -= 1;
     }
     if (index % SAMPLE_ENTRIES === 0) this.#retention.sample();
     this.#sweep();
@@ -141,7 +141,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #haveMembersHashed(): boolean {
     const { lastCheck, clusterTimeMs, applicationCost } = this.#node.store;
     return (
-      lastCheck !== null && clusterTimeMs >= this.#commandAtMs + 2 * applicationCost.hashPeriodMs
+      lastCheck !== null &&
+      clusterTimeMs >= this.#lastApplicationCommandMs + 2 * applicationCost.hashPeriodMs
     );
   }
 
@@ -207,11 +208,13 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#markEtcdApi();
     if (!hasFeature(store, "mvcc") || this.#isProposing) return;
     const compactRevision = this.#retention.oldestToKeep();
-    const isDue = this.#isLeaseDue();
-    const hasChanged = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
+    const mayLeaseHaveExpired = this.#mayLeaseHaveExpired();
+    const hasChanged = store.revision !== this.#checkedRevision || this.#applicationChecksLeft > 0;
     const isIntervalOver = clock.nowMs() - this.#lastMaintainMs >= TIMESTAMP_INTERVAL_MS;
     const needsTimestamp = hasChanged || store.noLeaseEndsBeforeMs < Infinity;
-    if (!isDue && compactRevision === 0 && !(isIntervalOver && needsTimestamp)) return;
+    if (!mayLeaseHaveExpired && compactRevision === 0 && !(isIntervalOver && needsTimestamp)) {
+      return;
+    }
     this.#lastMaintainMs = clock.nowMs();
     this.#checkedRevision = store.revision;
     this.#propose({ kind: "maintain", compactRevision, check: store.lastCheck });
@@ -222,7 +225,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     return this.#node.disk.logState() === "ok";
   }
 
-  #isLeaseDue(): boolean {
+  #mayLeaseHaveExpired(): boolean {
     const { store, clusterClock } = this.#node;
     return store.noLeaseEndsBeforeMs <= clusterClock.estimate();
   }

@@ -96,12 +96,15 @@ export class RevisionRetention {
   }
 
   #oldestByMargin(): number {
-    const { payloadBytes, keyCount, oldVersions: old } = this.#store;
+    const { payloadBytes, keyCount, oldVersions } = this.#store;
     // Neither `history-bytes` nor the quota counts per-version overhead, so a margin applies even
     // if `history-bytes` is set.
     const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
-    const keysBytes = payloadBytes + keyCount * VERSION_BYTES;
-    return this.#marginCutoff.revisionAfter(old, old.putBytes - keysBytes - marginBytes);
+    const liveDataBytes = payloadBytes + keyCount * VERSION_BYTES;
+    return this.#marginCutoff.findCutoff(
+      oldVersions,
+      oldVersions.putBytes - liveDataBytes - marginBytes,
+    );
   }
 
   /**
@@ -109,7 +112,7 @@ export class RevisionRetention {
    * always kept, so that a delete can be undone even in a full store.
    */
   #oldestByQuota(): number {
-    const { usedBytes, payloadBytes, oldVersions: old } = this.#store;
+    const { usedBytes, payloadBytes, oldVersions } = this.#store;
     const { maxBytes } = this.#limits;
     const exemptBytes = Math.min(MIB, maxBytes / 64);
     const excessBytes = usedBytes - Math.max(maxBytes, payloadBytes + exemptBytes);
@@ -117,8 +120,8 @@ export class RevisionRetention {
     return Math.min(
       // Plus one, because the versions that a revision replaced are freed only when that revision
       // itself is compacted.
-      this.#quotaCutoff.revisionAfter(old, excessBytes) + 1,
-      this.#recentPutsCutoff.revisionAfter(old, old.putBytes - exemptBytes),
+      this.#quotaCutoff.findCutoff(oldVersions, excessBytes) + 1,
+      this.#recentPutsCutoff.findCutoff(oldVersions, oldVersions.putBytes - exemptBytes),
     );
   }
 
@@ -128,16 +131,16 @@ export class RevisionRetention {
    * `history-revisions` could keep the values of a mass delete forever.
    */
   #oldestByBytesLimit(): number {
-    const { servesEtcd, compactRevision, oldVersions: old } = this.#store;
+    const { servesEtcd, compactRevision, oldVersions } = this.#store;
     const { historyBytes, historyMs } = this.#limits;
     const exemptMs = this.#hasBytesLimit ? Math.min(ETCD_RETENTION_MS, historyMs) : historyMs;
     const firstExemptRevision =
       this.#hasBytesLimit && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
     if (firstExemptRevision <= Math.max(0, compactRevision)) return 0;
     const limitBytes = this.#hasBytesLimit ? historyBytes : this.#defaultMarginBytes;
-    const cutoffRevision = this.#bytesLimitCutoff.revisionAfter(
-      old,
-      old.oldVersionBytes - limitBytes,
+    const cutoffRevision = this.#bytesLimitCutoff.findCutoff(
+      oldVersions,
+      oldVersions.oldVersionBytes - limitBytes,
     );
     return Math.min(firstExemptRevision, cutoffRevision + 1);
   }
@@ -158,7 +161,7 @@ function freedBytesOf(store: OldVersions, version: number): number {
 }
 
 /**
- * The most changes that one `revisionAfter` call examines. That takes about 10 ms, and is more than
+ * The most changes that one `findCutoff` call examines. That takes about 10 ms, and is more than
  * can be written between two calls.
  */
 const STEP_CHANGES = 131_072;
@@ -183,7 +186,7 @@ class CutoffFinder {
    * A partial scan for the next call to continue, unless changes have been freed since, or a
    * snapshot has replaced the store.
    */
-  readonly #unfinished = new WeakMap<OldVersions, Scan>();
+  readonly #unfinishedScans = new WeakMap<OldVersions, Scan>();
 
   constructor(sizeOf: SizeOf) {
     this.#sizeOf = sizeOf;
@@ -193,18 +196,18 @@ class CutoffFinder {
    * Sums the sizes of the changes, oldest first, and returns the revision at which they reach
    * `excessBytes`. Returns -1 if there is no excess. A long scan continues over several calls.
    */
-  revisionAfter(store: OldVersions, excessBytes: number): number {
+  findCutoff(store: OldVersions, excessBytes: number): number {
     const { changes } = store;
     const { start } = changes;
-    const last = this.#unfinished.get(store);
+    const last = this.#unfinishedScans.get(store);
     const continues = last?.start === start && last.bytes < excessBytes;
     const scan = continues ? last : { start, next: start, bytes: 0 };
-    this.#unfinished.set(store, scan);
+    this.#unfinishedScans.set(store, scan);
     const end = Math.min(changes.end, scan.next + STEP_CHANGES);
     for (; scan.bytes < excessBytes && scan.next < end; scan.next++) {
       scan.bytes += this.#sizeOf(store, changes.versionAt(scan.next));
     }
-    if (scan.bytes >= excessBytes || scan.next === changes.end) this.#unfinished.delete(store);
+    if (scan.bytes >= excessBytes || scan.next === changes.end) this.#unfinishedScans.delete(store);
     return scan.bytes === 0 ? -1 : changes.revisionAt(scan.next - 1);
   }
 }

@@ -50,7 +50,7 @@ export class UnfitLeaderHandOver {
 
   /** Cheap enough to call after every step. */
   check(): void {
-    if (this.#timer !== null || !this.#isNeeded()) return;
+    if (this.#timer !== null || !this.#shouldHandOver()) return;
     this.#timer = this.#node.clock.after(ATTEMPT_INTERVAL_MS, () => {
       this.#timer = null;
       this.#tryNextVoter();
@@ -63,7 +63,7 @@ export class UnfitLeaderHandOver {
     this.#timer?.cancel();
   }
 
-  #isNeeded(): boolean {
+  #shouldHandOver(): boolean {
     const { driver, disk, store } = this.#node;
     if (this.#isStopped || driver.live.role !== "leader") return false;
     return disk.state() === "full" || store.isLoading;
@@ -72,7 +72,7 @@ export class UnfitLeaderHandOver {
   /** The voters take turns, so one that cannot win an election does not block the others. */
   #tryNextVoter(): void {
     const { forwarder, driver } = this.#node;
-    if (!this.#isNeeded()) return forwarder.release(this.#context);
+    if (!this.#shouldHandOver()) return forwarder.release(this.#context);
     const { peers, configuration, transferTarget } = driver.view();
     // Wait for the transfer in progress. A second transfer would be refused, and the rotation would
     // skip that voter.
@@ -85,7 +85,7 @@ export class UnfitLeaderHandOver {
     forwarder.forward(target, { type: "Status", requestId: 0 }, this.#context, (reply) => {
       const canWrite =
         "type" in reply && reply.type === "StatusReply" && reply.status.storageState === "ok";
-      if (canWrite && this.#isNeeded()) driver.transferLeadership(target, () => undefined);
+      if (canWrite && this.#shouldHandOver()) driver.transferLeadership(target, () => undefined);
     });
   }
 }

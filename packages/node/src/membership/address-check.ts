@@ -1,5 +1,5 @@
 import type { NodeId, RequestErrorCode } from "@quorate/wire";
-import type { PeerStart } from "../transport/peer-admission.ts";
+import type { PeerBoot } from "../transport/peer-admission.ts";
 import { isSameServer } from "../transport/same-server.ts";
 import type { NewAddress } from "./member-plan.ts";
 import type { ProbeResult } from "./member-probe.ts";
@@ -18,7 +18,7 @@ export type AddressCheckResult =
 export interface AddressCheckInput {
   readonly answer: ProbeResult;
   /** The identity of the member's process when it last passed a handshake, or null if it never has. */
-  readonly known: PeerStart | null;
+  readonly known: PeerBoot | null;
   readonly force: boolean;
   /**
    * Whether the cluster has an origin: a unique id by which members tell another cluster's data

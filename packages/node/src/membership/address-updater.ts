@@ -100,7 +100,7 @@ export class AddressUpdater {
   async #check(id: NodeId, address: string, view: RaftView, mismatch: Mismatch): Promise<void> {
     const { clock } = this.#node;
     const startMs = clock.nowMs();
-    const hasMoved = await this.#answersOnlyAt(id, address, this.#node.roster.addressOf(id, view));
+    const hasMoved = await this.#respondsOnlyAt(id, address, this.#node.roster.addressOf(id, view));
     if (this.#mismatches.get(id) !== mismatch) return;
     if (!hasMoved) {
       mismatch.failingSinceMs = null;
@@ -119,7 +119,7 @@ export class AddressUpdater {
    * Both addresses are probed at the same time, so that a member that pauses does not look as if it
    * had moved.
    */
-  async #answersOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
+  async #respondsOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
     const { probe, transport } = this.#node;
     if (current !== null && transport.contact(id).address === current) return false;
     const answers = async (address: string | null): Promise<boolean> =>

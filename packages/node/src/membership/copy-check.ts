@@ -44,13 +44,15 @@ export class CopyCheck {
    * Whether the term, vote or log position in `hello` is behind what its sender has acknowledged,
    * which means that it lost data.
    */
-  showsLoss({ from, standing }: Hello): boolean {
+  showsDataLoss({ from, standing }: Hello): boolean {
     return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
   }
 
   received(from: NodeId, message: RaftMessage): void {
     this.#acknowledgements.note(from, message, this.#node.driver.live);
-    if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) this.#recordConnected(from);
+    if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) {
+      this.#persistPeerIdentity(from);
+    }
   }
 
   /**
@@ -61,7 +63,7 @@ export class CopyCheck {
     const { transport, clock } = this.#node;
     const { from, bootId } = hello;
     for (;;) {
-      if (this.#admission.lastStartOf(from)?.bootId === bootId) return null;
+      if (this.#admission.lastBootOf(from)?.bootId === bootId) return null;
       const evidence = this.#findCopyEvidence(hello);
       if (evidence !== null) return this.#refuse(hello, evidence);
       const duplicate = transport
@@ -72,7 +74,7 @@ export class CopyCheck {
       // a power cut.
       if (!(await duplicate.confirmAlive())) continue;
       const { bootId: duplicateBootId, advertiseAddress } = duplicate.remoteHello;
-      if (this.#admission.lastStartOf(from)?.bootId === duplicateBootId) {
+      if (this.#admission.lastBootOf(from)?.bootId === duplicateBootId) {
         return this.#refuse(hello, `another ${from} is running at ${advertiseAddress ?? "?"}`);
       }
       // Wait and retry: the other process is on probation too, and may yet be refused by another
@@ -81,13 +83,15 @@ export class CopyCheck {
     }
     this.#onProbation.add(from);
     clock.after(PROBATION_MS, () => {
-      if (transport.inboundOf(from)[0]?.remoteHello.bootId === bootId) this.#recordConnected(from);
+      if (transport.inboundOf(from)[0]?.remoteHello.bootId === bootId) {
+        this.#persistPeerIdentity(from);
+      }
     });
     return null;
   }
 
   #findCopyEvidence({ from, bootNumber, bootId, standing }: Hello): string | null {
-    const recordedBootNumber = this.#admission.lastStartOf(from)?.bootNumber ?? 0;
+    const recordedBootNumber = this.#admission.lastBootOf(from)?.bootNumber ?? 0;
     if ((bootNumber ?? 0) <= recordedBootNumber) {
       const seen = `its data directory was already seen with boot number ${recordedBootNumber}`;
       return `${seen}, and now has ${bootNumber ?? 0}`;
@@ -110,7 +114,7 @@ export class CopyCheck {
 
   #refuse({ from, bootId }: Hello, evidence: string): HelloRefused {
     if (readRefusedCopy(this.#node.directory, from)?.bootId !== bootId) {
-      const recorded = this.#admission.lastStartOf(from);
+      const recorded = this.#admission.lastBootOf(from);
       const isOriginalOldRelease = this.#node.transport
         .inboundOf(from)
         .some(
@@ -124,7 +128,7 @@ export class CopyCheck {
     return copyRefusal(from, describeCopy(from, evidence));
   }
 
-  #recordConnected(id: NodeId): void {
+  #persistPeerIdentity(id: NodeId): void {
     const { transport } = this.#node;
     const {
       incarnation = null,
@@ -132,7 +136,7 @@ export class CopyCheck {
       bootId = "",
     } = transport.inboundOf(id)[0]?.remoteHello ?? {};
     if (incarnation === null || bootNumber === null) return;
-    if (bootNumber <= (this.#admission.lastStartOf(id)?.bootNumber ?? 0)) return;
+    if (bootNumber <= (this.#admission.lastBootOf(id)?.bootNumber ?? 0)) return;
     void this.#admission.remember(id, { incarnation, bootNumber, bootId });
   }
 }

@@ -63,16 +63,16 @@ export class ForkCheck {
   #stopIfSuperseded({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
     const own = driver.view();
-    const peerConfigLead = (configurationIndex ?? 0) - own.configurationIndex;
+    const peerConfigAheadBy = (configurationIndex ?? 0) - own.configurationIndex;
     const { voters, votersOutgoing } = own.configuration;
     // A node whose disk was reverted to when it was the only voter is its own quorum. A quorum
     // check would always pass, so the node excludes itself at once.
     if (
-      peerConfigLead > 0 &&
+      peerConfigAheadBy > 0 &&
       [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)
     ) {
       participation.exclude(describeCopy(identity.nodeId, evidence));
-    } else if (hasLeader === true && peerConfigLead >= 0 && !this.#isConfirmingQuorum) {
+    } else if (hasLeader === true && peerConfigAheadBy >= 0 && !this.#isConfirmingQuorum) {
       this.#isConfirmingQuorum = true;
       confirmQuorum(this.#node, (hasQuorum) => {
         if (hasQuorum) this.#isConfirmingQuorum = false;

@@ -76,8 +76,8 @@ export class Handshakes {
    * Whether this node may still adopt a leader's lineage: at the last check, its log was empty and
    * it had adopted none.
    */
-  #mayJoin = true;
-  #isReplaced = false;
+  #mayAdoptLineage = true;
+  #isClusterSuperseded = false;
 
   constructor(node: Dependencies, callbacks: HandshakeCallbacks) {
     const { identity, directory, clock, driver, transport } = node;
@@ -95,7 +95,7 @@ export class Handshakes {
       members: () => ({ ...knownMembersOf(driver.view()), level: node.guard.level }),
       bootstrapPeers: () => this.#peersIfBootstrapping(),
       addressOf: (id) => node.roster.addressOf(id),
-      peerStart: (id) => directory.peerIdentity(id),
+      storedBootOf: (id) => directory.peerIdentity(id),
       rememberPeer: (id, start) => new Promise((done) => directory.rememberPeer(id, start, done)),
       checkRestart: (hello) => this.#copyCheck.check(hello),
     });
@@ -108,7 +108,12 @@ export class Handshakes {
     const { etcdUrl } = this.#node;
     const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expectedIncarnation(to);
     const { joinedOriginId } = this.#admission;
-    const hello = createHello(this.#node, { joined: joinedOriginId, acquaintances }, to, bulk);
+    const hello = createHello(
+      this.#node,
+      { joinedOriginId: joinedOriginId, acquaintances },
+      to,
+      bulk,
+    );
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;
     // A node that is excluded (barred because of its data directory) still dials, to learn of its
@@ -118,7 +123,7 @@ export class Handshakes {
     return trimToFit({
       ...hello,
       standing,
-      ...this.#lineage(),
+      ...this.#lineageFields(),
       ...this.#upgradeHoldFields(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
     });
@@ -132,7 +137,7 @@ export class Handshakes {
   /** The reply to the `hello` of an inbound connection. */
   async replyTo(hello: Hello): Promise<Hello | HelloRefused> {
     const isPeer = hello.role === "peer" && hello.clusterId === this.#node.identity.clusterId;
-    if (isPeer) this.#checkReplaced(hello.from, hello);
+    if (isPeer) this.#checkSuperseded(hello.from, hello);
     const { exclusion } = this.#node.participation;
     // Change the code: `wrongIncarnation` would make the peer conclude that its own data directory
     // was refused.
@@ -154,7 +159,7 @@ export class Handshakes {
       const acknowledged = this.#copyCheck.acknowledgedBy(hello.from);
       return trimToFit({
         ...ownHello,
-        ...this.#lineage(),
+        ...this.#lineageFields(),
         ...this.#upgradeHoldFields(),
         acknowledged,
       });
@@ -183,7 +188,7 @@ export class Handshakes {
    * Validates the `hello` that an outbound connection got in reply. Returns the refusal, or null.
    */
   validateOutbound(hello: Hello): HelloRefused | null {
-    this.#checkReplaced(hello.from, hello);
+    this.#checkSuperseded(hello.from, hello);
     const refusal = this.#forkCheck.check(hello) ?? this.#admission.checkOutbound(hello);
     if (refusal !== null) return refusal;
     this.#node.hold.record(hello);
@@ -201,7 +206,7 @@ export class Handshakes {
     const exclusion =
       refusal.code === "wrongIncarnation" ? this.#node.participation.exclusion : null;
     this.#events.refusedBy(peer, exclusion ?? refusal);
-    this.#checkReplaced(peer, refusal);
+    this.#checkSuperseded(peer, refusal);
     if (refusal.code !== "retired" || this.isRetired) return;
     this.#isReportedRetired = true;
     this.#node.telemetry.emit(retiredEvent(this.#node.driver.view().configurationIndex));
@@ -227,12 +232,14 @@ export class Handshakes {
    * first peer that sends it entries. That choice is persisted before the entries are.
    */
   received(from: NodeId, { type }: RaftMessage): void {
-    if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
-    this.#mayJoin =
+    if (!this.#mayAdoptLineage || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
+    this.#mayAdoptLineage =
       this.#admission.joinedOriginId === null && this.#node.driver.view().lastLogIndex === 0;
-    const hello = this.#mayJoin ? this.#node.transport.inboundOf(from)[0]?.remoteHello : null;
+    const hello = this.#mayAdoptLineage
+      ? this.#node.transport.inboundOf(from)[0]?.remoteHello
+      : null;
     if (hello?.origin === undefined) return;
-    this.#admission.join(hello);
+    this.#admission.recordJoinedOrigin(hello);
     this.recheckPeers();
   }
 
@@ -266,7 +273,7 @@ export class Handshakes {
   }
 
   /** The fields that a peer needs to detect a fork, and to tell which side is still making progress. */
-  #lineage(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
+  #lineageFields(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
     const { store, driver } = this.#node;
     const { epochs, revision } = store;
     return { epochs, revision, ...(driver.view().leaderId === null ? {} : { hasLeader: true }) };
@@ -277,11 +284,11 @@ export class Handshakes {
     return heldLevel === 0 ? {} : { heldLevel };
   }
 
-  #checkReplaced(witness: NodeId, { replaces }: Hello | HelloRefused): void {
-    if (replaces === undefined || this.#isReplaced) return;
+  #checkSuperseded(witness: NodeId, { replaces }: Hello | HelloRefused): void {
+    if (replaces === undefined || this.#isClusterSuperseded) return;
     const { origin } = this.#admission.lineage;
     if (origin === null || !replaces.includes(origin)) return;
-    this.#isReplaced = true;
+    this.#isClusterSuperseded = true;
     this.#node.clock.soon(() => this.#callbacks.onReplaced({ origin, witness }));
   }
 

@@ -15,7 +15,7 @@ export interface MemberPlan {
    * The second step of a replacement: which member to remove once its successor has caught up.
    * Otherwise null.
    */
-  readonly replaces: Replacement | null;
+  readonly pendingReplacement: Replacement | null;
   /** A new address, which is probed before the change is proposed. */
   readonly newAddress: NewAddress | null;
 }
@@ -41,7 +41,8 @@ export interface NewAddress {
 export type Addresses = ReadonlyMap<NodeId, string>;
 
 /**
- * Plans `change`, or returns the reason why it is invalid. `known` holds every member's address.
+ * Plans `change`, or returns the reason why it is invalid. `knownAddresses` holds every member's
+ * address.
  */
 export function planChange(
   view: RaftView,
@@ -49,47 +50,48 @@ export function planChange(
   options: { readonly known: Addresses; readonly force: boolean },
 ): MemberPlan | string {
   const { configuration } = view;
-  const { known, force } = options;
+  const { known: knownAddresses, force } = options;
   if ("address" in change) {
     const { address } = change;
     const problem =
-      checkAddressFormat(address) ?? (force ? null : checkLoopback(change.id, address, known));
+      checkAddressFormat(address) ??
+      (force ? null : checkLoopback(change.id, address, knownAddresses));
     if (problem !== null) return problem;
   }
   switch (change.kind) {
     case "add":
-      return planAdd(configuration, change, known);
+      return planAdd(configuration, change, knownAddresses);
     case "promote":
-      return planPromote(configuration, change.id, known);
+      return planPromote(configuration, change.id, knownAddresses);
     case "remove":
-      return planRemove(configuration, change.id, known);
+      return planRemove(configuration, change.id, knownAddresses);
     case "updateAddress":
-      return planAddress(configuration, change, known);
+      return planAddress(configuration, change, knownAddresses);
     case "replace":
-      return planReplace(view, { ...change, force }, { known, hasCaughtUp: false });
+      return planReplace(view, { ...change, force }, { known: knownAddresses, hasCaughtUp: false });
   }
 }
 
 function planAdd(
   configuration: Configuration,
   { id, address, asLearner }: Extract<MembersChange, { kind: "add" }>,
-  known: Addresses,
+  knownAddresses: Addresses,
 ): MemberPlan | string {
-  const problem = checkNewMember(configuration, id, address, known);
+  const problem = checkNewMember(configuration, id, address, knownAddresses);
   if (problem !== null) return problem;
   const { voters, learners, staging } = configuration;
   const target = {
     voters,
     learners: [...learners, id],
     staging: asLearner ? staging : [...staging, id],
-    addresses: withAddress(known, id, address),
+    addresses: withAddress(knownAddresses, id, address),
   };
   const addStep = `add ${id} at ${address} as a learner, which does not vote`;
   return {
     target,
     finalVoters: asLearner ? voters : [...voters, id],
     steps: asLearner ? [addStep] : [addStep, describePromotion(id)],
-    replaces: null,
+    pendingReplacement: null,
     newAddress: { id, address, isNewcomer: true, takenBy: null },
   };
 }
@@ -97,19 +99,30 @@ function planAdd(
 function planPromote(
   configuration: Configuration,
   id: NodeId,
-  known: Addresses,
+  knownAddresses: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
   if (voters.includes(id)) {
     if (!isProvisional(id, configuration)) return `${id} is already a voter`;
-    const target = { voters, learners, staging, addresses: toAddressList(known) };
+    const target = { voters, learners, staging, addresses: toAddressList(knownAddresses) };
     const steps = [`make the provisional voter ${id} permanent`];
-    return { target, finalVoters: voters, steps, replaces: null, newAddress: null };
+    return { target, finalVoters: voters, steps, pendingReplacement: null, newAddress: null };
   }
   if (!learners.includes(id)) return `${id} is not a member: add it first`;
-  const target = { voters, learners, staging: union(staging, id), addresses: toAddressList(known) };
+  const target = {
+    voters,
+    learners,
+    staging: union(staging, id),
+    addresses: toAddressList(knownAddresses),
+  };
   const finalVoters = [...voters, id];
-  return { target, finalVoters, steps: [describePromotion(id)], replaces: null, newAddress: null };
+  return {
+    target,
+    finalVoters,
+    steps: [describePromotion(id)],
+    pendingReplacement: null,
+    newAddress: null,
+  };
 }
 
 function describePromotion(id: NodeId): string {
@@ -119,7 +132,7 @@ function describePromotion(id: NodeId): string {
 function planRemove(
   configuration: Configuration,
   id: NodeId,
-  known: Addresses,
+  knownAddresses: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
   if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
@@ -128,32 +141,34 @@ function planRemove(
     voters: without(voters, id),
     learners: without(learners, id),
     staging: without(staging, id),
-    addresses: toAddressList(known).filter((member) => member.id !== id),
+    addresses: toAddressList(knownAddresses).filter((member) => member.id !== id),
   };
   const how = voters.includes(id) ? "by joint consensus" : "in one step, because it is not a voter";
   const steps = [`remove ${id} permanently, ${how}`];
-  return { target, finalVoters: target.voters, steps, replaces: null, newAddress: null };
+  return { target, finalVoters: target.voters, steps, pendingReplacement: null, newAddress: null };
 }
 
 function planAddress(
   configuration: Configuration,
   { id, address }: Extract<MembersChange, { kind: "updateAddress" }>,
-  known: Addresses,
+  knownAddresses: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
   if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
-  const target = { voters, learners, staging, addresses: withAddress(known, id, address) };
-  const before = known.get(id) ?? "unknown";
+  const target = { voters, learners, staging, addresses: withAddress(knownAddresses, id, address) };
+  const before = knownAddresses.get(id) ?? "unknown";
   const step =
     before === address
       ? `keep ${id}'s address, ${address}`
       : `change ${id}'s address to ${address} (was ${before})`;
-  const takenBy = [...known].find((member) => member[0] !== id && member[1] === address)?.[0];
+  const takenBy = [...knownAddresses].find(
+    (member) => member[0] !== id && member[1] === address,
+  )?.[0];
   return {
     target,
     finalVoters: voters,
     steps: [step],
-    replaces: null,
+    pendingReplacement: null,
     newAddress: { id, address, isNewcomer: false, takenBy: takenBy ?? null },
   };
 }
@@ -167,7 +182,7 @@ export function planReplace(
   { id, withId, address, force }: Replacement,
   facts: { readonly known: Addresses; readonly hasCaughtUp: boolean },
 ): MemberPlan | string {
-  const { known, hasCaughtUp } = facts;
+  const { known: knownAddresses, hasCaughtUp } = facts;
   const { voters, learners, staging } = view.configuration;
   if (id === withId) return `${id} cannot replace itself: names cannot be reused`;
   if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
@@ -183,15 +198,15 @@ export function planReplace(
       voters: finalVoters,
       learners: learners.filter(staysNonVoter),
       staging: staging.filter(staysNonVoter),
-      addresses: toAddressList(known).filter((member) => member.id !== id),
+      addresses: toAddressList(knownAddresses).filter((member) => member.id !== id),
     };
     const steps = [`replace ${id} with ${withId} in one step`];
-    return { target, finalVoters, steps, replaces: null, newAddress: null };
+    return { target, finalVoters, steps, pendingReplacement: null, newAddress: null };
   }
   const isNewcomer = !learners.includes(withId);
   // The new member may reuse the address of the one it replaces, as when a host has lost its disk.
   // The probe verifies that `id` no longer responds there.
-  const otherAddresses = new Map([...known].filter(([member]) => member !== id));
+  const otherAddresses = new Map([...knownAddresses].filter(([member]) => member !== id));
   const problem = isNewcomer
     ? checkNewMember(view.configuration, withId, address, otherAddresses)
     : null;
@@ -200,15 +215,23 @@ export function planReplace(
     voters,
     learners: union(learners, withId),
     staging: without(staging, withId),
-    addresses: isNewcomer ? withAddress(known, withId, address) : toAddressList(known),
+    addresses: isNewcomer
+      ? withAddress(knownAddresses, withId, address)
+      : toAddressList(knownAddresses),
   };
   const steps = [
-    `add ${withId} at ${known.get(withId) ?? address} as a learner, which does not vote`,
+    `add ${withId} at ${knownAddresses.get(withId) ?? address} as a learner, which does not vote`,
     `replace ${id} with ${withId} in one step, once ${withId} has caught up ` +
       "(if the leader changes before then, repeat the request)",
   ];
   const newAddress = isNewcomer ? { id: withId, address, isNewcomer, takenBy: null } : null;
-  return { target, finalVoters, steps, replaces: { id, withId, address, force }, newAddress };
+  return {
+    target,
+    finalVoters,
+    steps,
+    pendingReplacement: { id, withId, address, force },
+    newAddress,
+  };
 }
 
 /** Rejects an address that is malformed, or that peers cannot connect to. */
@@ -224,9 +247,11 @@ function checkAddressFormat(text: string): string | null {
  * Rejects a loopback address if other members are on other machines: only its own machine can reach
  * it.
  */
-function checkLoopback(id: NodeId, text: string, known: Addresses): string | null {
+function checkLoopback(id: NodeId, text: string, knownAddresses: Addresses): string | null {
   if (!isLoopback(text)) return null;
-  const remoteMember = [...known].find((member) => member[0] !== id && !isLoopback(member[1]));
+  const remoteMember = [...knownAddresses].find(
+    (member) => member[0] !== id && !isLoopback(member[1]),
+  );
   if (remoteMember === undefined) return null;
   return (
     `${text} is a loopback address, but ${remoteMember[0]} is at ${remoteMember[1]}: use the machine's address, ` +
@@ -245,22 +270,22 @@ function checkNewMember(
   { voters, learners, retired }: Configuration,
   id: NodeId,
   address: string,
-  known: Addresses,
+  knownAddresses: Addresses,
 ): string | null {
   if ([...voters, ...learners].includes(id)) return `${id} is already a member`;
   if (retired.includes(id)) return `${id} was a member before, and names cannot be reused`;
-  const addressOwner = [...known].find((member) => member[1] === address);
+  const addressOwner = [...knownAddresses].find((member) => member[1] === address);
   if (addressOwner === undefined) return null;
   const replace = `quorate member replace ${addressOwner[0]} ${id} ${address}`;
   return `${address} is the address of ${addressOwner[0]}; if that member is lost: ${replace}`;
 }
 
-function withAddress(known: Addresses, id: NodeId, address: string): MemberAddress[] {
-  return toAddressList(new Map([...known, [id, address]]));
+function withAddress(knownAddresses: Addresses, id: NodeId, address: string): MemberAddress[] {
+  return toAddressList(new Map([...knownAddresses, [id, address]]));
 }
 
-function toAddressList(known: Addresses): MemberAddress[] {
-  return [...known].map(([id, address]) => ({ id, address }));
+function toAddressList(knownAddresses: Addresses): MemberAddress[] {
+  return [...knownAddresses].map(([id, address]) => ({ id, address }));
 }
 
 function union(ids: readonly NodeId[], id: NodeId): NodeId[] {

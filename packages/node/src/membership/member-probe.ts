@@ -55,7 +55,7 @@ const PROBES_MAX = 16;
  */
 export class MemberProbe {
   readonly #options: MemberProbeOptions;
-  #running = 0;
+  #inFlightCount = 0;
 
   constructor(options: MemberProbeOptions) {
     this.#options = options;
@@ -67,18 +67,18 @@ export class MemberProbe {
       const reason = `cannot be probed: an injected fault cuts the link to ${id} (quorate heal)`;
       return { kind: "noAnswer", code: "timeout", reason };
     }
-    if (this.#running >= PROBES_MAX) {
+    if (this.#inFlightCount >= PROBES_MAX) {
       const reason = `was not probed: ${PROBES_MAX} other probes are in flight`;
       return { kind: "noAnswer", code: "busy", reason };
     }
-    this.#running += 1;
+    this.#inFlightCount += 1;
     try {
       return this.#classify(id, await this.#handshake(address));
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       return classifyError(error);
     } finally {
-      this.#running -= 1;
+      this.#inFlightCount -= 1;
     }
   }
 

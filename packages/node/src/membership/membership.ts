@@ -37,7 +37,7 @@ interface Precondition {
    * Returns why an automatic change must not proceed, or null. The function is null for an
    * operator's request.
    */
-  readonly obstacle: (() => string | null) | null;
+  readonly findBlocker: (() => string | null) | null;
 }
 
 interface Dependencies extends Replica {
@@ -55,7 +55,7 @@ interface Dependencies extends Replica {
 export class Membership {
   readonly #node: Dependencies;
   #pendingReplacement: (Replacement & Precondition) | null = null;
-  #isReplacing = false;
+  #isSecondStepRunning = false;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -70,9 +70,9 @@ export class Membership {
   change(
     changeRequest: ChangeMembersRequest,
     done: (outcome: MembersOutcome) => void,
-    findBlocker: Precondition["obstacle"] = null,
+    findBlocker: Precondition["findBlocker"] = null,
   ): void {
-    const request = { ...changeRequest, obstacle: findBlocker };
+    const request = { ...changeRequest, findBlocker };
     const plan = this.#plan(request);
     if (!isPlan(plan)) {
       done(plan);
@@ -83,8 +83,8 @@ export class Membership {
       return;
     }
     const { id, address } = plan.newAddress;
-    void probeWithOrigin(this.#node, id, address).then((answer) =>
-      this.#onProbeResult(request, id, answer, done),
+    void probeWithOrigin(this.#node, id, address).then((probeResult) =>
+      this.#onProbeResult(request, id, probeResult, done),
     );
   }
 
@@ -95,13 +95,13 @@ export class Membership {
 
   /** Call after each step of the core. Continues a replacement that this node began. */
   observe(view: RaftView): void {
-    if (this.#pendingReplacement === null || this.#isReplacing) return;
+    if (this.#pendingReplacement === null || this.#isSecondStepRunning) return;
     const { withId } = this.#pendingReplacement;
     if (view.role !== "leader") {
       this.#endReplacement(describeLeaderChange(view.leaderId));
       return;
     }
-    if (isReplaced(view.configuration, this.#pendingReplacement)) {
+    if (isReplacementComplete(view.configuration, this.#pendingReplacement)) {
       // A repeated request has completed the replacement. Wait until its entry is committed,
       // because it can still be lost.
       if (view.configurationIndex <= view.commitIndex) this.#endReplacement(null);
@@ -113,15 +113,15 @@ export class Membership {
     const isMember = membersOf(view.configuration).includes(withId);
     const isBehind = peer?.recentlyActive !== true || peer.matchIndex < view.commitIndex;
     if (isMember && isBehind) return;
-    this.#isReplacing = true;
-    this.#node.clock.soon(() => this.#replace());
+    this.#isSecondStepRunning = true;
+    this.#node.clock.soon(() => this.#runSecondStep());
   }
 
   /** Plans again: the membership or the leader may have changed during the probe. */
   #onProbeResult(
     request: ChangeMembersRequest & Precondition,
     id: NodeId,
-    answer: ProbeResult,
+    probeResult: ProbeResult,
     done: (outcome: MembersOutcome) => void,
   ): void {
     const plan = this.#plan(request);
@@ -132,21 +132,21 @@ export class Membership {
     const hasOrigin = this.#node.driver.view().configuration.origin !== undefined;
     const { identity, directory } = this.#node;
     const ownIdentity = { ...identity, bootNumber: directory.identity.bootNumber };
-    const known = id === identity.nodeId ? ownIdentity : directory.peerIdentity(id);
-    const facts = { answer, known, force: request.force, hasOrigin };
+    const recordedIdentity = id === identity.nodeId ? ownIdentity : directory.peerIdentity(id);
+    const facts = { answer: probeResult, known: recordedIdentity, force: request.force, hasOrigin };
     const check = plan.newAddress === null ? NO_NEW_ADDRESS : checkAddress(plan.newAddress, facts);
     if (check.kind === "refused") done(refused(check.code, check.message));
     else this.#execute(request, { ...plan, steps: [...plan.steps, ...check.steps] }, done);
   }
 
-  #beginReplacement(replaces: Replacement | null, findBlocker: Precondition["obstacle"]): void {
+  #beginReplacement(replaces: Replacement | null, findBlocker: Precondition["findBlocker"]): void {
     if (replaces === null) return;
     const { id, withId } = this.#pendingReplacement ?? replaces;
     const supersedesPending = id !== replaces.id || withId !== replaces.withId;
     if (supersedesPending) {
       this.#endReplacement(`${replaces.id} is being replaced with ${replaces.withId} instead`);
     }
-    this.#pendingReplacement = { ...replaces, obstacle: findBlocker };
+    this.#pendingReplacement = { ...replaces, findBlocker };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
@@ -164,24 +164,24 @@ export class Membership {
     });
   }
 
-  #replace(): void {
+  #runSecondStep(): void {
     const pending = this.#pendingReplacement;
     const view = this.#node.driver.view();
     if (pending === null || view.role !== "leader") {
-      this.#isReplacing = false;
+      this.#isSecondStepRunning = false;
       this.#endReplacement(describeLeaderChange(view.leaderId));
       return;
     }
-    if (isReplaced(view.configuration, pending)) {
-      this.#isReplacing = false;
+    if (isReplacementComplete(view.configuration, pending)) {
+      this.#isSecondStepRunning = false;
       return;
     }
     const plan =
-      pending.obstacle?.() ??
+      pending.findBlocker?.() ??
       planReplace(view, pending, { known: this.#knownAddresses(), hasCaughtUp: true });
     // A plan that starts over at the first step means that the new member was removed meanwhile.
-    if (typeof plan === "string" || plan.replaces !== null) {
-      this.#isReplacing = false;
+    if (typeof plan === "string" || plan.pendingReplacement !== null) {
+      this.#isSecondStepRunning = false;
       this.#endReplacement(
         typeof plan === "string" ? plan : `${pending.withId} is no longer a member`,
       );
@@ -189,7 +189,7 @@ export class Membership {
     }
     const { force } = pending;
     this.#node.driver.changeMembers(plan.target, { expectedIndex: null, force }, (outcome) => {
-      this.#isReplacing = false;
+      this.#isSecondStepRunning = false;
       if (this.#pendingReplacement !== pending) return;
       const shouldRetryLater =
         outcome.kind === "refused" && ["changeInProgress", "notReady"].includes(outcome.code);
@@ -215,10 +215,11 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // Mark `id` as confirmed, unless it is provisional and the change is automatic. The first
-    // member with a given name is marked too: otherwise a later, abandoned replacement with that
-    // name would make it look provisional.
-    if (request.obstacle !== null && isProvisional(id, view.configuration)) return plan;
+    // Mark `id` as confirmed, unless it is provisional and the change is automatic. An unconfirmed
+    // member counts as provisional if another current or former member has its name. So mark even
+    // the first one, or it would become provisional as soon as another node joined under that name.
+    const isAutomatic = request.findBlocker !== null;
+    if (isAutomatic && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
 
@@ -228,9 +229,9 @@ export class Membership {
       dryRun,
       force,
       expectedConfigurationIndex: expectedIndex,
-      obstacle: findBlocker,
+      findBlocker,
     }: ChangeMembersRequest & Precondition,
-    { target, finalVoters, steps, replaces }: MemberPlan,
+    { target, finalVoters, steps, pendingReplacement }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
     const view = this.#node.driver.view();
@@ -238,7 +239,12 @@ export class Membership {
     const quorumImpact = describeQuorum(view, identity.nodeId, finalVoters, lag);
     const lines = [...steps, ...quorumImpact.lines];
     if (!force && quorumImpact.toleranceAfter < 0) {
-      done(refused("quorumAtRisk", `the cluster would lose its quorum: ${quorumImpact.after}`));
+      done(
+        refused(
+          "quorumAtRisk",
+          `the cluster would lose its quorum: ${quorumImpact.votesAfterText}`,
+        ),
+      );
       return;
     }
     if (dryRun) {
@@ -246,7 +252,7 @@ export class Membership {
       return;
     }
     this.#node.driver.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      if (outcome.kind === "applied") this.#beginReplacement(replaces, findBlocker);
+      if (outcome.kind === "applied") this.#beginReplacement(pendingReplacement, findBlocker);
       done(toMembersOutcome(outcome, lines));
     });
   }
@@ -278,7 +284,7 @@ function isPlan(plan: MemberPlan | MembersOutcome): plan is MemberPlan {
   return "target" in plan;
 }
 
-function isReplaced(configuration: Configuration, { id, withId }: Replacement): boolean {
+function isReplacementComplete(configuration: Configuration, { id, withId }: Replacement): boolean {
   return configuration.voters.includes(withId) && !membersOf(configuration).includes(id);
 }
 

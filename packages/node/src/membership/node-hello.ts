@@ -55,7 +55,7 @@ export interface HelloSender {
    * The origin (unique id of a cluster's history) that the sender adopted when it joined with an
    * empty log, or null.
    */
-  readonly joined: OriginId | null;
+  readonly joinedOriginId: OriginId | null;
   /** The nodes to list in the hello, each with its incarnation (data directory id), or null. */
   readonly acquaintances: readonly Founder[] | null;
 }
@@ -73,7 +73,7 @@ export function createHello(
   const { acquaintances } = sender;
   const view = node.driver.view();
   const known = knownMembersOf(view);
-  const origin = known.origin?.id ?? sender.joined;
+  const origin = known.origin?.id ?? sender.joinedOriginId;
   const replaces = known.origin?.replaces;
   return {
     ...baseHello(node.identity),

@@ -16,7 +16,7 @@ export interface OriginKeeperOptions {
   /** Proposes an origin. Does nothing if that is not possible now. */
   readonly propose: (origin: Origin) => void;
   /** Called when this node learns its cluster's origin (see {@link OriginKeeper}). */
-  readonly onKnown: () => void;
+  readonly onOriginKnown: () => void;
 }
 
 /**
@@ -33,7 +33,9 @@ export class OriginKeeper implements DriverObserver {
   }
 
   onStep(before: RaftView, after: RaftView): void {
-    if (after.origin !== null && after.origin.id !== before.origin?.id) this.#options.onKnown();
+    if (after.origin !== null && after.origin.id !== before.origin?.id) {
+      this.#options.onOriginKnown();
+    }
     if (after.role !== "leader" || after.configuration.origin !== undefined) return;
     const origin = this.#originFor(after);
     if (origin !== null) this.#options.propose(origin);

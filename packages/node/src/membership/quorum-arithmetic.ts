@@ -8,7 +8,7 @@ export interface QuorumArithmetic {
   /** The votes before, during and after the change, for the operator. */
   readonly lines: readonly string[];
   /** The description of the votes after the change: the last of `lines`, without its label. */
-  readonly after: string;
+  readonly votesAfterText: string;
   /** Voter failures tolerated after the change. Negative if too few voters are responding. */
   readonly toleranceAfter: number;
 }
@@ -36,7 +36,7 @@ export function describeQuorum(
     // A change that keeps the same voters is not refused because of lag: correcting an address may
     // be what fixes the lag.
     const toleranceAfter = before.tolerance + lagging.length;
-    return { lines: [`votes: ${before.text}`], after: before.text, toleranceAfter };
+    return { lines: [`votes: ${before.text}`], votesAfterText: before.text, toleranceAfter };
   }
   return {
     lines: [
@@ -46,7 +46,7 @@ export function describeQuorum(
       )}`,
       `votes after: ${after.text}`,
     ],
-    after: after.text,
+    votesAfterText: after.text,
     toleranceAfter: after.tolerance,
   };
 }

@@ -13,7 +13,7 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { PortSecurity } from "../security/port-security.ts";
 import type { Shortage, Volume } from "../storage/index.ts";
-import type { PeerStart } from "../transport/peer-admission.ts";
+import type { PeerBoot } from "../transport/peer-admission.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 
 /** A node's durable state. */
@@ -27,9 +27,9 @@ export interface NodeDirectory extends Storage {
    * The recorded identity of the peer's data directory and process, or null if the peer was never
    * recorded.
    */
-  peerIdentity(id: NodeId): PeerStart | null;
+  peerIdentity(id: NodeId): PeerBoot | null;
   /** Durable when `done` is called. */
-  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
+  rememberPeer(id: NodeId, start: PeerBoot, done: () => void): void;
   /**
    * From now on, releases that do not support this store level (data format version) refuse to open
    * the directory.

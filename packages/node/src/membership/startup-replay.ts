@@ -13,13 +13,13 @@ const LOG_THRESHOLD_MS = 1000;
 export class StartupReplay {
   readonly #clock: Clock;
   readonly #log: Pick<Log, "info">;
-  readonly #entries: number;
+  readonly #entryCount: number;
   readonly #commitIndex: LogIndex;
   /** The callbacks that wait for the replay to finish. Null once it has. */
   #callbacks: (() => void)[] | null;
   /** When the first entry was applied. Loading a snapshot comes before that. */
   #startedMs: number | null = null;
-  #isLogged = false;
+  #hasLoggedStart = false;
 
   constructor(
     clock: Clock,
@@ -28,7 +28,7 @@ export class StartupReplay {
   ) {
     this.#clock = clock;
     this.#log = log;
-    this.#entries = start.commitIndex - start.lastApplied;
+    this.#entryCount = start.commitIndex - start.lastApplied;
     this.#commitIndex = start.commitIndex;
     this.#callbacks = start.lastApplied < start.commitIndex ? [] : null;
   }
@@ -56,11 +56,11 @@ export class StartupReplay {
     this.#startedMs ??= nowMs;
     const elapsedMs = Math.round(nowMs - this.#startedMs);
     if (elapsedMs < LOG_THRESHOLD_MS) return;
-    const entries = this.#entries;
+    const entries = this.#entryCount;
     if (remaining <= 0) {
       this.#log.info({ entries, elapsedMs }, `replayed ${entries} log entries in ${elapsedMs} ms`);
-    } else if (!this.#isLogged) {
-      this.#isLogged = true;
+    } else if (!this.#hasLoggedStart) {
+      this.#hasLoggedStart = true;
       const text = `replaying ${entries} log entries before connecting to peers; a restart would begin again`;
       this.#log.info({ entries, remaining }, text);
     }

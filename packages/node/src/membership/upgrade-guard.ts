@@ -12,14 +12,14 @@ import type { NodeEnvironment } from "./replica.ts";
  */
 export class UpgradeGuard {
   readonly #node: NodeEnvironment;
-  readonly #onRaised: () => void;
+  readonly #onLevelRaised: () => void;
   /** The highest `upgrade` level in the log, and the index of the first entry with that level. */
   #highestUpgrade = { index: 0, level: 0 };
 
-  /** `onRaised` must disconnect the peers that lack {@link UpgradeGuard.level}. */
-  constructor(node: NodeEnvironment, onRaised: () => void) {
+  /** `onLevelRaised` must disconnect the peers that lack {@link UpgradeGuard.level}. */
+  constructor(node: NodeEnvironment, onLevelRaised: () => void) {
     this.#node = node;
-    this.#onRaised = onRaised;
+    this.#onLevelRaised = onLevelRaised;
     this.#scanForUpgrades(node.directory.recovered.entries);
   }
 
@@ -31,7 +31,7 @@ export class UpgradeGuard {
   /** Call before a message is sent: a leader sends its entries before it stores them. */
   beforeSend(message: RaftMessage): void {
     if (message.type === "AppendEntries" && this.#scanForUpgrades(message.entries)) {
-      this.#onRaised();
+      this.#onLevelRaised();
     }
   }
 
@@ -54,11 +54,13 @@ export class UpgradeGuard {
   }
 
   #beforePersist({ entries, snapshot }: PersistBatch): void {
-    const replacesFrom = snapshot?.keepsLog === false ? 0 : (entries[0]?.index ?? Infinity);
+    const overwritesFromIndex = snapshot?.keepsLog === false ? 0 : (entries[0]?.index ?? Infinity);
     // If the `upgrade` entry is truncated, peers on older releases may connect again. The data
     // directory keeps its upgraded format.
-    if (replacesFrom <= this.#highestUpgrade.index) this.#highestUpgrade = { index: 0, level: 0 };
-    if (this.#scanForUpgrades(entries)) this.#onRaised();
+    if (overwritesFromIndex <= this.#highestUpgrade.index) {
+      this.#highestUpgrade = { index: 0, level: 0 };
+    }
+    if (this.#scanForUpgrades(entries)) this.#onLevelRaised();
     this.#node.directory.requireStoreLevel(this.#highestUpgrade.level);
   }
 

@@ -39,10 +39,10 @@ export class HttpPort implements Listener {
   readonly #options: HttpPortOptions;
   readonly #servers: Http.Server[] = [];
   /**
-   * The open sockets, oldest first. `source` identifies the remote host. `isServed`: a reply is
+   * The open sockets, oldest first. `source` identifies the remote host. `isBuildingReply`: a reply is
    * being built.
    */
-  readonly #sockets = new Map<Socket, { readonly source: string; isServed: boolean }>();
+  readonly #sockets = new Map<Socket, { readonly source: string; isBuildingReply: boolean }>();
   #isClosed = false;
 
   constructor(options: HttpPortOptions) {
@@ -95,7 +95,7 @@ export class HttpPort implements Listener {
       victim.destroy();
     }
     const address = formatAddress({ host: socket.remoteAddress ?? "?", port: 1 });
-    this.#sockets.set(socket, { source: sourceKey(address), isServed: false });
+    this.#sockets.set(socket, { source: sourceKey(address), isBuildingReply: false });
     const deadline = this.#options.clock.after(HTTP_DEADLINE_MS, () => socket.destroy());
     socket.once("close", () => {
       deadline.cancel();
@@ -110,14 +110,17 @@ export class HttpPort implements Listener {
   #pickSocketToEvict(): Socket | undefined {
     const byHost = Map.groupBy(this.#sockets, ([, { source }]) => source);
     const [busiestHostSockets = []] = [...byHost.values()].toSorted((a, b) => b.length - a.length);
-    return (busiestHostSockets.find(([, { isServed }]) => !isServed) ?? busiestHostSockets[0])?.[0];
+    return (
+      busiestHostSockets.find(([, { isBuildingReply }]) => !isBuildingReply) ??
+      busiestHostSockets[0]
+    )?.[0];
   }
 
   async #respond(request: Http.IncomingMessage, response: Http.ServerResponse): Promise<void> {
-    const state = this.#sockets.get(request.socket) ?? { isServed: false };
-    state.isServed = true;
+    const state = this.#sockets.get(request.socket) ?? { isBuildingReply: false };
+    state.isBuildingReply = true;
     const { status, text, contentType = "text/plain; charset=utf-8" } = await this.#reply(request);
-    state.isServed = false;
+    state.isBuildingReply = false;
     response.writeHead(status, {
       "Content-Type": contentType,
       "Content-Length": Buffer.byteLength(text),

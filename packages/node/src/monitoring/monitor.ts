@@ -26,7 +26,7 @@ export interface MonitorOptions {
   readonly dataDirectory: string;
   readonly descriptorsMax: number | null;
   readonly budget: MemoryBudget;
-  readonly expiring: () => readonly ExpiringCredential[];
+  readonly expiringCredentials: () => readonly ExpiringCredential[];
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -57,16 +57,16 @@ export class Monitor {
   readonly #registry: Prometheus.Registry;
   readonly #probes: Probes;
   readonly #sampler: Sampler;
-  readonly #readState: () => void;
+  readonly #refreshStateMetrics: () => void;
   #nextRendering: Promise<string> | null = null;
-  #renderedMs = -Infinity;
+  #lastRenderedAtMs = -Infinity;
 
   constructor(options: MonitorOptions, http: typeof Http, library: typeof Prometheus) {
     const { clock, log } = options;
     const phase = (): NodePhase => this.phase;
     this.#options = options;
     this.#registry = new library.Registry();
-    this.#readState = this.#registerState(library);
+    this.#refreshStateMetrics = this.#registerState(library);
     this.meter = new EventMetrics(library, this.#registry);
     this.#probes = new Probes(clock, phase);
     this.#sampler = new Sampler({ ...options, events: this.meter, phase });
@@ -95,10 +95,10 @@ export class Monitor {
       setBudget(this.#options.budget);
       setProcess({
         ...this.#options,
-        isWaiting: phase.kind === "waiting" || isNonMember,
+        isWaitingToJoin: phase.kind === "waiting" || isNonMember,
         isLoading: phase.kind === "loading",
         diskFreeBytes: this.#sampler.diskFreeBytes,
-        expiring: this.#options.expiring(),
+        expiringCredentials: this.#options.expiringCredentials(),
         access: node?.access() ?? null,
       });
     };
@@ -118,11 +118,11 @@ export class Monitor {
 
   async #render(): Promise<string> {
     const { clock } = this.#options;
-    const pauseMs = Math.max(0, this.#renderedMs + RENDER_PAUSE_MS - clock.nowMs());
+    const pauseMs = Math.max(0, this.#lastRenderedAtMs + RENDER_PAUSE_MS - clock.nowMs());
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     this.#nextRendering = null;
-    this.#renderedMs = clock.nowMs();
-    this.#readState();
+    this.#lastRenderedAtMs = clock.nowMs();
+    this.#refreshStateMetrics();
     return await this.#registry.metrics();
   }
 }

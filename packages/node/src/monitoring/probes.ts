@@ -24,7 +24,7 @@ export class Probes {
   readonly #clock: Clock;
   readonly #phase: () => NodePhase;
   /** Callbacks of the probes that are waiting. All of them share one linearizable read. */
-  readonly #readers = new Set<(failure: Failure) => void>();
+  readonly #waitingProbes = new Set<(failure: Failure) => void>();
   #isReading = false;
   readonly #checks: Readonly<Record<"livez" | "readyz", Readonly<Record<string, Check>>>> = {
     // Always passes: `run` has already read the node's status, which shows that the process
@@ -47,23 +47,23 @@ export class Probes {
     this.#phase = phase;
   }
 
-  /** Runs the checks of `probe`, or `only` one of them. */
+  /** Runs all checks of `probe`, or just `onlyCheck` if that is given. */
   async run(
     probe: "livez" | "readyz",
-    only: string | undefined,
+    onlyCheck: string | undefined,
     query: URLSearchParams,
   ): Promise<HttpReply> {
     const checks = Object.entries(this.#checks[probe]);
     const names = checks.map(([name]) => name);
     const usage = `the checks of /${probe} are ${names.join(", ")}\n`;
-    if (only !== undefined && !names.includes(only)) return { status: 404, text: usage };
+    if (onlyCheck !== undefined && !names.includes(onlyCheck)) return { status: 404, text: usage };
     const excluded = query.getAll("exclude").flatMap((list) => list.split(","));
     const phase = this.#phase();
     const status = "node" in phase ? phase.node.status() : null;
     const lines: string[] = [];
     let isFailed = false;
     for (const [name, check] of checks) {
-      if (excluded.includes(name) || (only ?? name) !== name) continue;
+      if (excluded.includes(name) || (onlyCheck ?? name) !== name) continue;
       const failure = await check(phase, status);
       lines.push(failure === null ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`);
       isFailed ||= failure !== null;
@@ -82,18 +82,18 @@ export class Probes {
     return new Promise((resolve) => {
       const finish = (failure: Failure): void => {
         deadline.cancel();
-        this.#readers.delete(finish);
+        this.#waitingProbes.delete(finish);
         resolve(failure);
       };
       const timeoutMessage = `the node has not caught up with a leader in ${waitMs} ms`;
       const deadline = this.#clock.after(waitMs, () => finish(timeoutMessage));
-      this.#readers.add(finish);
+      this.#waitingProbes.add(finish);
       if (this.#isReading) return;
       this.#isReading = true;
       node.readIndex((outcome) => {
         this.#isReading = false;
         const failure = outcome.kind === "ready" ? null : (outcome.message ?? outcome.code);
-        for (const reader of this.#readers) reader(failure);
+        for (const reader of this.#waitingProbes) reader(failure);
       });
     });
   }

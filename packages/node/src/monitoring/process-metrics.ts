@@ -11,11 +11,11 @@ import type { StateMetric } from "./state-metrics.ts";
 export interface ProcessState {
   readonly clusterId: string;
   readonly name: string;
-  readonly isWaiting: boolean;
+  readonly isWaitingToJoin: boolean;
   readonly isLoading: boolean;
   readonly diskFreeBytes: number | null;
   readonly descriptorsMax: number | null;
-  readonly expiring: readonly ExpiringCredential[];
+  readonly expiringCredentials: readonly ExpiringCredential[];
   /** Null until the node has loaded its data. */
   readonly access: AccessState | null;
 }
@@ -37,15 +37,15 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   [
     "quorate_node_waiting",
     "Whether the node waits to become a member, or was removed.",
-    (state) => state.isWaiting,
+    (state) => state.isWaitingToJoin,
   ],
   ["quorate_node_loading", "Whether the node is loading its data.", (state) => state.isLoading],
   ["quorate_disk_free_bytes", "Free space for the data directory.", (state) => state.diskFreeBytes],
   [
     "quorate_certificate_expiry_timestamp_seconds",
     "When the first of a kind expires, of those that the node cannot renew.",
-    ({ expiring, access }) => [
-      ...earliestPerKind(expiring).map(
+    ({ expiringCredentials, access }) => [
+      ...earliestPerKind(expiringCredentials).map(
         ({ kind, expiresAtMs }) => [{ kind }, expiresAtMs / 1000] as const,
       ),
       [{ kind: "user" }, access === null ? null : firstUserExpirySeconds(access)],
@@ -55,8 +55,8 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   [
     "quorate_certificate_lifetime_seconds",
     "For how long that one is valid in all.",
-    ({ expiring }) =>
-      earliestPerKind(expiring).map(({ kind, validFromMs, expiresAtMs }) => [
+    ({ expiringCredentials }) =>
+      earliestPerKind(expiringCredentials).map(({ kind, validFromMs, expiresAtMs }) => [
         { kind },
         (expiresAtMs - validFromMs) / 1000,
       ]),

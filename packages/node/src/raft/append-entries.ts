@@ -1,7 +1,7 @@
 import type { AppendEntries, AppendEntriesReply, LogIndex, NodeId } from "@quorate/wire";
 import { requireAgreement } from "./contradiction.ts";
 import type { RaftState } from "./raft-state.ts";
-import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
+import { becomeFollower, recordLeaderContact, isPlausibleLeader } from "./raft-state.ts";
 
 /**
  * Backpressure: a follower acknowledges no new entries while more than this many bytes of committed
@@ -15,7 +15,7 @@ export const UNAPPLIED_MAX_BYTES: number = 32 * 1024 * 1024;
  * and a candidate becomes its follower (Raft §5.2).
  */
 export function handleAppendEntries(state: RaftState, from: NodeId, request: AppendEntries): void {
-  if (!mayLead(state, from, request.leaderId) || !isWellFormed(state, request)) return;
+  if (!isPlausibleLeader(state, from, request.leaderId) || !isWellFormed(state, request)) return;
   requireAgreement(state, from, { index: request.prevLogIndex, term: request.prevLogTerm });
   for (const entry of request.entries) {
     if (entry.index > state.commitIndex) break;
@@ -45,7 +45,7 @@ function isWellFormed(state: RaftState, request: AppendEntries): boolean {
   if (index === 0 && term !== 0) return false;
   for (const entry of request.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
-    if (!state.configurations.canRead(entry)) return false;
+    if (!state.configurations.canDecode(entry)) return false;
     ({ index, term } = entry);
   }
   return term <= request.term;

@@ -31,13 +31,13 @@ export type ConfigurationsImage = readonly [
 export class ConfigurationLog {
   readonly #codec: ConfigurationCodec;
   #base: IndexedConfiguration;
-  #entries: IndexedConfiguration[] = [];
+  #logConfigurations: IndexedConfiguration[] = [];
   /**
    * The cluster's origin (the unique id of its history), set once the configuration that contains
    * it has a successor. A leader appends a configuration only after the previous one is committed,
    * so the origin is then committed, even if the successor is later truncated.
    */
-  #provenOrigin: Origin | null = null;
+  #committedOrigin: Origin | null = null;
 
   constructor(codec: ConfigurationCodec, base: IndexedConfiguration, entries: readonly LogEntry[]) {
     this.#codec = codec;
@@ -61,18 +61,18 @@ export class ConfigurationLog {
    * after the previous configuration is committed.
    */
   originAt(commitIndex: LogIndex): Origin | null {
-    return this.at(commitIndex).configuration.origin ?? this.#provenOrigin;
+    return this.at(commitIndex).configuration.origin ?? this.#committedOrigin;
   }
 
   /** The configuration that was in force once the log reached `index`. */
   at(index: LogIndex): IndexedConfiguration {
     assert(index >= this.#base.index, `no configuration is known at ${index}`);
-    return this.#entries.findLast((entry) => entry.index <= index) ?? this.#base;
+    return this.#logConfigurations.findLast((entry) => entry.index <= index) ?? this.#base;
   }
 
   /** The configurations that may be in force in the cluster, given that `index` is committed. */
   since(index: LogIndex): Configuration[] {
-    const later = this.#entries.filter((entry) => entry.index > index);
+    const later = this.#logConfigurations.filter((entry) => entry.index > index);
     return [this.at(index), ...later].map(({ configuration }) => configuration);
   }
 
@@ -80,12 +80,12 @@ export class ConfigurationLog {
   appended(entry: LogEntry): void {
     if (entry.kind !== "configuration" || entry.index <= this.#base.index) return;
     const configuration = this.#codec.decode(entry.data);
-    this.#provenOrigin ??= this.current.origin ?? null;
-    this.#entries.push({ index: entry.index, configuration });
+    this.#committedOrigin ??= this.current.origin ?? null;
+    this.#logConfigurations.push({ index: entry.index, configuration });
   }
 
   /** False for a configuration entry that cannot be decoded. */
-  canRead(entry: LogEntry): boolean {
+  canDecode(entry: LogEntry): boolean {
     if (entry.kind !== "configuration") return true;
     try {
       this.#codec.decode(entry.data);
@@ -111,25 +111,27 @@ export class ConfigurationLog {
   }
 
   /** The log was truncated from `index` onwards. */
-  cutFrom(index: LogIndex): void {
-    this.#entries = this.#entries.filter((entry) => entry.index < index);
+  truncateFrom(index: LogIndex): void {
+    this.#logConfigurations = this.#logConfigurations.filter((entry) => entry.index < index);
   }
 
   /** A snapshot at `lastIncludedIndex` contains `base`, so earlier configurations are dropped. */
   startAt(base: IndexedConfiguration, lastIncludedIndex: LogIndex): void {
     this.#base = base;
-    this.#entries = this.#entries.filter((entry) => entry.index > lastIncludedIndex);
+    this.#logConfigurations = this.#logConfigurations.filter(
+      (entry) => entry.index > lastIncludedIndex,
+    );
   }
 
   image(): ConfigurationsImage {
-    return [this.#base, this.#entries, this.#provenOrigin];
+    return [this.#base, this.#logConfigurations, this.#committedOrigin];
   }
 
   load(image: ConfigurationsImage): void {
-    [this.#base, this.#entries, this.#provenOrigin] = image;
+    [this.#base, this.#logConfigurations, this.#committedOrigin] = image;
   }
 
   get #last(): IndexedConfiguration {
-    return this.#entries.at(-1) ?? this.#base;
+    return this.#logConfigurations.at(-1) ?? this.#base;
   }
 }

@@ -14,7 +14,7 @@ import { hasRecentLeader } from "./request-vote.ts";
 
 /**
  * The number of elections that use short timeouts after the leader's process exits, before the
- * usual timeouts apply again.
+ * usual timeouts apply again. `state.hurriedElections` counts how many are left.
  */
 const SHORT_TIMEOUT_ELECTIONS = 3;
 
@@ -127,6 +127,10 @@ function startElection(state: RaftState, reason: Transition): void {
   }
 }
 
+/**
+ * Counts a vote. `state.revision` is the version of the core's behavior, and is 1 only when an old
+ * trace is replayed.
+ */
 export function handleRequestVoteReply(
   state: RaftState,
   from: NodeId,

@@ -27,7 +27,7 @@ export type {
 export type { LiveView, PeerView, ProposeResult, RaftView, TransferResult } from "./raft-core.ts";
 export { RaftCore } from "./raft-core.ts";
 export { checkState, checkTransition } from "./invariants.ts";
-export { allMembers, allVoters, hasQuorum, isVoter, majorityOf, quorumReached } from "./quorum.ts";
+export { allMembers, allVoters, hasQuorum, isVoter, majorityOf, quorumValue } from "./quorum.ts";
 export { isAsUpToDate } from "./raft-log.ts";
 export { addWaiting } from "./outbox.ts";
 export type { CoreImage } from "./core-image.ts";

@@ -5,7 +5,7 @@ import { advanceCommitIndex } from "./leader.ts";
 import type { SnapshotPoint } from "./output.ts";
 import { entrySizeBytes } from "./raft-log.ts";
 import type { RaftState } from "./raft-state.ts";
-import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
+import { becomeFollower, recordLeaderContact, isPlausibleLeader } from "./raft-state.ts";
 
 /**
  * The most bytes of log entries that are kept after a snapshot covers them ("trailing entries").
@@ -24,7 +24,7 @@ export function handleInstallSnapshot(
   from: NodeId,
   message: InstallSnapshot,
 ): void {
-  if (!mayLead(state, from, message.leaderId) || !isWellFormed(message)) return;
+  if (!isPlausibleLeader(state, from, message.leaderId) || !isWellFormed(message)) return;
   const { lastIncludedIndex: index, lastIncludedTerm: term } = message;
   requireAgreement(state, from, { index, term });
   becomeFollower(state, message.leaderId);
@@ -74,7 +74,7 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
   state.log.startAfter(beforeFirst);
   state.persistence.logStartedAfter(lastIncludedIndex);
   state.persistence.switchTo({ point, beforeFirst, keepsLog: false });
-  state.configurations.cutFrom(1);
+  state.configurations.truncateFrom(1);
   state.configurations.startAt({ index: configurationIndex, configuration }, lastIncludedIndex);
   state.snapshot = point;
   state.commitIndex = lastIncludedIndex;
@@ -109,12 +109,12 @@ export function compactLog(
     configuration,
     configurationIndex,
   };
-  const trailingFrom = state.log.trailingFrom(
+  const compactableUpTo = state.log.compactableUpTo(
     index,
     keepsTrailing ? state.config.trailingEntries : 0,
     TRAILING_MAX_BYTES,
   );
-  const keepFrom = Math.min(trailingFrom, state.persistence.durableIndex);
+  const keepFrom = Math.min(compactableUpTo, state.persistence.durableIndex);
   state.log.compactTo(Math.max(keepFrom, state.log.beforeFirst.index));
   state.persistence.switchTo({ point, beforeFirst: state.log.beforeFirst, keepsLog: true });
   state.configurations.startAt({ index: configurationIndex, configuration }, index);

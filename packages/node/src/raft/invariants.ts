@@ -24,8 +24,8 @@ export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.lastApplied >= before.lastApplied, "lastApplied decreased (Raft Figure 2)");
   assert(after.firstLogIndex >= before.firstLogIndex, "firstLogIndex decreased (Raft §7)");
   assert(after.snapshotIndex >= before.snapshotIndex, "snapshotIndex decreased (Raft §7)");
-  const keepsFloor = before.voteFloor !== null || after.voteFloor === null;
-  assert(keepsFloor, "a vote floor was set after startup");
+  const hasNoNewFloor = before.voteFloor !== null || after.voteFloor === null;
+  assert(hasNoNewFloor, "a vote floor was set after startup");
   checkMembersTransition(before, after);
   if (after.currentTerm === before.currentTerm) checkSameTerm(before, after);
   if (after.lastLogIndex < before.lastLogIndex) {

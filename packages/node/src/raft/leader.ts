@@ -1,9 +1,9 @@
 import type { AppendEntriesReply, LogIndex, NodeId } from "@quorate/wire";
 import { assert } from "./assert.ts";
 import { continueTransfer, startTransfer, tickTransfer } from "./leadership-transfer.ts";
-import { settleConfiguration, tickMembers } from "./membership.ts";
+import { actOnCommittedConfiguration, tickMembers } from "./membership.ts";
 import type { Progress } from "./progress.ts";
-import { hasQuorum, quorumReached } from "./quorum.ts";
+import { hasQuorum, quorumValue } from "./quorum.ts";
 import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 import { abortReads, becomeFollower } from "./raft-state.ts";
@@ -48,6 +48,8 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
  * Whether this is a leader that has lost contact with a majority but does not step down, as in the
  * Raft paper (`plainElections`). Its clients are told that there is no leader. With lease reads it
  * does step down, because its followers would otherwise refuse to vote for another server.
+ * `revision` is the version of the core's behavior, and is below 3 only when an old trace is
+ * replayed.
  */
 export function isCutOff(state: RaftState): boolean {
   const { leader, config, revision } = state;
@@ -143,8 +145,9 @@ export function handleAppendEntriesReply(
 
 /**
  * Handles a rejection of entries that the follower has already acknowledged. Either the reply is
- * late, or the follower's disk has lost them. A new round distinguishes the two: only a follower
- * that has lost its log can reject messages that are sent from now on.
+ * late, or the follower's disk has lost them. To tell which, the leader starts a new heartbeat
+ * round, and records it in `doubtedFromRound`: only a follower that has lost its log can reject
+ * messages of that round or a later one.
  */
 function checkForLostLog(
   state: RaftState,
@@ -168,7 +171,7 @@ function checkForLostLog(
 export function advanceCommitIndex(state: RaftState): void {
   const { leader } = state;
   if (leader === null) return;
-  const quorumIndex = quorumReached(state.configuration, (id) => matchIndexOf(state, leader, id));
+  const quorumIndex = quorumValue(state.configuration, (id) => matchIndexOf(state, leader, id));
   if (quorumIndex <= state.commitIndex || state.log.termAt(quorumIndex) !== state.currentTerm) {
     return;
   }
@@ -177,7 +180,7 @@ export function advanceCommitIndex(state: RaftState): void {
     if (isOwnProposal) leader.uncommittedBytes -= entrySizeBytes(entry);
   }
   state.commitIndex = quorumIndex;
-  settleConfiguration(state);
+  actOnCommittedConfiguration(state);
 }
 
 function matchIndexOf(state: RaftState, leader: LeaderState, id: NodeId): LogIndex {

@@ -58,7 +58,10 @@ export function handOverOnRetirement(state: RaftState, leader: LeaderState): voi
   state.send(target, { type: "TimeoutNow", term, leaderId });
 }
 
-/** Aborts the transfer after an election timeout. The leader then accepts proposals again. */
+/**
+ * Aborts the transfer after an election timeout, and counts the failure in the target's
+ * `vainTransfers`. The leader then accepts proposals again.
+ */
 export function tickTransfer(state: RaftState, leader: LeaderState): void {
   const { transfer } = leader;
   if (transfer === null) return;

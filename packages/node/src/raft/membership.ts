@@ -111,7 +111,7 @@ export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
  * even if another leader started the change. Otherwise the leader steps down if it is no longer a
  * voter.
  */
-export function settleConfiguration(state: RaftState): void {
+export function actOnCommittedConfiguration(state: RaftState): void {
   const { leader, configuration, configurations } = state;
   if (leader === null || configurations.currentIndex > state.commitIndex) return;
   if (configuration.votersOutgoing.length > 0) {
@@ -126,7 +126,7 @@ export function settleConfiguration(state: RaftState): void {
 /** One tick for staging learners and removed members. */
 export function tickMembers(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
-    if (progress.departedTicks !== null) tickDeparted(state, leader, progress);
+    if (progress.departedTicks !== null) tickRemovedMember(state, leader, progress);
     else if (state.configuration.staging.includes(progress.id)) tickStaging(state, progress);
     else progress.endCatchUp();
   }
@@ -330,12 +330,12 @@ function unstage(state: RaftState, id: NodeId): void {
   changeMembers(state, target, { expectedIndex: null, force: false });
 }
 
-function tickDeparted(state: RaftState, leader: LeaderState, progress: Progress): void {
+function tickRemovedMember(state: RaftState, leader: LeaderState, progress: Progress): void {
   const { currentIndex } = state.configurations;
   progress.departedTicks = (progress.departedTicks ?? 0) + 1;
-  const isInformed = progress.matchIndex >= currentIndex && progress.sentCommit >= currentIndex;
+  const knowsOfRemoval = progress.matchIndex >= currentIndex && progress.sentCommit >= currentIndex;
   const isTimedOut = progress.departedTicks >= 4 * state.config.electionTicks;
-  if (state.commitIndex >= currentIndex && (isInformed || isTimedOut)) {
+  if (state.commitIndex >= currentIndex && (knowsOfRemoval || isTimedOut)) {
     leader.progress.delete(progress.id);
   }
 }

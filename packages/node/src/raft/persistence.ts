@@ -50,7 +50,7 @@ export class Persistence {
   #inFlightTicks = 0;
   #commitIndexLagTicks = 0;
   #nextSequence = 1;
-  #snapshot: SnapshotSwitch | null = null;
+  #pendingSnapshotSwitch: SnapshotSwitch | null = null;
   #clearsVoteFloor = false;
 
   constructor(hardState: HardState, lastIndex: LogIndex) {
@@ -89,8 +89,8 @@ export class Persistence {
    * submitted to the driver yet.
    */
   switchTo(snapshot: SnapshotSwitch): void {
-    const dropsLog = !snapshot.keepsLog || this.#snapshot?.keepsLog === false;
-    this.#snapshot = { ...snapshot, keepsLog: !dropsLog };
+    const dropsLog = !snapshot.keepsLog || this.#pendingSnapshotSwitch?.keepsLog === false;
+    this.#pendingSnapshotSwitch = { ...snapshot, keepsLog: !dropsLog };
   }
 
   /** The whole log was discarded, so everything after `lastIncludedIndex` is new. */
@@ -125,11 +125,11 @@ export class Persistence {
   }
 
   /** Whether {@link take} would give a batch. */
-  isReady(hardState: HardState, log: RaftLog): boolean {
+  hasBatchReady(hardState: HardState, log: RaftLog): boolean {
     if (this.#inFlight !== null) return false;
     return (
       this.#firstUnsubmittedIndex <= log.lastIndex ||
-      this.#snapshot !== null ||
+      this.#pendingSnapshotSwitch !== null ||
       this.#clearsVoteFloor ||
       this.#mustWrite(hardState)
     );
@@ -137,16 +137,16 @@ export class Persistence {
 
   /** Returns the next batch to write, or null if one is in flight or nothing has changed. */
   take(hardState: HardState, log: RaftLog): PersistBatch | null {
-    if (!this.isReady(hardState, log)) return null;
+    if (!this.hasBatchReady(hardState, log)) return null;
     const writesHardState = this.#mustWrite(hardState);
     const batch: PersistBatch = {
       sequence: this.#nextSequence,
       hardState: writesHardState ? hardState : null,
       entries: log.range(this.#firstUnsubmittedIndex, log.lastIndex),
-      ...(this.#snapshot === null ? {} : { snapshot: this.#snapshot }),
+      ...(this.#pendingSnapshotSwitch === null ? {} : { snapshot: this.#pendingSnapshotSwitch }),
       ...(this.#clearsVoteFloor ? { clearsVoteFloor: true } : {}),
     };
-    this.#snapshot = null;
+    this.#pendingSnapshotSwitch = null;
     this.#clearsVoteFloor = false;
     this.#inFlightTicks = 0;
     this.#nextSequence += 1;
@@ -193,7 +193,7 @@ export class Persistence {
       inFlightTicks: this.#inFlightTicks,
       commitPointLagTicks: this.#commitIndexLagTicks,
       nextSequence: this.#nextSequence,
-      snapshot: this.#snapshot,
+      snapshot: this.#pendingSnapshotSwitch,
       clearsVoteFloor: this.#clearsVoteFloor,
     };
   }
@@ -207,7 +207,7 @@ export class Persistence {
     this.#inFlightTicks = image.inFlightTicks;
     this.#commitIndexLagTicks = image.commitPointLagTicks;
     this.#nextSequence = image.nextSequence;
-    this.#snapshot = image.snapshot;
+    this.#pendingSnapshotSwitch = image.snapshot;
     this.#clearsVoteFloor = image.clearsVoteFloor;
   }
 

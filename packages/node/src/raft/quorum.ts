@@ -42,13 +42,13 @@ export function hasQuorum(configuration: Configuration, holds: (id: NodeId) => b
  * The highest value, such as a match index, that a majority of the voters has reached. A joint
  * configuration needs a majority of both the old and the new voters.
  */
-export function quorumReached(
+export function quorumValue(
   configuration: Configuration,
-  reached: (id: NodeId) => number,
+  valueFor: (id: NodeId) => number,
 ): number {
-  const current = majorityReached(configuration.voters, reached);
+  const current = majorityValue(configuration.voters, valueFor);
   if (configuration.votersOutgoing.length === 0) return current;
-  return Math.min(current, majorityReached(configuration.votersOutgoing, reached));
+  return Math.min(current, majorityValue(configuration.votersOutgoing, valueFor));
 }
 
 function hasMajority(voters: readonly NodeId[], holds: (id: NodeId) => boolean): boolean {
@@ -57,9 +57,9 @@ function hasMajority(voters: readonly NodeId[], holds: (id: NodeId) => boolean):
   return count >= majorityOf(voters.length);
 }
 
-function majorityReached(voters: readonly NodeId[], reached: (id: NodeId) => number): number {
+function majorityValue(voters: readonly NodeId[], valueFor: (id: NodeId) => number): number {
   // Among a handful of voters, counting is faster than sorting.
-  const numbers = voters.map(reached);
+  const numbers = voters.map(valueFor);
   let highest = 0;
   for (const number of numbers) {
     let count = 0;

@@ -320,18 +320,18 @@ export class RaftCore implements LiveView {
   /** Whether {@link takeOutput} would give something to do. */
   hasOutput(): boolean {
     const state = this.#state;
-    this.#prepare();
+    this.#buildLeaderMessages();
     return (
       !state.outbox.isEmpty(state.persistence.submittedSequence) ||
       (state.lastApplied < state.commitIndex && !state.applyingIsPaused) ||
-      state.persistence.isReady(state.hardState(), state.log)
+      state.persistence.hasBatchReady(state.hardState(), state.log)
     );
   }
 
   /** Everything that is to be done now. Each effect is handed out once. */
   takeOutput(): Output {
     const state = this.#state;
-    this.#prepare();
+    this.#buildLeaderMessages();
     const { outbox } = state;
     const persist = state.persistence.take(state.hardState(), state.log);
     const committedEntries = this.#takeCommitted();
@@ -527,7 +527,7 @@ export class RaftCore implements LiveView {
   }
 
   /** Builds a leader's messages once for the whole group of inputs. */
-  #prepare(): void {
+  #buildLeaderMessages(): void {
     const state = this.#state;
     if (state.leader === null) return;
     startReadRound(state, state.leader);

@@ -250,7 +250,7 @@ export class RaftState {
     if (first.index <= this.log.lastIndex) this.observer?.truncates?.(first);
     this.outbox.dropAcknowledgements(first.index, this.persistence.submittedSequence);
     this.log.replaceFrom(entries);
-    this.configurations.cutFrom(first.index);
+    this.configurations.truncateFrom(first.index);
     for (const entry of entries) this.configurations.appended(entry);
     this.persistence.logChangedFrom(first.index);
     this.liftVoteFloor();
@@ -330,7 +330,7 @@ export function becomeLeader(state: RaftState): void {
  * Whether `from` can be the leader that its message names: it names itself, and no other server has
  * led this term. A second leader of a term would be a forgery (Raft §5.2).
  */
-export function mayLead(state: RaftState, from: NodeId, leaderId: NodeId): boolean {
+export function isPlausibleLeader(state: RaftState, from: NodeId, leaderId: NodeId): boolean {
   return leaderId === from && (state.leaderId === null || state.leaderId === from);
 }
 

@@ -1,6 +1,6 @@
 import type { NodeId, ReadIndex, ReadIndexReply, RequestId } from "@quorate/wire";
 import { assert } from "./assert.ts";
-import { hasQuorum, quorumReached } from "./quorum.ts";
+import { hasQuorum, quorumValue } from "./quorum.ts";
 import { sendHeartbeat } from "./replication.ts";
 import type { LeaderState, PendingRead, RaftState } from "./raft-state.ts";
 import { abortReads } from "./raft-state.ts";
@@ -115,7 +115,7 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
 export function confirmReads(state: RaftState, leader: LeaderState): void {
   const { roundInFlight } = leader;
   if (roundInFlight === null && !state.config.leaseReads) return;
-  const confirmed = quorumReached(state.configuration, (id) =>
+  const confirmed = quorumValue(state.configuration, (id) =>
     id === state.nodeId ? leader.round : (leader.progress.get(id)?.ackedRound ?? 0),
   );
   leader.confirmedRound = Math.max(leader.confirmedRound, confirmed);

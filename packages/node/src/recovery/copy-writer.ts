@@ -19,7 +19,7 @@ const ENTRY_COST_BYTES = 128;
 
 export interface CopyWriterOptions {
   /** The data that the node had as a member, preserved for the recovery. */
-  readonly kept: SealedData;
+  readonly sealedData: SealedData;
   /**
    * The user's state machine. It must be in its initial state, and is reset to that after each
    * attempt.
@@ -38,7 +38,7 @@ export interface CopyWriterOptions {
 export class CopyWriter {
   readonly #options: CopyWriterOptions;
   readonly #closed = new AbortController();
-  #running: Promise<void> | null = null;
+  #currentAttempt: Promise<void> | null = null;
   #failure: Error | null = null;
   #processedBytes = 0;
 
@@ -47,7 +47,7 @@ export class CopyWriter {
   }
 
   /** A progress counter: roughly the bytes read, applied and written so far. */
-  get workedBytes(): number {
+  get processedBytes(): number {
     return this.#processedBytes;
   }
 
@@ -61,16 +61,16 @@ export class CopyWriter {
     const failure = this.#failure;
     this.#failure = null;
     if (failure !== null) throw failure;
-    if (this.#running !== null || this.#closed.signal.aborted) return null;
-    const sizeBytes = this.#options.kept.copyBytes();
-    if (sizeBytes === null) this.#running = this.#attempt();
+    if (this.#currentAttempt !== null || this.#closed.signal.aborted) return null;
+    const sizeBytes = this.#options.sealedData.copyBytes();
+    if (sizeBytes === null) this.#currentAttempt = this.#attempt();
     return sizeBytes;
   }
 
   /** Aborts the backup. Resolves once neither the node's old data nor the application is in use. */
   async close(): Promise<void> {
     this.#closed.abort();
-    await this.#running;
+    await this.#currentAttempt;
   }
 
   async #attempt(): Promise<void> {
@@ -82,22 +82,22 @@ export class CopyWriter {
       this.#failure = error instanceof Error ? error : new Error(String(error));
       if (!this.#closed.signal.aborted) log.warn({ err: error }, "could not copy its data");
     }
-    this.#running = null;
+    this.#currentAttempt = null;
   }
 
   async #write(): Promise<void> {
-    const { kept, application, log } = this.#options;
+    const { sealedData, application, log } = this.#options;
     // Garbage-collects the store that the node had as a member, before a second one is built.
     collectDropped();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
     const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
-    const accessKnownUntilMs = accessChangedAtMs ?? kept.snapshotTimeMs();
+    const accessKnownUntilMs = accessChangedAtMs ?? sealedData.snapshotTimeMs();
     const header = { ...this.#createHeader(store), accessKnownUntilMs };
     const snapshot = store.view("current");
     try {
       const content = this.#trackProgress(this.#readChunks(snapshot));
-      await kept.writeCopy({ header, content }, (bytes) => (this.#processedBytes += bytes));
+      await sealedData.writeCopy({ header, content }, (bytes) => (this.#processedBytes += bytes));
     } finally {
       snapshot.release();
       await store.close();
@@ -107,9 +107,9 @@ export class CopyWriter {
   }
 
   async #load(store: KvStateMachine): Promise<RecoveredState> {
-    const { kept, clock } = this.#options;
+    const { sealedData, clock } = this.#options;
     const loading: { restorer: StateRestorer | null } = { restorer: null };
-    const recovered = await kept.read({
+    const recovered = await sealedData.read({
       onLogRead: () => (this.#processedBytes += 1),
       onSnapshotRead: (chunk) => {
         this.#processedBytes += chunk.length;
@@ -117,11 +117,11 @@ export class CopyWriter {
       },
       onSnapshotAgain: () => (loading.restorer = null),
     });
-    const content = this.#trackProgress(kept.readSnapshot(recovered.snapshot));
+    const content = this.#trackProgress(sealedData.readSnapshot(recovered.snapshot));
     await loading.restorer?.loadApplication?.(content, clock);
     loading.restorer?.finish();
     const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
-    const expectedLastIndex = kept.seal.log.lastLogIndex;
+    const expectedLastIndex = sealedData.seal.log.lastLogIndex;
     if (lastIndex === expectedLastIndex) return recovered;
     throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${expectedLastIndex}`);
   }
@@ -172,7 +172,7 @@ export class CopyWriter {
   }
 
   #createHeader(store: KvStateMachine): BackupHeader {
-    const { clusterId, log } = this.#options.kept.seal;
+    const { clusterId, log } = this.#options.sealedData.seal;
     const point = {
       clusterId,
       origin: log.origin,

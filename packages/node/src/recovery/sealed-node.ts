@@ -33,9 +33,9 @@ interface WaitingNodeHandle {
 
 export interface SealedNodeOptions {
   /** The data that the node had as a member, preserved for the recovery. */
-  readonly kept: SealedData;
+  readonly sealedData: SealedData;
   /** Writes that data as a backup, from which the new cluster is restored. */
-  readonly copy: CopyWriter;
+  readonly copyWriter: CopyWriter;
   readonly log: Log;
   /**
    * Called when the recovery is cancelled and the waiting node has stopped. The owner then closes
@@ -57,20 +57,20 @@ export class SealedNode {
 
   /** Why the node is waiting. Completes a sentence that starts with the node's name. */
   get text(): string {
-    return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.kept.seal.plan)}`;
+    return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.sealedData.seal.plan)}`;
   }
 
   /** The security flags that protect the old data, as they did while the node was a member. */
   get flags(): SecurityFlags {
-    return this.#options.kept.seal.flags;
+    return this.#options.sealedData.seal.flags;
   }
 
   /**
    * The stored upgrade hold, which keeps the old data format until an operator finishes the
    * upgrade. A recovery must preserve it, even if the members that set it are lost.
    */
-  get hold(): PeerRows {
-    return this.#options.kept.seal.hold ?? [];
+  get upgradeHoldRows(): PeerRows {
+    return this.#options.sealedData.seal.hold ?? [];
   }
 
   /**
@@ -79,7 +79,7 @@ export class SealedNode {
    * must never replace the node's data.
    */
   allows({ founders, restore }: Reservation): boolean {
-    const names = this.#options.kept.seal.plan.survivors.map(({ name }) => name);
+    const names = this.#options.sealedData.seal.plan.survivors.map(({ name }) => name);
     return restore !== undefined && founders.map(({ id }) => id).join() === names.join();
   }
 
@@ -110,19 +110,29 @@ export class SealedNode {
 
   /** Never rejects. */
   async #readCopy({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
-    const { kept, copy } = this.#options;
+    const { sealedData, copyWriter } = this.#options;
     try {
-      const sizeBytes = copy.sizeOrStart();
+      const sizeBytes = copyWriter.sizeOrStart();
       const hasDataAtOffset = offset < (sizeBytes ?? 0);
-      const data = hasDataAtOffset ? await kept.readCopy(offset, CHUNK_BYTES) : new Uint8Array();
-      return { type: "CopyReply", requestId, sizeBytes, workedBytes: copy.workedBytes, data };
+      const data = hasDataAtOffset
+        ? await sealedData.readCopy(offset, CHUNK_BYTES)
+        : new Uint8Array();
+      return {
+        type: "CopyReply",
+        requestId,
+        sizeBytes,
+        workedBytes: copyWriter.processedBytes,
+        data,
+      };
     } catch (error) {
-      return conflict(`${kept.seal.log.name} cannot copy its data: ${(error as Error).message}`);
+      return conflict(
+        `${sealedData.seal.log.name} cannot copy its data: ${(error as Error).message}`,
+      );
     }
   }
 
   #state(node: WaitingNodeHandle): SurvivorState {
-    const { log, plan } = this.#options.kept.seal;
+    const { log, plan } = this.#options.sealedData.seal;
     const sealedPhase = node.status.reservation === null ? "sealed" : "reserved";
     return { phase: node.isStopped ? "sealing" : sealedPhase, log, connected: [], plan };
   }
@@ -132,12 +142,12 @@ export class SealedNode {
    * create a cluster with other survivors.
    */
   #reseal(plan: RecoverRequest["plan"]): Refusal | null {
-    const { kept, log } = this.#options;
+    const { sealedData, log } = this.#options;
     if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
-    if (plan.id === kept.seal.plan.id) return null;
-    const problem = checkSurvivor(kept.seal.log, plan);
+    if (plan.id === sealedData.seal.plan.id) return null;
+    const problem = checkSurvivor(sealedData.seal.log, plan);
     if (problem !== null) return conflict(problem);
-    kept.reseal({ ...kept.seal, plan });
+    sealedData.reseal({ ...sealedData.seal, plan });
     log.warn({ plan: plan.id, lost: plan.lost }, `sealed anew by ${formatApplyCommand(plan)}`);
     return null;
   }
@@ -147,13 +157,16 @@ export class SealedNode {
    * was then merely down for a while.
    */
   #unseal(node: WaitingNodeHandle): Refusal | null {
-    const { kept, log } = this.#options;
-    const { name } = kept.seal.log;
+    const { sealedData, log } = this.#options;
+    const { name } = sealedData.seal.log;
     if (node.status.reservation !== null) {
       return conflict(`${name} has promised to found the new lineage, which may already exist`);
     }
-    kept.unseal();
-    log.warn({ plan: kept.seal.plan.id }, "returns to its lineage: the recovery was cancelled");
+    sealedData.unseal();
+    log.warn(
+      { plan: sealedData.seal.plan.id },
+      "returns to its lineage: the recovery was cancelled",
+    );
     node.stop();
     this.#options.onUnsealed();
     return null;

@@ -22,17 +22,17 @@ type Reason = Transition | FollowReason;
  */
 export class DecisionEvents implements Observer {
   /** Why the node has withdrawn from elections, which the core does not know. */
-  withdrawal: string | null = null;
+  withdrawalReason: string | null = null;
   readonly #options: DecisionEventsOptions;
-  readonly #voters = new Set<NodeId>();
-  readonly #refusers = new Set<NodeId>();
+  readonly #grantedBy = new Set<NodeId>();
+  readonly #refusedBy = new Set<NodeId>();
   /** The state that the events so far describe. */
-  #reported: RaftView | null = null;
+  #reportedView: RaftView | null = null;
   /** The reason for a decision that is not reported yet. */
-  #reason: Reason | null = null;
+  #pendingReason: Reason | null = null;
   /** The sender of the latest message. */
   #sender: NodeId = "";
-  #request: RequestVote | PreVote | null = null;
+  #lastVoteRequest: RequestVote | PreVote | null = null;
   readonly #lastLeaderContact = { term: 0, atMs: 0 };
   #downLeader: NodeId | null = null;
   #campaignBeganMs = 0;
@@ -48,19 +48,19 @@ export class DecisionEvents implements Observer {
     // campaign at once (`firstInOrder`). That is one decision, so nothing is reported in between.
     if (reason !== "firstInOrder") this.#report();
     if (reason === "timerShortened") this.#downLeader = this.#options.view().leaderId;
-    this.#reason = reason;
+    this.#pendingReason = reason;
   }
 
   /** The core is about to adopt a later term, follow a leader or grant a vote. */
   defers(reason: FollowReason): void {
     this.#downLeader = null;
-    if (this.#reason !== null) return;
+    if (this.#pendingReason !== null) return;
     this.#report();
-    this.#reason = reason;
+    this.#pendingReason = reason;
   }
 
   refuses(reason: Refusal, isSilent: boolean): void {
-    const request = this.#request;
+    const request = this.#lastVoteRequest;
     if (isSilent || request === null) return;
     const why = refusalText(reason, request, this.#report());
     const { term, lastLogIndex, lastLogTerm } = request;
@@ -80,7 +80,7 @@ export class DecisionEvents implements Observer {
 
   /** Call before the core receives `message`. */
   onMessageReceived(from: NodeId, message: RaftMessage): void {
-    if (this.#reason !== null) this.#report();
+    if (this.#pendingReason !== null) this.#report();
     this.#sender = from;
     switch (message.type) {
       case "AppendEntries":
@@ -92,16 +92,16 @@ export class DecisionEvents implements Observer {
         break;
       case "RequestVote":
       case "PreVote":
-        this.#request = message;
+        this.#lastVoteRequest = message;
         break;
       case "PreVoteReply":
-        if (!message.voteGranted) this.#refusers.add(from);
+        if (!message.voteGranted) this.#refusedBy.add(from);
         break;
       case "RequestVoteReply":
-        if (!message.voteGranted) this.#refusers.add(from);
+        if (!message.voteGranted) this.#refusedBy.add(from);
         // A vote from an earlier term does not count.
         if (message.voteGranted && message.term === this.#options.view().currentTerm) {
-          this.#voters.add(from);
+          this.#grantedBy.add(from);
         }
         break;
       default:
@@ -109,38 +109,38 @@ export class DecisionEvents implements Observer {
   }
 
   onStep(before: RaftView, after: RaftView): void {
-    this.#reported ??= before;
+    this.#reportedView ??= before;
     this.#report(after);
   }
 
   /** Reports what has changed since the last call, and returns the current state. */
   #report(after = this.#options.view()): RaftView {
-    const before = this.#reported ?? after;
-    const reason = this.#reason;
-    this.#reported = after;
-    this.#reason = null;
+    const before = this.#reportedView ?? after;
+    const reason = this.#pendingReason;
+    this.#reportedView = after;
+    this.#pendingReason = null;
     const isNewTerm = after.currentTerm !== before.currentTerm;
     const campaigns = isNewTerm && after.role === "candidate";
     if (reason !== null && (campaigns || before.role !== after.role)) {
-      this.#roleChanged(reason, before, after);
+      this.#reportRoleChange(reason, before, after);
     }
-    const reportedVote = this.#voteChanged(before, after);
-    const reportedLeader = this.#leaderChanged(before, after);
+    const reportedVote = this.#reportVoteChange(before, after);
+    const reportedLeader = this.#reportLeaderChange(before, after);
     if (isNewTerm && !reportedVote && !reportedLeader && !campaigns) {
       const details = { term: after.currentTerm, previousTerm: before.currentTerm };
       this.#emit("termChanged", "info", `entered term ${after.currentTerm}`, details);
     }
-    this.#transferChanged(before, after);
+    this.#reportTransferChange(before, after);
     return after;
   }
 
-  #roleChanged(reason: Reason, before: RaftView, after: RaftView): void {
+  #reportRoleChange(reason: Reason, before: RaftView, after: RaftView): void {
     const nowMs = this.#options.clock.nowMs();
     const silenceMs =
       this.#lastLeaderContact.term === 0 ? null : Math.round(nowMs - this.#lastLeaderContact.atMs);
-    const { withdrawal } = this;
-    const goneLeader = this.#downLeader;
-    const why = reasonText(reason, { before, after, silenceMs, goneLeader, withdrawal });
+    const { withdrawalReason } = this;
+    const downLeader = this.#downLeader;
+    const why = reasonText(reason, { before, after, silenceMs, downLeader, withdrawalReason });
     const { role: from, currentTerm: previousTerm } = before;
     const { role: to, currentTerm: term, leaderId, lastLogIndex, lastLogTerm } = after;
     if (to === "leader") {
@@ -152,7 +152,7 @@ export class DecisionEvents implements Observer {
       this.#emit("roleChanged", "warning", text, details);
     } else if (to === "candidate") {
       if (from !== "preCandidate") this.#campaignBeganMs = nowMs;
-      this.#voters.clear();
+      this.#grantedBy.clear();
       const text = `became a candidate in term ${term}${reason === "preVotesWon" ? "" : `: ${why}`}`;
       this.#emit("electionStarted", "warning", text, { term, lastLogIndex, lastLogTerm, reason });
     } else if (from === "leader") {
@@ -161,7 +161,7 @@ export class DecisionEvents implements Observer {
       const details = { term, leaderId, ledTerm: previousTerm, ledMs, reason };
       this.#emit("steppedDown", reason === "laterTerm" ? "info" : "warning", text, details);
     } else {
-      const refusedBy = [...this.#refusers].toSorted().join(" ");
+      const refusedBy = [...this.#refusedBy].toSorted().join(" ");
       const details = { from, to, term, previousTerm, leaderId, refusedBy, reason };
       this.#emit(
         "roleChanged",
@@ -171,13 +171,13 @@ export class DecisionEvents implements Observer {
       );
     }
     this.#downLeader = null;
-    this.#refusers.clear();
+    this.#refusedBy.clear();
   }
 
   #reportElectionWon(after: RaftView, nowMs: number): void {
     this.#ledSinceMs = nowMs;
-    this.#voters.add(this.#options.nodeId);
-    const voters = [...this.#voters].toSorted();
+    this.#grantedBy.add(this.#options.nodeId);
+    const voters = [...this.#grantedBy].toSorted();
     const total = allVoters(after.configuration).length;
     const durationMs = nowMs - this.#campaignBeganMs;
     const text =
@@ -192,7 +192,7 @@ export class DecisionEvents implements Observer {
     });
   }
 
-  #voteChanged(before: RaftView, after: RaftView): boolean {
+  #reportVoteChange(before: RaftView, after: RaftView): boolean {
     const { votedFor, currentTerm } = after;
     const changed = votedFor !== before.votedFor || currentTerm !== before.currentTerm;
     if (!changed || votedFor === null || votedFor === this.#options.nodeId) return false;
@@ -201,7 +201,7 @@ export class DecisionEvents implements Observer {
     return true;
   }
 
-  #leaderChanged(before: RaftView, after: RaftView): boolean {
+  #reportLeaderChange(before: RaftView, after: RaftView): boolean {
     const { leaderId, currentTerm } = after;
     const sameLeader = leaderId === before.leaderId;
     if (sameLeader && (leaderId === null || currentTerm === before.currentTerm)) return false;
@@ -216,7 +216,7 @@ export class DecisionEvents implements Observer {
     return true;
   }
 
-  #transferChanged(before: RaftView, after: RaftView): void {
+  #reportTransferChange(before: RaftView, after: RaftView): void {
     const [oldTarget, newTarget] = [before.transferTarget, after.transferTarget];
     if (oldTarget === newTarget) return;
     if (oldTarget !== null) {

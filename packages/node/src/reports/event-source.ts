@@ -22,9 +22,9 @@ export class EventSource implements DriverObserver {
   /** The owner must register this as the Raft core's observer. */
   readonly decisions: DecisionEvents;
   readonly #options: EventSourceOptions;
-  #commitReportedMs = Number.NEGATIVE_INFINITY;
+  #commitReportedAtMs = Number.NEGATIVE_INFINITY;
   #pendingCommits: { first: LogIndex; last: LogIndex; timer: Timer } | null = null;
-  #slowReportedMs = Number.NEGATIVE_INFINITY;
+  #slowWriteReportedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: EventSourceOptions) {
     this.#options = options;
@@ -47,10 +47,13 @@ export class EventSource implements DriverObserver {
 
   onPersisted(batch: PersistBatch, durationMs: number): void {
     const nowMs = this.#options.clock.nowMs();
-    if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowReportedMs < THROTTLE_MS) {
+    if (
+      durationMs <= this.#options.persistSlowMs ||
+      nowMs - this.#slowWriteReportedAtMs < THROTTLE_MS
+    ) {
       return;
     }
-    this.#slowReportedMs = nowMs;
+    this.#slowWriteReportedAtMs = nowMs;
     const entries = batch.entries.length === 1 ? "1 entry" : `${batch.entries.length} entries`;
     const text = `had a slow disk write: ${formatDuration(durationMs)}${batch.entries.length === 0 ? "" : ` for ${entries}`}`;
     this.#emit("persistSlow", "warning", text, {
@@ -83,7 +86,7 @@ export class EventSource implements DriverObserver {
       this.#pendingCommits.last = last;
       return;
     }
-    const waitMs = this.#commitReportedMs + THROTTLE_MS - clock.nowMs();
+    const waitMs = this.#commitReportedAtMs + THROTTLE_MS - clock.nowMs();
     const timer = clock.after(Math.max(0, waitMs), () => this.#flushCommits());
     this.#pendingCommits = { first, last, timer };
     if (waitMs <= 0) this.#flushCommits();
@@ -94,7 +97,7 @@ export class EventSource implements DriverObserver {
     if (pending === null) return;
     pending.timer.cancel();
     this.#pendingCommits = null;
-    this.#commitReportedMs = this.#options.clock.nowMs();
+    this.#commitReportedAtMs = this.#options.clock.nowMs();
     const details = { firstIndex: pending.first, lastIndex: pending.last };
     this.#emit(
       "committed",

@@ -40,9 +40,9 @@ interface DecisionContext {
   /** Time since a leader was last heard. */
   readonly silenceMs: number | null;
   /** The leader whose exit shortened the election timer. */
-  readonly goneLeader: NodeId | null;
+  readonly downLeader: NodeId | null;
   /** Why the node has withdrawn from elections, or null. */
-  readonly withdrawal: string | null;
+  readonly withdrawalReason: string | null;
 }
 
 const REASONS: Record<Transition | FollowReason, string | ((context: DecisionContext) => string)> =
@@ -63,7 +63,7 @@ const REASONS: Record<Transition | FollowReason, string | ((context: DecisionCon
     quorumDown: "lost contact with the majority",
     diskStalled: "its disk is stalled or full",
     notVoter: "it is no longer a voter",
-    withdrawn: ({ withdrawal }) => withdrawal ?? "its data is out of date",
+    withdrawn: ({ withdrawalReason }) => withdrawalReason ?? "its data is out of date",
     laterTerm: ({ after }) => `saw term ${after.currentTerm}`,
     leaderHeard: ({ after }) => `heard from leader ${after.leaderId}`,
     voteGranted: ({ after }) => `voted for ${after.votedFor}`,
@@ -75,8 +75,8 @@ export function reasonText(reason: Transition | FollowReason, context: DecisionC
   return typeof text === "string" ? text : text(context);
 }
 
-function timeoutText({ before, silenceMs, goneLeader }: DecisionContext): string {
-  if (goneLeader !== null) return `detected that leader ${goneLeader} is down`;
+function timeoutText({ before, silenceMs, downLeader }: DecisionContext): string {
+  if (downLeader !== null) return `detected that leader ${downLeader} is down`;
   if (before.role === "candidate") return `had no majority in term ${before.currentTerm}`;
   if (before.leaderId === null || silenceMs === null) return "had no known leader";
   return `heard nothing from ${before.leaderId} for ${formatDuration(silenceMs)}`;

@@ -10,7 +10,7 @@ export class LatencyWindow {
   #count = 0;
   #sorted = new Float64Array(0);
   #sortedCount = 0;
-  #sortedMs = Number.NEGATIVE_INFINITY;
+  #sortedAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param capacity - how many durations to keep, at least 1 */
   constructor(capacity = 1000) {
@@ -27,11 +27,11 @@ export class LatencyWindow {
     const filled = Math.min(this.#count, this.#samples.length);
     if (filled === 0) return percents.map(() => null);
     const isCacheStale =
-      this.#sortedCount < this.#count && nowMs - this.#sortedMs >= SORTED_MAX_AGE_MS;
+      this.#sortedCount < this.#count && nowMs - this.#sortedAtMs >= SORTED_MAX_AGE_MS;
     if (isCacheStale || this.#sorted.length < filled) {
       this.#sorted = this.#samples.slice(0, filled).sort();
       this.#sortedCount = this.#count;
-      this.#sortedMs = nowMs;
+      this.#sortedAtMs = nowMs;
     }
     return percents.map((percent) => {
       const rank = Math.max(1, Math.ceil((percent / 100) * filled));

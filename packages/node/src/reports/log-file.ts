@@ -29,7 +29,7 @@ export interface LogFileOptions {
  */
 export class LogFile implements DestinationStream {
   readonly #options: LogFileOptions;
-  readonly #lines = new LineWriter();
+  readonly #lineWriter = new LineWriter();
   #descriptor: number;
   #isClosed = false;
   #sizeBytes = 0;
@@ -49,7 +49,7 @@ export class LogFile implements DestinationStream {
     if (this.#isClosed) return;
     this.#firstLine ??= line;
     if (this.#sizeBytes >= this.#rotateAtBytes) this.#startNewFile();
-    this.#sizeBytes += this.#lines.write(this.#descriptor, line);
+    this.#sizeBytes += this.#lineWriter.write(this.#descriptor, line);
   }
 
   /** Reopens the path after the file was moved or removed. Returns whether that succeeded. */
@@ -82,7 +82,7 @@ export class LogFile implements DestinationStream {
   /** If an external tool has moved the file, even to `<path>.1`, it is reopened and not rotated. */
   #startNewFile(): void {
     if (isSameFile(this.#options.path, this.#descriptor)) this.#rotate();
-    else if (!this.reopen()) this.#tryLater();
+    else if (!this.reopen()) this.#postponeRotation();
   }
 
   /**
@@ -107,13 +107,13 @@ export class LogFile implements DestinationStream {
       fs.renameSync(unfinished, `${path}.1`);
       fs.ftruncateSync(this.#descriptor, 0);
       this.#rotateAtBytes = maxBytes ?? Number.POSITIVE_INFINITY;
-      this.#sizeBytes = this.#lines.write(this.#descriptor, this.#header());
+      this.#sizeBytes = this.#lineWriter.write(this.#descriptor, this.#header());
     } catch {
-      this.#tryLater();
+      this.#postponeRotation();
     }
   }
 
-  #tryLater(): void {
+  #postponeRotation(): void {
     this.#rotateAtBytes = this.#sizeBytes * (1 + RETRY_GROWTH);
   }
 }
@@ -131,10 +131,10 @@ function isSameFile(path: string, descriptor: number): boolean {
 
 /** Writes to standard output, as {@link LogFile} does to a file. */
 export class StandardOutput implements DestinationStream {
-  readonly #lines = new LineWriter();
+  readonly #lineWriter = new LineWriter();
 
   write(line: string): void {
-    this.#lines.write(1, line);
+    this.#lineWriter.write(1, line);
   }
 
   /** Standard output cannot be reopened. */
@@ -153,28 +153,28 @@ const FULL_PIPE_STEP_MS = 5;
 
 /** Writes lines to a descriptor. After a partial write, the next line starts with a newline. */
 class LineWriter {
-  #isPartial = false;
+  #isLastLinePartial = false;
   /** The last write timed out on a full pipe, so writes do not wait until one succeeds again. */
-  #isStuck = false;
+  #isPipeStuck = false;
 
   /** Returns how many bytes were written. */
   write(descriptor: number, line: string): number {
-    const bytes = Buffer.from(this.#isPartial ? `\n${line}` : line);
+    const bytes = Buffer.from(this.#isLastLinePartial ? `\n${line}` : line);
     let written = 0;
     for (let waitedMs = 0; written < bytes.length;) {
       try {
         written += fs.writeSync(descriptor, bytes, written);
-        this.#isStuck = false;
+        this.#isPipeStuck = false;
       } catch (error) {
         // There is nowhere to report this error.
         if ((error as NodeJS.ErrnoException).code !== "EAGAIN") break;
-        this.#isStuck ||= waitedMs >= FULL_PIPE_WAIT_MS;
-        if (this.#isStuck) break;
+        this.#isPipeStuck ||= waitedMs >= FULL_PIPE_WAIT_MS;
+        if (this.#isPipeStuck) break;
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_STEP_MS);
         waitedMs += FULL_PIPE_STEP_MS;
       }
     }
-    if (written > 0) this.#isPartial = written < bytes.length;
+    if (written > 0) this.#isLastLinePartial = written < bytes.length;
     return written;
   }
 }

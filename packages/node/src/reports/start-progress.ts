@@ -77,17 +77,19 @@ export class StartProgress {
   }
 
   /** Records that `bytes` of `part` have been read. Infinity means all of it. */
-  reached(part: StartPart, bytes: number): void {
+  recordBytesRead(part: StartPart, bytes: number): void {
     this.#bytesRead[part] = Math.max(this.#bytesRead[part], bytes);
   }
 
   /**
-   * Ends the reports and removes the file. With `isOpen`, this process owns the directory, so a
-   * file left by an earlier process is removed too.
+   * Ends the reports and removes the file. If this process owns the data directory, a file left by
+   * an earlier process is removed too.
    */
-  end(isOpen: boolean): void {
+  end(ownsDirectory: boolean): void {
     this.#timer.cancel();
-    if (isOpen || this.#hasWritten) attempt(() => rmSync(this.#path, { force: true }), undefined);
+    if (ownsDirectory || this.#hasWritten) {
+      attempt(() => rmSync(this.#path, { force: true }), undefined);
+    }
   }
 
   #schedule(): Timer {

@@ -50,7 +50,7 @@ export class StoreMonitor {
   }
 
   /** A snapshot from the leader has replaced this node's state. */
-  replaced(): void {
+  onStateReplaced(): void {
     this.differsFrom = null;
   }
 

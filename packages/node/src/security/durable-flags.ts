@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { PeerStart } from "../transport/peer-admission.ts";
+import type { PeerBoot } from "../transport/peer-admission.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /**
@@ -16,8 +16,8 @@ export interface VersionedFlags extends SecurityFlags {
 
 /** The part of a data directory that holds the flags. */
 export interface FlagStorage {
-  peerIdentity(id: NodeId): PeerStart | null;
-  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
+  peerIdentity(id: NodeId): PeerBoot | null;
+  rememberPeer(id: NodeId, start: PeerBoot, done: () => void): void;
 }
 
 /**
@@ -30,13 +30,13 @@ export interface FlagStorage {
  */
 export class DurableFlags implements SecurityFlags {
   readonly #storage: FlagStorage;
-  readonly #applied: () => VersionedFlags;
+  readonly #appliedFlags: () => VersionedFlags;
   #stored: VersionedFlags;
 
   constructor(storage: FlagStorage, applied: () => VersionedFlags) {
     const row = storage.peerIdentity(FLAGS_ROW_ID);
     this.#storage = storage;
-    this.#applied = applied;
+    this.#appliedFlags = applied;
     this.#stored = {
       revision: row?.bootNumber ?? 0,
       isTlsRequired: row !== null,
@@ -45,16 +45,16 @@ export class DurableFlags implements SecurityFlags {
   }
 
   get isTlsRequired(): boolean {
-    return this.#stored.isTlsRequired || this.#applied().isTlsRequired;
+    return this.#stored.isTlsRequired || this.#appliedFlags().isTlsRequired;
   }
 
   get isAuthEnabled(): boolean {
-    return this.#stored.isAuthEnabled || this.#applied().isAuthEnabled;
+    return this.#stored.isAuthEnabled || this.#appliedFlags().isAuthEnabled;
   }
 
   /** Stores the applied flags if they have changed. Replaying older entries changes nothing. */
   update(): void {
-    const { revision, isTlsRequired, isAuthEnabled } = this.#applied();
+    const { revision, isTlsRequired, isAuthEnabled } = this.#appliedFlags();
     const stored = this.#stored;
     if (!isTlsRequired || revision <= stored.revision) return;
     if (stored.isTlsRequired && stored.isAuthEnabled === isAuthEnabled) return;

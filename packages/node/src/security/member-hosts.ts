@@ -6,7 +6,7 @@ import { parseAddress, resolveHost } from "@quorate/wire/net";
  * than this.
  */
 const RESOLVE_INTERVAL_MS = 10_000;
-const LEARNED_MAX = 32;
+const OBSERVED_IPS_MAX = 32;
 
 /**
  * The IP addresses that members connect from. Sockets from them are admitted first, but are not
@@ -20,7 +20,7 @@ export class MemberHosts {
    * The source addresses of connections with a node certificate, which differ from the configured
    * ones behind NAT. Most recent last.
    */
-  readonly #learned = new Set<string>();
+  readonly #observedIps = new Set<string>();
   #resolvedAtMs = -Infinity;
 
   constructor(stack: NetworkStack) {
@@ -37,15 +37,17 @@ export class MemberHosts {
   /** A node has connected from this `host:port`. */
   learn(address: string): void {
     const ip = stripIpv4Mapping(parseAddress(address)?.host ?? "");
-    this.#learned.delete(ip);
-    this.#learned.add(ip);
-    const [oldest = ip] = this.#learned;
-    if (this.#learned.size > LEARNED_MAX) this.#learned.delete(oldest);
+    this.#observedIps.delete(ip);
+    this.#observedIps.add(ip);
+    const [oldest = ip] = this.#observedIps;
+    if (this.#observedIps.size > OBSERVED_IPS_MAX) this.#observedIps.delete(oldest);
   }
 
   has(ip: string): boolean {
     if (this.#stack.nowMs() - this.#resolvedAtMs > RESOLVE_INTERVAL_MS) this.#resolve();
-    return this.#learned.has(ip) || [...this.#configured.values()].some((ips) => ips.includes(ip));
+    return (
+      this.#observedIps.has(ip) || [...this.#configured.values()].some((ips) => ips.includes(ip))
+    );
   }
 
   #resolve(): void {

@@ -42,7 +42,7 @@ type PlaintextStatus = Pick<
 export class OpenConnections {
   readonly #options: OpenConnectionsOptions;
   readonly #plaintext = new Set<TrackedConnection>();
-  readonly #certified = new Set<TrackedConnection>();
+  readonly #withCertificate = new Set<TrackedConnection>();
   /** The connections whose certificates `#trust` has yet to check. */
   #unchecked = new Set<TrackedConnection>();
   /**
@@ -66,14 +66,14 @@ export class OpenConnections {
     if (tls === null) return;
     let before = tls.current;
     this.#unsubscribe = tls.onChange(() => {
-      this.#changed(before, tls.current);
+      this.#onCredentialsChanged(before, tls.current);
       before = tls.current;
     });
   }
 
   add(connection: TrackedConnection): void {
     if (connection.isEncrypted && connection.remoteIdentity === null) return;
-    const group = connection.isEncrypted ? this.#certified : this.#plaintext;
+    const group = connection.isEncrypted ? this.#withCertificate : this.#plaintext;
     group.add(connection);
     connection.onceClosed(() => {
       group.delete(connection);
@@ -95,9 +95,9 @@ export class OpenConnections {
     return size;
   }
 
-  /** Lists the plaintext connections for the node's status. Reports none if `isListed` is false. */
-  plaintextStatus(isListed: boolean): PlaintextStatus {
-    const connections = isListed ? [...this.#plaintext] : [];
+  /** Lists the plaintext connections for the node's status. Reports none if `shouldList` is false. */
+  plaintextStatus(shouldList: boolean): PlaintextStatus {
+    const connections = shouldList ? [...this.#plaintext] : [];
     const peers = connections.filter(({ remoteHello }) => remoteHello.role === "peer");
     const clients = connections.filter(({ remoteHello }) => remoteHello.role === "client");
     const ids = new Set(peers.map(({ remoteHello }) => remoteHello.from));
@@ -115,16 +115,16 @@ export class OpenConnections {
 
   stop(): void {
     this.#unsubscribe?.();
-    this.#certified.clear();
+    this.#withCertificate.clear();
     this.#expiryTimer?.cancel();
     this.#trustTimer?.cancel();
   }
 
   #checkExpirySoon(): void {
-    if (this.#expiryTimer !== null || this.#certified.size === 0) return;
+    if (this.#expiryTimer !== null || this.#withCertificate.size === 0) return;
     this.#expiryTimer = this.#options.stack.after(EXPIRY_CHECK_MS, () => {
       const nowMs = this.#options.wallMs();
-      for (const connection of this.#certified) {
+      for (const connection of this.#withCertificate) {
         if (nowMs > (connection.remoteIdentity?.expiresAtMs ?? 0)) {
           this.#close(connection, "has expired");
         }
@@ -136,7 +136,7 @@ export class OpenConnections {
     this.#expiryTimer.unref();
   }
 
-  #changed(before: TlsCredentials, after: TlsCredentials): void {
+  #onCredentialsChanged(before: TlsCredentials, after: TlsCredentials): void {
     if (this.#trust === null && !losesTrust(before, after)) return;
     // Update the check even if a CA was only added: new connections are checked for a while, and
     // may depend on the new CA.
@@ -148,18 +148,18 @@ export class OpenConnections {
 
   #checkAll(): void {
     this.#recheckAtMs = this.#trust?.check.nextChangeMs(this.#options.wallMs()) ?? Infinity;
-    this.#unchecked = new Set(this.#certified);
+    this.#unchecked = new Set(this.#withCertificate);
     this.#trustTimer?.cancel();
-    this.#checkSome();
+    this.#checkNextBatch();
   }
 
-  #checkSome(): void {
+  #checkNextBatch(): void {
     for (const connection of [...this.#unchecked].slice(0, CHAINS_PER_TURN)) {
       this.#unchecked.delete(connection);
       this.#checkTrust(connection);
     }
     if (this.#unchecked.size > 0) {
-      this.#trustTimer = this.#options.stack.soon(() => this.#checkSome());
+      this.#trustTimer = this.#options.stack.soon(() => this.#checkNextBatch());
     }
   }
 
@@ -171,7 +171,7 @@ export class OpenConnections {
 
   #close(connection: TrackedConnection, why: string): void {
     const { remoteIdentity: identity, remoteAddress: address } = connection;
-    if (identity === null || !this.#certified.delete(connection)) return;
+    if (identity === null || !this.#withCertificate.delete(connection)) return;
     connection.close();
     this.#options.log.info(
       { address, serial: identity.serial },

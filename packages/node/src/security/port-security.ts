@@ -59,15 +59,15 @@ export class PortSecurity implements SecurityFlags {
   /** For every outgoing connection. It presents the node's certificate. */
   readonly dialer: Dialer;
   /** The TLS configuration for a listener. Undefined without a certificate. */
-  readonly setup: ListenerSecurity | undefined;
+  readonly listenerSecurity: ListenerSecurity | undefined;
   /**
    * The rules for client connections on the native port. The component that serves them must set
    * this before the port is opened.
    */
-  clients: ClientRules | undefined;
+  clientRules: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
   readonly #connections: OpenConnections;
-  readonly #members: MemberHosts;
+  readonly #memberHosts: MemberHosts;
   readonly #rejections: RejectionLog;
   readonly #loggedIn = new WeakSet<Connection>();
   readonly #materials = new WeakMap<TlsCredentials, Material>();
@@ -79,16 +79,16 @@ export class PortSecurity implements SecurityFlags {
     this.#options = options;
     this.#wasTlsRequired = this.isTlsRequired;
     this.#connections = new OpenConnections({ tls, stack, log, wallMs });
-    this.#members = new MemberHosts(stack);
+    this.#memberHosts = new MemberHosts(stack);
     this.#rejections = new RejectionLog(log, stack);
-    this.setup =
+    this.listenerSecurity =
       tls === null
         ? undefined
         : {
             clusterId,
             material: () => this.#materialOf(tls),
             allowsPlaintext: () => !this.isTlsRequired,
-            isMemberHost: (ip) => this.#members.has(ip),
+            isMemberHost: (ip) => this.#memberHosts.has(ip),
             isAuthenticated: (connection) =>
               !this.isAuthEnabled ||
               connection.remoteIdentity !== null ||
@@ -96,7 +96,7 @@ export class PortSecurity implements SecurityFlags {
           };
     this.dialer = createDialer({
       stack,
-      security: this.setup,
+      security: this.listenerSecurity,
       onConnected: (connection) => this.#track(connection),
     });
   }
@@ -145,18 +145,18 @@ export class PortSecurity implements SecurityFlags {
     const listener = await listen({
       ...options,
       stack: this.#options.stack,
-      security: this.setup,
-      clients: this.clients,
+      security: this.listenerSecurity,
+      clients: this.clientRules,
       accept: (...caller) => (this.isKeyMissing ? KEY_MISSING : options.accept(...caller)),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {
-          this.#members.learn(connection.remoteAddress);
+          this.#memberHosts.learn(connection.remoteAddress);
         }
         this.#track(connection);
         return options.onConnection(connection);
       },
       onRejected: (error) => {
-        this.reject(error);
+        this.recordRejection(error);
         options.onRejected?.(error);
       },
     });
@@ -185,20 +185,20 @@ export class PortSecurity implements SecurityFlags {
       this.#track(connection);
     } else {
       const details = { message: refusal.message, refusal };
-      this.reject(new ConnectionError("helloRefused", connection.remoteAddress, details));
+      this.recordRejection(new ConnectionError("helloRefused", connection.remoteAddress, details));
     }
     return refusal;
   }
 
   /** Logs and counts a connection that was not admitted. */
-  reject(error: ConnectionError): void {
+  recordRejection(error: ConnectionError): void {
     this.#rejections.add(error);
     this.#options.meter?.onRejected(error);
   }
 
   /** Sets the other members' `host:port`. Sockets from their hosts are admitted first. */
   setMembers(addresses: readonly string[]): void {
-    if (this.hasCertificate) this.#members.set(addresses);
+    if (this.hasCertificate) this.#memberHosts.set(addresses);
   }
 
   /** A client has logged in with a password, and no longer counts as an unauthenticated connection. */

@@ -14,7 +14,7 @@ export class RejectionLog {
   readonly #log: Log;
   readonly #clock: Pick<NetworkStack, "nowMs">;
   readonly #warned = new Set<string>();
-  #sinceMs = -Infinity;
+  #periodStartMs = -Infinity;
   #omitted = 0;
 
   constructor(log: Log, clock: Pick<NetworkStack, "nowMs">) {
@@ -37,8 +37,8 @@ export class RejectionLog {
 
   #mayWarn(key: string): boolean {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#sinceMs >= PERIOD_MS) {
-      this.#sinceMs = nowMs;
+    if (nowMs - this.#periodStartMs >= PERIOD_MS) {
+      this.#periodStartMs = nowMs;
       this.#warned.clear();
     }
     const isAllowed = !this.#warned.has(key) && this.#warned.size < WARNINGS_MAX;

@@ -33,7 +33,7 @@ export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: numb
  * until {@link isSignedBy} is called.
  */
 export class RevocationList {
-  readonly #signed: Buffer;
+  readonly #signedData: Buffer;
   readonly #signature: Buffer;
   readonly #issuer: Buffer | undefined;
   readonly #serials: ReadonlySet<bigint>;
@@ -41,12 +41,12 @@ export class RevocationList {
    * Cached results of signature checks, by the CA's fingerprint. Hashing a long list takes
    * milliseconds.
    */
-  readonly #isSignedBy = new Map<string, boolean>();
+  readonly #signatureCache = new Map<string, boolean>();
 
   constructor(pem: string) {
     const [signed, , signature] = parseSignedStructure(pemToDer(pem));
     const [, issuer, entries] = sequencesOf(signed);
-    this.#signed = signed?.encoded ?? Buffer.alloc(0);
+    this.#signedData = signed?.encoded ?? Buffer.alloc(0);
     // A bit string begins with the number of its unused bits.
     this.#signature = signature?.content.subarray(1) ?? Buffer.alloc(0);
     this.#issuer = issuer?.content;
@@ -74,8 +74,8 @@ export class RevocationList {
   }
 
   isSignedBy({ fingerprint256, publicKey }: X509Certificate): boolean {
-    const isSigned = this.#isSignedBy.get(fingerprint256) ?? this.#verify(publicKey);
-    this.#isSignedBy.set(fingerprint256, isSigned);
+    const isSigned = this.#signatureCache.get(fingerprint256) ?? this.#verify(publicKey);
+    this.#signatureCache.set(fingerprint256, isSigned);
     return isSigned;
   }
 
@@ -89,7 +89,7 @@ export class RevocationList {
     return schemes.some((scheme) =>
       DIGESTS.some((digest) => {
         try {
-          return crypto.verify(digest, this.#signed, scheme, this.#signature);
+          return crypto.verify(digest, this.#signedData, scheme, this.#signature);
         } catch {
           // OpenSSL throws if the digest does not suit the key.
           return false;

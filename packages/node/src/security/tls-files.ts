@@ -46,14 +46,14 @@ export async function readTlsFiles(source: TlsSource): Promise<[TlsFile, ...TlsF
 }
 
 /** A text that changes whenever one of the files is written, replaced or removed. */
-export async function readChangeStamp(source: TlsSource): Promise<string> {
-  const stamps = filesOf(source).map(({ path }) =>
+export async function readFilesFingerprint(source: TlsSource): Promise<string> {
+  const fingerprints = filesOf(source).map(({ path }) =>
     stat(path).then(
       ({ dev, ino, size, mtimeMs, ctimeMs }) => [dev, ino, size, mtimeMs, ctimeMs].join(),
       () => "unreadable",
     ),
   );
-  return (await Promise.all(stamps)).join(";");
+  return (await Promise.all(fingerprints)).join(";");
 }
 
 /** Warns about private keys that every user of the machine can read. */

@@ -7,7 +7,7 @@ import { checkExternalCertificate } from "./external-certificate.ts";
 import type { CertificateHolder } from "./own-certificate.ts";
 import { checkClusterKey, expiryOfKey, issueOwnCertificate } from "./own-certificate.ts";
 import type { TlsFile } from "./tls-files.ts";
-import { exposureWarnings, readTlsFiles, readChangeStamp } from "./tls-files.ts";
+import { exposureWarnings, readTlsFiles, readFilesFingerprint } from "./tls-files.ts";
 import type { TlsCredentials, TlsInfo, TlsIdentity } from "./tls-identity.ts";
 
 /** The part of a node's configuration that its certificate depends on. */
@@ -104,10 +104,10 @@ export class TlsMaterial {
    * Fingerprints of the files' metadata: `seen` as of the last poll, and `read` as of the last time
    * that the files were read.
    */
-  #stamps = { seen: "", read: "" };
+  #fingerprints = { seen: "", read: "" };
   readonly #failures = new Map<"reload" | "renew", { text: string; atMs: number }>();
   /** When each current warning was last logged. */
-  #warned = new Map<string, number>();
+  #lastWarnedAtMs = new Map<string, number>();
   #taskQueue: Promise<void> = Promise.resolve();
   #timer: Timer;
   #isClosed = false;
@@ -186,13 +186,13 @@ export class TlsMaterial {
   }
 
   async #poll(): Promise<void> {
-    const stamp = await readChangeStamp(this.#node.source);
-    const isSettled = stamp === this.#stamps.seen;
-    this.#stamps.seen = stamp;
+    const fingerprint = await readFilesFingerprint(this.#node.source);
+    const isSettled = fingerprint === this.#fingerprints.seen;
+    this.#fingerprints.seen = fingerprint;
     // A failed reload is retried even if the files are unchanged, because a certificate may have
     // become valid since.
-    if (isSettled && (stamp !== this.#stamps.read || this.#isRetryDue("reload"))) {
-      this.#stamps.read = stamp;
+    if (isSettled && (fingerprint !== this.#fingerprints.read || this.#isRetryDue("reload"))) {
+      this.#fingerprints.read = fingerprint;
       await this.#reread();
     }
     if (this.#isRenewalDue()) await this.#attempt("renew", () => this.#adopt(this.#loaded.files));
@@ -260,12 +260,12 @@ export class TlsMaterial {
     const nowMs = this.#environment.clock.nowMs();
     const warned = new Map<string, number>();
     for (const text of this.warnings) {
-      const lastMs = this.#warned.get(text) ?? -Infinity;
+      const lastMs = this.#lastWarnedAtMs.get(text) ?? -Infinity;
       const isDue = nowMs - lastMs >= DAY_MS;
       if (isDue) this.#environment.log.warn({ code: "tls" }, text);
       warned.set(text, isDue ? nowMs : lastMs);
     }
-    this.#warned = warned;
+    this.#lastWarnedAtMs = warned;
   }
 }
 

@@ -19,16 +19,16 @@ export function losesTrust(before: Trust, after: Trust): boolean {
  */
 export class TrustCheck {
   readonly #authorities: readonly X509Certificate[];
-  readonly #lists: readonly RevocationList[];
+  readonly #revocationLists: readonly RevocationList[];
   /** The times at which a CA becomes valid or expires. */
   readonly #validityChangesMs: readonly number[];
   /** Whether each CA is trusted. Valid until the next time in `#validityChangesMs`. */
-  #cache = { untilMs: Infinity, isInForce: new Map<X509Certificate, boolean>() };
+  #cache = { untilMs: Infinity, isCaTrusted: new Map<X509Certificate, boolean>() };
 
   constructor({ ca, crl = [] }: Trust) {
     const certificates = ca.map((pem) => new crypto.X509Certificate(pem));
     this.#authorities = certificates.filter((each) => isAuthority(each));
-    this.#lists = crl.map((pem) => new RevocationList(pem));
+    this.#revocationLists = crl.map((pem) => new RevocationList(pem));
     this.#validityChangesMs = this.#authorities.flatMap(({ validFrom, validTo }) => [
       Date.parse(validFrom),
       Date.parse(validTo),
@@ -38,7 +38,7 @@ export class TrustCheck {
   /** `chain` is DER, from the leaf upwards. The other side chose it, so every link is verified. */
   accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
     const untilMs = this.nextChangeMs(nowMs);
-    if (untilMs !== this.#cache.untilMs) this.#cache = { untilMs, isInForce: new Map() };
+    if (untilMs !== this.#cache.untilMs) this.#cache = { untilMs, isCaTrusted: new Map() };
     const links = chain.map((der) => new crypto.X509Certificate(der));
     return this.#acceptsLinks(links, nowMs);
   }
@@ -60,9 +60,9 @@ export class TrustCheck {
   }
 
   #trusts(authority: X509Certificate, nowMs: number): boolean {
-    const { isInForce } = this.#cache;
-    const isTrusted = isInForce.get(authority) ?? this.#leadsToRoot(authority, nowMs, new Set());
-    isInForce.set(authority, isTrusted);
+    const { isCaTrusted } = this.#cache;
+    const isTrusted = isCaTrusted.get(authority) ?? this.#leadsToRoot(authority, nowMs, new Set());
+    isCaTrusted.set(authority, isTrusted);
     return isTrusted;
   }
 
@@ -90,9 +90,9 @@ export class TrustCheck {
    */
   #isRevoked(certificate: X509Certificate, issuer: X509Certificate): boolean {
     const hasSerial = (list: RevocationList): boolean => list.hasSerialOf(certificate);
-    if (!this.#lists.some(hasSerial)) return false;
-    const listsWithName = this.#lists.filter((list) => list.hasIssuerNameOf(certificate));
-    const listsWithSignature = this.#lists.filter((list) => list.isSignedBy(issuer));
+    if (!this.#revocationLists.some(hasSerial)) return false;
+    const listsWithName = this.#revocationLists.filter((list) => list.hasIssuerNameOf(certificate));
+    const listsWithSignature = this.#revocationLists.filter((list) => list.isSignedBy(issuer));
     const listsWithBoth = listsWithName.filter((list) => listsWithSignature.includes(list));
     return (
       listsWithBoth.length > 0 ? listsWithBoth : [...listsWithName, ...listsWithSignature]

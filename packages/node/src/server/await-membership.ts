@@ -155,23 +155,32 @@ async function waitSealed(
   sealedDirectory: SealedDirectory,
   dependencies: WaitingDependencies,
 ): Promise<void> {
-  const { clock, log, signal: stopped, application = null } = dependencies;
+  const { clock, log, signal: stopSignal, application = null } = dependencies;
   const unsealed = new AbortController();
-  const copy = new CopyWriter({ kept: sealedDirectory, application, clock, log, wallMs: Date.now });
+  const copyWriter = new CopyWriter({
+    sealedData: sealedDirectory,
+    application,
+    clock,
+    log,
+    wallMs: Date.now,
+  });
   const sealed = new SealedNode({
-    kept: sealedDirectory,
-    copy,
+    sealedData: sealedDirectory,
+    copyWriter,
     log,
     onUnsealed: () => unsealed.abort(),
   });
-  const signal = AbortSignal.any([unsealed.signal, ...(stopped === undefined ? [] : [stopped])]);
+  const signal = AbortSignal.any([
+    unsealed.signal,
+    ...(stopSignal === undefined ? [] : [stopSignal]),
+  ]);
   try {
     const outcome = await awaitMembership(config, { ...dependencies, sealed, signal });
     if (outcome === "covered") throw coveredError(config.dataDirectory);
   } catch (error) {
     if (error !== unsealed.signal.reason) throw error;
   } finally {
-    await copy.close();
+    await copyWriter.close();
   }
 }
 

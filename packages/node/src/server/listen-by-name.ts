@@ -77,7 +77,7 @@ export class ListenByName {
   readonly #options: ListenByNameOptions;
   #timer: StackTimer | null = null;
   #isStopped = false;
-  readonly #bound = new Set<string>();
+  readonly #boundIps = new Set<string>();
   readonly #warnings = new Set<string>();
 
   constructor(options: ListenByNameOptions) {
@@ -115,7 +115,7 @@ export class ListenByName {
     for (const ip of ips) {
       try {
         const listener = await listen(ip, address.port);
-        this.#bound.add(ip);
+        this.#boundIps.add(ip);
         if (!LOCALHOST.test(address.host)) this.#scheduleRefresh(0, listener);
         return null;
       } catch (error) {
@@ -126,7 +126,7 @@ export class ListenByName {
   }
 
   #scheduleRefresh(delayMs: number, listener: Listener): void {
-    if (this.#isStopped || this.#bound.size >= ADDRESSES_MAX) return;
+    if (this.#isStopped || this.#boundIps.size >= ADDRESSES_MAX) return;
     this.#timer = this.#options.stack.after(delayMs, () => void this.#refresh(listener));
   }
 
@@ -138,7 +138,7 @@ export class ListenByName {
       await this.#add(listener, ip, `${address.host} resolves to it`);
     }
     const isAdvertised = parseAddress(advertiseAddress)?.host === address.host;
-    if (isAdvertised && [...this.#bound].every((ip) => isLoopback(ip))) {
+    if (isAdvertised && [...this.#boundIps].every((ip) => isLoopback(ip))) {
       await this.#listenBeyondLoopback(listener);
     }
     this.#scheduleRefresh(REFRESH_INTERVAL_MS, listener);
@@ -159,10 +159,10 @@ export class ListenByName {
   }
 
   async #add(listener: Listener, ip: string, why: string): Promise<void> {
-    if (this.#isStopped || this.#bound.has(ip)) return;
+    if (this.#isStopped || this.#boundIps.has(ip)) return;
     try {
       await listener.addHost(ip);
-      this.#bound.add(ip);
+      this.#boundIps.add(ip);
       const address = formatAddress({ host: ip, port: listener.port });
       this.#options.log.info({ address }, `also listening at ${address}: ${why}`);
     } catch (error) {

@@ -105,7 +105,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     lastBackupAtMs: node.backups.lastSavedAtMs,
     faultsAllowed: config.allowFaults,
     faults: node.transport.faults,
-    aimedFaults: node.faults?.all ?? [],
+    aimedFaults: node.faults?.activeFaults ?? [],
     security: node.security.status(),
   };
 }
@@ -213,6 +213,6 @@ function electionTimerMs({ config }: Dependencies, view: RaftView): number | nul
 
 function electionTimerLeft(view: RaftView): number | null {
   if (view.role === "leader") return null;
-  const left = view.electionTicksLeft / view.electionTimeoutTicks;
-  return Math.round(Math.min(1, Math.max(0, left)) * 100) / 100;
+  const fractionLeft = view.electionTicksLeft / view.electionTimeoutTicks;
+  return Math.round(Math.min(1, Math.max(0, fractionLeft)) * 100) / 100;
 }

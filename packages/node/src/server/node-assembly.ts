@@ -11,7 +11,7 @@ import type { EffectiveConfig } from "../config/settings.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import { ReadFreshness } from "../driver/read-freshness.ts";
-import { dueBytes } from "../driver/snapshot-taker.ts";
+import { snapshotThresholdBytes } from "../driver/snapshot-taker.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
@@ -92,10 +92,14 @@ export class NodeAssembly implements ServiceDependencies {
   readonly probe: MemberProbe;
   readonly membership: Membership;
   readonly joins: JoinHandler;
+  /** Keeps the old data format until an operator finishes an upgrade. */
   readonly hold: UpgradeHold;
+  /** Keeps an `upgrade` entry from reaching releases that do not support it. */
   readonly guard: UpgradeGuard;
+  /** Decides whether this node may exchange Raft messages. */
   readonly participation: Participation;
   readonly storeMonitor: StoreMonitor;
+  /** Serves the requests that inspect this node or inject a fault into it. */
   readonly lab: LabRequests;
   readonly driver: RaftDriver<KvResult>;
   readonly handshakes: Handshakes;
@@ -110,12 +114,12 @@ export class NodeAssembly implements ServiceDependencies {
   readonly proposer: Proposer;
   readonly service: NodeService;
   readonly housekeeper: Housekeeper;
-  readonly #flags: DurableFlags;
+  readonly #securityFlags: DurableFlags;
   readonly #replay: StartupReplay;
   readonly #clients: NativeClients;
   readonly #replyScheduler: ReplyScheduler;
   readonly #leadershipWaits: LeadershipWaits;
-  readonly #unfitLeader: UnfitLeaderHandOver;
+  readonly #unfitLeaderHandOver: UnfitLeaderHandOver;
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
   #listener: Listener | null = null;
@@ -137,10 +141,10 @@ export class NodeAssembly implements ServiceDependencies {
     this.#startedMs = clock.nowMs();
 
     // The driver is created after its observers, so their constructors must not use it.
-    this.#flags = new DurableFlags(directory, () => store.access);
+    this.#securityFlags = new DurableFlags(directory, () => store.access);
     this.security = this.#createSecurity();
     // The store may have been restored from a snapshot that was installed just before a crash.
-    this.#enforceFlags();
+    this.#enforceSecurityFlags();
     this.transport = this.#createTransport();
     this.telemetry = new Telemetry(this);
     this.freshness = new ReadFreshness(this);
@@ -192,7 +196,7 @@ export class NodeAssembly implements ServiceDependencies {
     this.router = new RequestRouter(this);
     this.service = new NodeService(this);
     this.housekeeper = new Housekeeper(this);
-    this.#unfitLeader = new UnfitLeaderHandOver(this);
+    this.#unfitLeaderHandOver = new UnfitLeaderHandOver(this);
   }
 
   /** Null until the node is listening. */
@@ -206,7 +210,7 @@ export class NodeAssembly implements ServiceDependencies {
    * @throws ListenError if the address is in use.
    */
   async listen(host: string, port: number): Promise<Listener> {
-    this.security.clients = {
+    this.security.clientRules = {
       limits: this.#clients.limits(this.security.hasCertificate),
       admits: ({ from: name }, address, identity, isEncrypted) => {
         const caller = this.access.callerOf({ name, address, isEncrypted }, identity);
@@ -288,7 +292,7 @@ export class NodeAssembly implements ServiceDependencies {
   async stop(): Promise<void> {
     this.faults?.beginStop();
     this.housekeeper.stop();
-    this.#unfitLeader.stop();
+    this.#unfitLeaderHandOver.stop();
     this.disk.space.stop();
     this.watches.beginStop();
     // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
@@ -344,7 +348,13 @@ export class NodeAssembly implements ServiceDependencies {
     const { config, identity, tls = null } = this.#options;
     const { clusterId } = identity;
     const isSecure = config.security?.isSecure ?? false;
-    return new PortSecurity({ ...this.#options, clusterId, tls, isSecure, flags: this.#flags });
+    return new PortSecurity({
+      ...this.#options,
+      clusterId,
+      tls,
+      isSecure,
+      flags: this.#securityFlags,
+    });
   }
 
   #createFaults(): AimedFaults | null {
@@ -401,9 +411,9 @@ export class NodeAssembly implements ServiceDependencies {
   #securityObserver(): DriverObserver<KvResult> {
     return {
       onApplied: (_entry, result) => {
-        if (result?.kind === "accessChanged") this.#enforceFlags();
+        if (result?.kind === "accessChanged") this.#enforceSecurityFlags();
       },
-      onSnapshotInstalled: () => this.#enforceFlags(),
+      onSnapshotInstalled: () => this.#enforceSecurityFlags(),
     };
   }
 
@@ -418,8 +428,8 @@ export class NodeAssembly implements ServiceDependencies {
         this.membership.observe(view);
         this.#leadershipWaits.observe(view.role === "leader");
         this.access.observe(configuration);
-        this.#unfitLeader.check();
-        this.router.stepped(view.commitIndex);
+        this.#unfitLeaderHandOver.check();
+        this.router.onStep(view.commitIndex);
       },
       onMessageReceived: (from, message) => {
         this.handshakes.received(from, message);
@@ -433,7 +443,7 @@ export class NodeAssembly implements ServiceDependencies {
       onAppliedPart: () => this.#storeChanged(),
       onSnapshotInstalled: () => {
         this.freshness.applied(this.driver.lastApplied);
-        this.watches.restored();
+        this.watches.onSnapshotLoaded();
         this.#storeChanged();
       },
     };
@@ -444,24 +454,24 @@ export class NodeAssembly implements ServiceDependencies {
       onStep: (before, after) => this.housekeeper.onStep(before, after),
       onMessageSent: (to, message) => {
         this.guard.beforeSend(message);
-        if (message.type === "InstallSnapshot") this.#options.trace?.chunkSent(to, message);
+        if (message.type === "InstallSnapshot") this.#options.trace?.recordChunkSent(to, message);
       },
       onMessageReceived: (_from, message) => this.housekeeper.onMessage(message),
       onApplied: (entry, result) => {
         this.housekeeper.onApplied(entry, result);
         this.access.onApplied(entry, result);
         this.storeMonitor.onApplied(entry, result);
-        if (result?.kind === "upgraded") this.#enforceLevel();
-        else if (result?.kind === "epochBegun") this.#updateClients();
+        if (result?.kind === "upgraded") this.#enforceStoreLevel();
+        else if (result?.kind === "epochBegun") this.#sendHistoryUpdate();
       },
       // Report the compacted entries as garbage, which may trigger a full collection. Nothing less
       // frees them, because they are in V8's old generation.
-      onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
+      onSnapshotTaken: (_name, { bytes }) => noteDropped(snapshotThresholdBytes(0, bytes)),
       onSnapshotInstalled: () => {
-        this.storeMonitor.replaced();
-        this.backups.restored();
-        this.#enforceLevel();
-        this.#updateClients();
+        this.storeMonitor.onStateReplaced();
+        this.backups.onStoreReplaced();
+        this.#enforceStoreLevel();
+        this.#sendHistoryUpdate();
       },
     };
   }
@@ -469,16 +479,16 @@ export class NodeAssembly implements ServiceDependencies {
   #storeChanged(): void {
     this.#replay.applied(this.driver.lastApplied);
     this.access.applied();
-    this.router.applied();
+    this.router.onApplied();
     // Schedule a round of replies now, so that it sends the watch events after they are dispatched,
     // but before the write's own reply is flushed. A connection then gets both in one socket write,
     // and its client can react to both at once.
-    if (this.watches.applied()) this.#replyScheduler.schedule();
+    if (this.watches.onApplied()) this.#replyScheduler.schedule();
     this.backups.applied();
   }
 
-  #enforceFlags(): void {
-    this.#flags.update();
+  #enforceSecurityFlags(): void {
+    this.#securityFlags.update();
     this.security.enforce();
   }
 
@@ -510,7 +520,7 @@ export class NodeAssembly implements ServiceDependencies {
    * Keeps releases that do not support the store level (data format version) from opening the
    * directory or receiving the log.
    */
-  #enforceLevel(): void {
+  #enforceStoreLevel(): void {
     this.directory.requireStoreLevel(this.store.level);
     this.handshakes.recheckPeers();
   }
@@ -522,7 +532,7 @@ export class NodeAssembly implements ServiceDependencies {
     clock.soon(() => onContradicted(evidence));
   }
 
-  #updateClients(): void {
+  #sendHistoryUpdate(): void {
     this.handshakes.updateClients(this.#listener?.connections ?? []);
   }
 
@@ -539,9 +549,9 @@ export class NodeAssembly implements ServiceDependencies {
       random: this.random,
       outboundHelloOf: (id) => this.transport.answerOf(id),
       propose: (origin) => this.driver.mintOrigin(origin),
-      onKnown: () => {
+      onOriginKnown: () => {
         this.handshakes.recheckPeers();
-        this.#updateClients();
+        this.#sendHistoryUpdate();
       },
     });
   }

@@ -86,7 +86,7 @@ export async function openEtcd(
       dependencies.log.info({ etcdAddress: bound }, `serving etcd's API at ${url}`);
     },
     drain: () => etcd.drain(),
-    halt: () => etcd.halt(),
+    halt: () => etcd.failAllCalls(),
     close,
   };
 }

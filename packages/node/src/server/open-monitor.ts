@@ -38,7 +38,7 @@ export async function openMonitor(
     name,
     descriptorsMax: readDescriptorLimit(),
     budget,
-    expiring: () => tls?.expiring ?? [],
+    expiringCredentials: () => tls?.expiring ?? [],
     clock,
     log,
   });

@@ -34,12 +34,12 @@ export class NoNameYetError extends ConfigError {}
 export async function withOwnName(
   config: NodeConfig,
   machine: Machine = THIS_MACHINE,
-  readsData = true,
+  usesStoredName = true,
 ): Promise<NodeConfig> {
   if (config.nodeId !== "") return config;
   const { dataDirectory, initialCluster, listenAddress, advertiseAddress } = config;
   const name =
-    readsData && isBootstrapped(dataDirectory)
+    usesStoredName && isBootstrapped(dataDirectory)
       ? await storedName(config)
       : (readSeal(dataDirectory)?.log.name ?? (await findNameInCluster(config, machine)));
   const address = ownAddressIn(initialCluster, name) ?? advertiseAddress;

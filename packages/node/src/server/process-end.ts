@@ -56,7 +56,7 @@ export function abortOnDiskFailure(log: Logger, error: Error): void {
  * Waits until the server has released its directory, and uses an exit code that systemd does not
  * restart.
  */
-export async function exitAsReplaced(
+export async function exitAsSuperseded(
   log: Logger,
   error: Error,
   server: Promise<Pick<QuorateServer, "stop">>,

@@ -162,24 +162,24 @@ async function openAndServe(
   dependencies.etcd?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
   const store = new KvStateMachine(application, clock);
-  const state = new StartingState(store, clock, log);
-  let isOpen = false;
+  const snapshotLoader = new StartingState(store, clock, log);
+  let isDirectoryOpen = false;
   try {
     const storage = await openDirectory(config, onFailure, {
-      onLogRead: (bytes) => progress.reached("log", bytes),
-      onSnapshotRead: (chunk) => progress.reached("snapshot", state.write(chunk)),
-      onSnapshotAgain: () => state.restart(),
+      onLogRead: (bytes) => progress.recordBytesRead("log", bytes),
+      onSnapshotRead: (chunk) => progress.recordBytesRead("snapshot", snapshotLoader.write(chunk)),
+      onSnapshotAgain: () => snapshotLoader.restart(),
     });
-    isOpen = true;
+    isDirectoryOpen = true;
     return await serve(config, storage, dependencies, async () => {
-      await state.finish(config.dataDirectory, storage.snapshots, (bytes) => {
+      await snapshotLoader.finish(config.dataDirectory, storage.snapshots, (bytes) => {
         dependencies.signal?.throwIfAborted();
-        progress.reached("snapshot", bytes);
+        progress.recordBytesRead("snapshot", bytes);
       });
       return store;
     });
   } finally {
-    progress.end(isOpen);
+    progress.end(isDirectoryOpen);
   }
 }
 
@@ -283,7 +283,7 @@ export class QuorateServer {
       },
       boundary: this.#boundary,
       onRefused,
-      onReplaced: (replacement) => this.#haltAsReplaced(replacement, dependencies),
+      onReplaced: (replacement) => this.#haltAsSuperseded(replacement, dependencies),
       onContradicted: (evidence) => {
         const error = contradictedError(config.dataDirectory, evidence);
         this.halt(error);
@@ -372,7 +372,7 @@ export class QuorateServer {
     this.#etcd?.enter(phase);
   }
 
-  #haltAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
+  #haltAsSuperseded(replacement: Replacement, { onReplaced }: ServerDependencies): void {
     // A stopping server may already have released the directory, which may belong to the new
     // cluster by now.
     if (this.#stopped !== null) return;
@@ -420,7 +420,7 @@ export class QuorateServer {
    * directory's unique id (`incarnation`).
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
-    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
+    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.readAll() };
   }
 
   /** Reads the TLS files now. If they are unusable, it logs a warning and keeps the old ones. */

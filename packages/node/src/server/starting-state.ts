@@ -19,37 +19,37 @@ export class StartingState {
   readonly #clock: Clock;
   readonly #log: Log;
   #restorer: StateRestorer | null = null;
-  #bytes = 0;
-  #loggedMs: number;
+  #loadedBytes = 0;
+  #lastLoggedAtMs: number;
 
   constructor(store: KvStateMachine, clock: Clock, log: Log) {
     this.#store = store;
     this.#clock = clock;
     this.#log = log;
-    this.#loggedMs = clock.nowMs();
+    this.#lastLoggedAtMs = clock.nowMs();
   }
 
   /** Loads the next chunk. Returns the total bytes loaded so far. */
   write(chunk: Uint8Array): number {
     this.#restorer ??= this.#store.restore();
     this.#restorer.write(chunk);
-    return this.#count(chunk.length);
+    return this.#addLoadedBytes(chunk.length);
   }
 
-  #count(bytes: number): number {
-    this.#bytes += bytes;
+  #addLoadedBytes(bytes: number): number {
+    this.#loadedBytes += bytes;
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#loggedMs >= LOG_INTERVAL_MS) {
-      this.#loggedMs = nowMs;
-      this.#log.info({ bytes: this.#bytes }, "loading the snapshot");
+    if (nowMs - this.#lastLoggedAtMs >= LOG_INTERVAL_MS) {
+      this.#lastLoggedAtMs = nowMs;
+      this.#log.info({ bytes: this.#loadedBytes }, "loading the snapshot");
     }
-    return this.#bytes;
+    return this.#loadedBytes;
   }
 
   /** Discards the chunks so far, which belonged to another snapshot. */
   restart(): void {
     this.#restorer = null;
-    this.#bytes = 0;
+    this.#loadedBytes = 0;
   }
 
   /**
@@ -65,7 +65,9 @@ export class StartingState {
     const reader = snapshots.open();
     if (reader === null) return;
     try {
-      const content = readSnapshotChunks(reader, (bytes) => onProgress(this.#count(bytes)));
+      const content = readSnapshotChunks(reader, (bytes) =>
+        onProgress(this.#addLoadedBytes(bytes)),
+      );
       await this.#restorer?.loadApplication?.(content, this.#clock);
       this.#restorer?.finish();
     } catch (error) {

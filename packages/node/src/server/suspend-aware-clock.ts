@@ -30,25 +30,26 @@ export class SuspendAwareClock implements Clock {
   /** Uptime minus time awake, at construction. */
   readonly #initialOffsetMs: number;
   #suspendedMs = 0;
-  #checkedMs: number;
-  #readMs: number;
+  #lastCheckedAtMs: number;
+  #lastReadAtMs: number;
 
   /** `awake` stops while the machine is suspended. Its timers and `soon` are used unchanged. */
   constructor(awake: Clock, readUptime: ReadUptime) {
     this.#awakeClock = awake;
     this.#readUptime = readUptime;
-    this.#initialOffsetMs = this.#measure();
-    this.#checkedMs = awake.nowMs();
-    this.#readMs = this.#checkedMs;
+    this.#initialOffsetMs = this.#measureOffset();
+    this.#lastCheckedAtMs = awake.nowMs();
+    this.#lastReadAtMs = this.#lastCheckedAtMs;
   }
 
   nowMs(): number {
     const awakeMs = this.#awakeClock.nowMs();
     const isDue =
-      awakeMs - this.#readMs >= READ_GAP_MS || awakeMs - this.#checkedMs >= CHECK_INTERVAL_MS;
-    this.#readMs = awakeMs;
+      awakeMs - this.#lastReadAtMs >= READ_GAP_MS ||
+      awakeMs - this.#lastCheckedAtMs >= CHECK_INTERVAL_MS;
+    this.#lastReadAtMs = awakeMs;
     if (!isDue) return awakeMs + this.#suspendedMs;
-    this.#checkedMs = awakeMs;
+    this.#lastCheckedAtMs = awakeMs;
     const uptimeMs = this.#readUptime();
     // Read after the uptime, so that a process paused between the two does not count as suspended.
     const nowMs = this.#awakeClock.nowMs();
@@ -68,7 +69,7 @@ export class SuspendAwareClock implements Clock {
     this.#awakeClock.soon(fn);
   }
 
-  #measure(): number {
+  #measureOffset(): number {
     let best = { tookMs: Number.POSITIVE_INFINITY, aheadMs: 0 };
     for (let sample = 0; sample < INITIAL_SAMPLES; sample += 1) {
       const beforeMs = this.#awakeClock.nowMs();

@@ -8,7 +8,7 @@ type OnCertain = (ttls: ReadonlyMap<LeaseId, number>) => void;
 
 interface Renewal {
   readonly term: Term;
-  readonly proposedMs: number;
+  readonly proposedAtMs: number;
   readonly onCertain: OnCertain;
 }
 
@@ -33,9 +33,9 @@ export class EarlyRenewals {
   #bytesLeft = 0;
   /* The look-ahead state: the last scanned index, and the effects of the entries up to it. */
   #scannedIndex = 0;
-  #timeMs = 0;
-  #accessChangedAt = 0;
-  readonly #revokedAt = new Map<LeaseId, LogIndex>();
+  #scannedClusterTimeMs = 0;
+  #accessChangedAtIndex = 0;
+  readonly #revokedAtIndex = new Map<LeaseId, LogIndex>();
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
@@ -45,7 +45,7 @@ export class EarlyRenewals {
   add(onCertain: OnCertain): () => void {
     const { driver, clock } = this.#node;
     const { lastLogIndex: index, currentTerm: term } = driver.view();
-    const renewal = { term, proposedMs: clock.nowMs(), onCertain };
+    const renewal = { term, proposedAtMs: clock.nowMs(), onCertain };
     this.#waiting.set(index, renewal);
     return () => {
       if (this.#waiting.get(index) === renewal) this.#waiting.delete(index);
@@ -57,11 +57,13 @@ export class EarlyRenewals {
     const { driver, clock } = this.#node;
     const { lastApplied } = driver;
     if (this.#waiting.size === 0 || lastApplied >= commitIndex) return;
-    for (const [id, index] of this.#revokedAt) if (index <= lastApplied) this.#revokedAt.delete(id);
+    for (const [id, index] of this.#revokedAtIndex) {
+      if (index <= lastApplied) this.#revokedAtIndex.delete(id);
+    }
     this.#scannedIndex = Math.max(this.#scannedIndex, lastApplied);
     this.#bytesLeft = STEP_BYTES;
     for (const [index, renewal] of this.#waiting) {
-      if (index > commitIndex || clock.nowMs() - renewal.proposedMs < WAIT_MS) return;
+      if (index > commitIndex || clock.nowMs() - renewal.proposedAtMs < WAIT_MS) return;
       if (!this.#scanUpTo(index, renewal)) return;
       this.#waiting.delete(index);
     }
@@ -86,22 +88,22 @@ export class EarlyRenewals {
 
   #recordEffects(command: DecodedCommand, index: LogIndex): void {
     if (command.kind === "invalid") return;
-    this.#timeMs = Math.max(this.#timeMs, command.clusterTimeMs);
-    if (command.kind === "leaseRevoke") this.#revokedAt.set(command.leaseId, index);
+    this.#scannedClusterTimeMs = Math.max(this.#scannedClusterTimeMs, command.clusterTimeMs);
+    if (command.kind === "leaseRevoke") this.#revokedAtIndex.set(command.leaseId, index);
     const changesAccess = command.kind === "changeAccess" || command.kind === "upgrade";
-    if (changesAccess) this.#accessChangedAt = index;
+    if (changesAccess) this.#accessChangedAtIndex = index;
   }
 
   #certainTtls(ids: readonly LeaseId[], principal: Principal | null): Map<LeaseId, number> {
     const { store, driver } = this.#node;
     const ttls = new Map<LeaseId, number>();
-    if (this.#accessChangedAt > driver.lastApplied) return ttls;
-    const timeMs = Math.max(this.#timeMs, store.clusterTimeMs);
+    if (this.#accessChangedAtIndex > driver.lastApplied) return ttls;
+    const timeMs = Math.max(this.#scannedClusterTimeMs, store.clusterTimeMs);
     const rights = store.access.rightsOf(principal);
     const mayRenewAll = !store.access.isAuthEnabled || rights?.isRoot === true;
     for (const id of ids) {
       const lease = store.leaseOf(id);
-      if (lease === null || lease.endsAtMs <= timeMs || this.#revokedAt.has(id)) continue;
+      if (lease === null || lease.endsAtMs <= timeMs || this.#revokedAtIndex.has(id)) continue;
       // Only root and the lease's owner are certain to succeed. Another user's permission depends
       // on the lease's keys, which unapplied entries may change.
       if (mayRenewAll || rights?.owner === store.leaseOwner(id)) ttls.set(id, lease.ttlMs);

@@ -47,7 +47,7 @@ export class LeaseRequests {
 
   /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
   keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
-    const refusal = this.#checkCanServe() ?? this.#node.disk.refuseWrites();
+    const refusal = this.#checkCanServe() ?? this.#node.disk.checkWritable();
     if (refusal !== null) {
       done(refusal);
       return;
@@ -94,7 +94,7 @@ export class LeaseRequests {
 
   #whenFresh(done: Done, whenWritable: WhenWritable | undefined, read: () => void): void {
     const refusal = this.#checkCanServe();
-    if (refusal === null) this.#reads.whenFresh(done, read, whenWritable);
+    if (refusal === null) this.#reads.whenUpToDate(done, read, whenWritable);
     else done(refusal);
   }
 
@@ -116,7 +116,7 @@ export class LeaseRequests {
       this.#isScheduled = false;
       return;
     }
-    const refusal = this.#node.disk.refuseWrites();
+    const refusal = this.#node.disk.checkWritable();
     if (refusal !== null) {
       for (const { done } of batch) done(refusal);
       this.#schedule(BATCH_MS);

@@ -44,7 +44,7 @@ export class ProgressMonitor implements DriverObserver {
   #waitedMs = 0;
   /** Null if the member was not behind at the last step. */
   #lastStepMs: number | null = null;
-  #fragmentAtMs = 0;
+  #lastFragmentMs = 0;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -136,8 +136,9 @@ export class ProgressMonitor implements DriverObserver {
     if (driver.lastApplied < this.#leaderCommit) return true;
     // A member that has lost its files, was removed or is banned by its peers will never learn of
     // another commit.
-    const hasLeft = disk.loss !== null || handshakes.isRetired || participation.exclusion !== null;
-    return hasLeft && leaderId === null;
+    const isOutOfCluster =
+      disk.loss !== null || handshakes.isRetired || participation.exclusion !== null;
+    return isOutOfCluster && leaderId === null;
   }
 
   /** On a slow link, one large entry can take longer than the limit. Its fragments count as progress. */
@@ -148,8 +149,8 @@ export class ProgressMonitor implements DriverObserver {
       .inboundOf(leaderId)
       .find(({ remoteHello }) => !remoteHello.capabilities.includes(BULK_CAPABILITY));
     const atMs = link?.bulkProgress.atMs ?? 0;
-    if (atMs <= this.#fragmentAtMs) return false;
-    this.#fragmentAtMs = atMs;
+    if (atMs <= this.#lastFragmentMs) return false;
+    this.#lastFragmentMs = atMs;
     return true;
   }
 

@@ -80,9 +80,9 @@ export class ReplyMemory {
     // refused as too large.
     allocation.reservedBytes = Math.min(bytes, memory.largestBytes / 2);
     let resume: (() => void) | null = null;
-    const onReserved = (shortfall: Refusal | null): void => {
-      if (shortfall === null) serve(reply);
-      else reply(shortfall);
+    const onReserved = (memoryRefusal: Refusal | null): void => {
+      if (memoryRefusal === null) serve(reply);
+      else reply(memoryRefusal);
       resume?.();
     };
     allocation.reservation = memory.reserve(
@@ -120,16 +120,16 @@ export class ReplyMemory {
     // Unlike a transaction's reply, the reply to an application command cannot be rebuilt for a
     // retry, so it is charged with the priority of an essential request.
     const isCommand = reply.type === "ApplyReply";
-    const shortfall = memory.tryCharge("pending", bytes, allocation.isEssential || isCommand);
-    if (shortfall === null) {
+    const memoryRefusal = memory.tryCharge("pending", bytes, allocation.isEssential || isCommand);
+    if (memoryRefusal === null) {
       if (isCommand) this.#paceCommands(bytes);
       if (allocation.account === null) memory.release("pending", bytes);
       return null;
     }
-    if (allocation.isReadOnly) return shortfall;
+    if (allocation.isReadOnly) return memoryRefusal;
     // A retry in the same session gets the original reply.
-    const message = `the request was executed, but for its reply ${shortfall.message}`;
-    return { code: shortfall.code, outcome: "unknown", message };
+    const message = `the request was executed, but for its reply ${memoryRefusal.message}`;
+    return { code: memoryRefusal.code, outcome: "unknown", message };
   }
 
   /**

@@ -103,7 +103,7 @@ export class RequestRouter {
     OpenBackup: (request, done, context) => {
       const open = (): void => done(this.#node.backups.open(request, context));
       if (request.isStale) open();
-      else this.#reads.whenFresh(done, open, this.#whenReadable(request, done, context));
+      else this.#reads.whenUpToDate(done, open, this.#whenReadable(request, done, context));
     },
     ReadBackup: (request, done, context) => {
       const read = (): void => this.#node.backups.read(request, context, done);
@@ -116,14 +116,14 @@ export class RequestRouter {
       const read = (): void => done(backups.entries(request));
       whenReadable(() => {
         if (backups.hasBacklog(request)) read();
-        else this.#reads.whenFresh(done, read, whenReadable);
+        else this.#reads.whenUpToDate(done, read, whenReadable);
       });
     },
     ChangeAccess: (request, done, context) => this.#access.change(request, done, context),
     ReadAccess: (request, done, context) => {
       const { caller } = context;
       const read = (): void => done(this.#access.read(request, caller));
-      this.#reads.whenFresh(done, read, this.#whenReadable(request, done, context));
+      this.#reads.whenUpToDate(done, read, this.#whenReadable(request, done, context));
     },
     Status: ({ requestId, member = this.#node.identity.nodeId }, done, context) => {
       const node = this.#node;
@@ -175,13 +175,13 @@ export class RequestRouter {
   }
 
   /** Call after entries were applied to the store. */
-  applied(): void {
-    this.#reads.applied();
-    this.#queries.applied();
+  onApplied(): void {
+    this.#reads.onApplied();
+    this.#queries.onApplied();
   }
 
   /** Call after each step of the driver. */
-  stepped(commitIndex: number): void {
+  onStep(commitIndex: number): void {
     this.#leases.earlyRenewals.onStep(commitIndex);
   }
 
@@ -195,14 +195,19 @@ export class RequestRouter {
   handle(request: UnaryRequest, reply: Reply, context: RequestContext): void {
     const gates = this.#node.faults?.gates;
     if (gates === undefined || gates.isEmpty) this.#route(request, reply, context);
-    else this.#routeThrough(gates, request, reply, context);
+    else this.#routeWithFaults(gates, request, reply, context);
   }
 
   /**
    * Routes a request while faults are injected: both the request and its reply pass through the
    * fault filters in `gates`.
    */
-  #routeThrough(gates: Gates, request: UnaryRequest, reply: Reply, context: RequestContext): void {
+  #routeWithFaults(
+    gates: Gates,
+    request: UnaryRequest,
+    reply: Reply,
+    context: RequestContext,
+  ): void {
     const gatedReply: Reply = (outgoing) => gates.intercept("to", null, outgoing, reply);
     gates.intercept("from", null, request, (passed) => this.#route(passed, gatedReply, context));
   }
@@ -244,7 +249,7 @@ export class RequestRouter {
   #checkDiskSpace(request: WriteRequest): Refusal | null {
     const { driver, disk } = this.#node;
     const bytes = driver.live.role === "leader" ? addedBytes(request) : 0;
-    return bytes === 0 ? null : disk.refuseGrowth(bytes);
+    return bytes === 0 ? null : disk.admitGrowth(bytes);
   }
 
   /** Rejects requests that a removed or stopping node must not serve. */
@@ -273,7 +278,7 @@ export class RequestRouter {
     const { caller } = context;
     return (build) =>
       this.#pacer.whenReadable(request, context, () => {
-        const refusal = this.#node.access.policy.judge(request, caller);
+        const refusal = this.#node.access.policy.authorize(request, caller);
         if (refusal === null) build();
         else done(refusal);
       });
@@ -286,9 +291,9 @@ export class RequestRouter {
     const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
-    else if (this.#writeWindow.tryPass(request, caller)) {
+    else if (this.#writeWindow.tryAdmit(request, caller)) {
       this.#propose(request, reply, context, caller);
-    } else this.#writeThroughWindow(request, reply, context, caller);
+    } else this.#writeThroughWriteWindow(request, reply, context, caller);
   }
 
   #writeThroughWorkWindow(
@@ -299,12 +304,12 @@ export class RequestRouter {
   ): void {
     const { caller } = context;
     const propose = (admitted: WriteRequest, trackedReply: Reply): void =>
-      this.#writeThroughWindow(admitted, trackedReply, context, caller);
+      this.#writeThroughWriteWindow(admitted, trackedReply, context, caller);
     this.#workWindow.add({ request, reply, propose }, work, context);
   }
 
   /** `caller` is the context's caller at the time the request arrived. */
-  #writeThroughWindow(
+  #writeThroughWriteWindow(
     request: WriteRequest,
     reply: Reply,
     context: RequestContext,
@@ -329,7 +334,7 @@ export class RequestRouter {
     { principal }: Caller,
   ): void {
     const refusal =
-      this.#node.disk.refuseWrites() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
+      this.#node.disk.checkWritable() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(errorReply(this.#node, request.requestId, refusal));
   }

@@ -31,8 +31,8 @@ type Condition<Request> = boolean | ((request: Request) => boolean);
 type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
 
 /**
- * The properties of one request type. `Copy`, the result type of `withOwnKeys`, is a separate type
- * parameter so that the shared defaults below are assignable to every request type.
+ * The properties of one request type. `Copy`, the result type of `withCopiedKeys`, is a separate
+ * type parameter so that the shared defaults below are assignable to every request type.
  */
 interface Traits<Request, Copy = Request> {
   /**
@@ -58,7 +58,7 @@ interface Traits<Request, Copy = Request> {
    */
   readonly pendingBytes: (request: Request, bodyBytes: number) => number;
   /** Copies the keys of a read, which may wait, so that it does not retain a whole read buffer. */
-  readonly withOwnKeys: ((request: Request) => Copy) | null;
+  readonly withCopiedKeys: ((request: Request) => Copy) | null;
   /** The memory that the records of its reply would take, if that were built now. */
   readonly replyBytes: (request: Request, store: Store) => number;
   /**
@@ -75,7 +75,7 @@ interface Traits<Request, Copy = Request> {
    * Whether the reply is slow to build. One such reply uses up an event loop iteration's budget for
    * building replies.
    */
-  readonly isSlow: boolean;
+  readonly isReplySlowToBuild: boolean;
   /**
    * The request is for keys or leases, and only the leader serves it. The reply has the leader's
    * revision.
@@ -100,12 +100,12 @@ const CONTROL: SharedTraits = {
   auditDetail: () => null,
   isEssential: false,
   pendingBytes: () => REQUEST_BYTES,
-  withOwnKeys: null,
+  withCopiedKeys: null,
   replyBytes: () => 0,
   reservesReply: "never",
   isReadOnly: false,
   isScan: false,
-  isSlow: false,
+  isReplySlowToBuild: false,
   usesLeadersStore: false,
   addedBytes: () => 0,
   growsStore: false,
@@ -124,14 +124,14 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...READ,
     action: ({ key }) => ({ kind: "get", key }),
     pendingBytes: ({ key }) => READ_BYTES + key.length,
-    withOwnKeys: (request) => ({ ...request, key: new Uint8Array(request.key) }),
+    withCopiedKeys: (request) => ({ ...request, key: new Uint8Array(request.key) }),
     replyBytes: ({ key }, store) => store.replySize().ofKey(key),
   },
   Range: {
     ...READ,
     action: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
     pendingBytes: ({ key, rangeEnd }) => READ_BYTES + key.length + rangeEnd.length,
-    withOwnKeys: (request) => ({ ...request, ...copyRange(request) }),
+    withCopiedKeys: (request) => ({ ...request, ...copyRange(request) }),
     replyBytes: (request, store) => store.replySize().ofRange(request),
     isScan: (request) => !isOneKey(request) || request.revision > 0,
   },
@@ -140,7 +140,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     action: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
     pendingBytes: ({ key, rangeEnd, cursor }) =>
       READ_BYTES + key.length + rangeEnd.length + (cursor?.key?.length ?? 0),
-    withOwnKeys: (request) => {
+    withCopiedKeys: (request) => {
       const { cursor } = request;
       const copy = { ...request, ...copyRange(request) };
       if (cursor === null || cursor.key === null) return copy;
@@ -195,7 +195,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   Query: {
     ...LARGE_READ,
     pendingBytes: ({ query, waitMs }) => (waitMs > 0 ? 2 : 1) * READ_BYTES + query.length,
-    withOwnKeys: (request) => ({ ...request, query: new Uint8Array(request.query) }),
+    withCopiedKeys: (request) => ({ ...request, query: new Uint8Array(request.query) }),
     isScan: true,
   },
 
@@ -215,7 +215,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...LEASE_READ,
     action: ({ leaseId, keys }) => ({ kind: "leaseTimeToLive", leaseId, keys }),
     pendingBytes: ({ keysAfter }) => REQUEST_BYTES + (keysAfter?.length ?? 0),
-    withOwnKeys: (request) =>
+    withCopiedKeys: (request) =>
       request.keysAfter === undefined
         ? request
         : { ...request, keysAfter: new Uint8Array(request.keysAfter) },
@@ -271,8 +271,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   SetFaults: CONTROL,
   ExpireTimer: CONTROL,
   AimFault: { ...CONTROL, auditDetail: ({ fault }) => fault?.kind ?? "remove all" },
-  ReadLog: { ...LARGE_READ, audit: "folded", isSlow: true },
-  ReadTrace: { ...LARGE_READ, audit: "folded", isSlow: true },
+  ReadLog: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
+  ReadTrace: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
   Measure: READ,
 };
 
@@ -286,8 +286,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
  * cannot check this.
  */
 export function traitsOf(type: ClientRequest["type"]): Traits<ClientRequest> {
-  const row = type === "Put" ? TRAITS.Put : type === "Get" ? TRAITS.Get : TRAITS[type];
-  return row as Traits<ClientRequest>;
+  const traits = type === "Put" ? TRAITS.Put : type === "Get" ? TRAITS.Get : TRAITS[type];
+  return traits as Traits<ClientRequest>;
 }
 
 export function actionOf(request: ClientRequest): Action | undefined {
@@ -302,9 +302,9 @@ export function pendingBytes(request: ClientRequest, bodyBytes = 0): number {
   return traitsOf(request.type).pendingBytes(request, bodyBytes);
 }
 
-export function withOwnKeys<Request extends ClientRequest>(request: Request): Request {
-  if (request.type === "Get") return TRAITS.Get.withOwnKeys?.(request) as Request;
-  return (traitsOf(request.type).withOwnKeys?.(request) ?? request) as Request;
+export function withCopiedKeys<Request extends ClientRequest>(request: Request): Request {
+  if (request.type === "Get") return TRAITS.Get.withCopiedKeys?.(request) as Request;
+  return (traitsOf(request.type).withCopiedKeys?.(request) ?? request) as Request;
 }
 
 export function addedBytes(request: ClientRequest): number {

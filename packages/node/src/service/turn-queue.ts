@@ -43,10 +43,10 @@ export class TurnQueue {
 
   #runTurn(): void {
     this.#work = 0;
-    let left = JOBS_PER_TURN_MAX;
+    let jobsLeft = JOBS_PER_TURN_MAX;
     for (const job of this.#jobs.take()) {
       job();
-      if (--left === 0 || !this.hasBudget()) break;
+      if (--jobsLeft === 0 || !this.hasBudget()) break;
     }
     if (this.#jobs.size > 0) this.#jobs.schedule();
   }

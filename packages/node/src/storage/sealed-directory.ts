@@ -40,7 +40,7 @@ const COPY_FILE = "copy.backup";
  * `directory`, or null. Changes nothing.
  */
 export function readSeal(directory: string): Seal | null {
-  return UNFINISHED.reduce<Seal | null>((seal, stage) => seal ?? read(directory, stage), null);
+  return UNFINISHED.reduce<Seal | null>((seal, state) => seal ?? read(directory, state), null);
 }
 
 /**
@@ -230,8 +230,8 @@ export function oldDataFolder(directory: string, { folder }: Seal): string {
   return join(directory, RECOVERY_FOLDER, folder);
 }
 
-function pathOf(directory: string, stage: SealState): string {
-  return join(directory, RECOVERY_FOLDER, `${stage}.json`);
+function pathOf(directory: string, state: SealState): string {
+  return join(directory, RECOVERY_FOLDER, `${state}.json`);
 }
 
 function advance(directory: string, from: SealState, to: SealState): void {
@@ -239,8 +239,8 @@ function advance(directory: string, from: SealState, to: SealState): void {
   syncFolder(join(directory, RECOVERY_FOLDER));
 }
 
-function write(directory: string, stage: SealState, seal: Seal): void {
-  const path = pathOf(directory, stage);
+function write(directory: string, state: SealState, seal: Seal): void {
+  const path = pathOf(directory, state);
   const text = JSON.stringify({ seal, checksum: rowChecksum(JSON.stringify(seal)) }, null, 2);
   try {
     makeDurableFolder(join(directory, RECOVERY_FOLDER));
@@ -252,8 +252,8 @@ function write(directory: string, stage: SealState, seal: Seal): void {
   }
 }
 
-function read(directory: string, stage: SealState): Seal | null {
-  const path = pathOf(directory, stage);
+function read(directory: string, state: SealState): Seal | null {
+  const path = pathOf(directory, state);
   if (!fs.existsSync(path)) return null;
   try {
     const stored = JSON.parse(fs.readFileSync(path, "utf8")) as { seal?: Seal; checksum?: number };

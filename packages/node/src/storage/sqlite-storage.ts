@@ -69,13 +69,13 @@ export class SqliteStorage implements Storage {
   readonly #onFailure: (error: Error) => void;
   readonly #batchValidator: BatchOrder;
   readonly #pending: PendingWrite[] = [];
-  #ticket = 0;
+  #lastTicket = 0;
   #requiredLevel: number;
   #sizeBytes: number;
   #isFull = false;
   #shortage: Shortage | null = null;
   /** Describes a file that was deleted, replaced or hidden and cannot be repaired, or null. */
-  #loss: string | null = null;
+  #fileLoss: string | null = null;
   #onLost: ((loss: string) => void) | null = null;
   #snapshotLoss: string | null = null;
   #onSnapshotLoss: ((loss: string | null) => void) | null = null;
@@ -148,7 +148,7 @@ export class SqliteStorage implements Storage {
     const point = batch.snapshot?.point;
     assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
     this.#batchValidator.check(batch);
-    if (this.#loss !== null) return;
+    if (this.#fileLoss !== null) return;
     const isIdle = this.#state === "open" && this.#pending.length === 0;
     const ticket = this.#nextTicket(() => {
       if (point !== undefined) this.snapshots.switched(point);
@@ -225,7 +225,7 @@ export class SqliteStorage implements Storage {
    */
   whenLost(onLost: (loss: string) => void): void {
     this.#onLost = onLost;
-    if (this.#loss !== null) onLost(this.#loss);
+    if (this.#fileLoss !== null) onLost(this.#fileLoss);
   }
 
   /**
@@ -257,7 +257,7 @@ export class SqliteStorage implements Storage {
     // Do not close if a mount has hidden the directory: closing deletes the socket and the
     // write-ahead log by path. SQLite first checks that its file has not moved, but only by the
     // inode number, which can be the same on another file system.
-    if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
+    if (this.guard.isHiddenByMount()) this.#fail(coveredError(this.guard.directory));
     else await this.#lock.release();
     if (this.#state === "failed") {
       await this.snapshots.close();
@@ -273,9 +273,9 @@ export class SqliteStorage implements Storage {
 
   #nextTicket(done: () => void): number {
     assert(this.#state !== "closing", "a write after the storage was closed");
-    this.#ticket += 1;
-    this.#pending.push({ ticket: this.#ticket, done });
-    return this.#ticket;
+    this.#lastTicket += 1;
+    this.#pending.push({ ticket: this.#lastTicket, done });
+    return this.#lastTicket;
   }
 
   #onReport(report: StorageReport): void {
@@ -300,7 +300,7 @@ export class SqliteStorage implements Storage {
         this.#fail(fromErrorRecord(report.error));
         return;
       case "closed":
-        if (this.#isFull || this.#loss !== null) this.#pending.length = 0;
+        if (this.#isFull || this.#fileLoss !== null) this.#pending.length = 0;
         return; // the thread exits next
       case "entries":
       case "snapshotFound":
@@ -312,7 +312,7 @@ export class SqliteStorage implements Storage {
   }
 
   #callDone(durableTicket: number): void {
-    if (this.#state === "failed" || this.#loss !== null) return;
+    if (this.#state === "failed" || this.#fileLoss !== null) return;
     for (let first = this.#pending[0]; first !== undefined; first = this.#pending[0]) {
       if (first.ticket > durableTicket) return;
       this.#pending.shift();
@@ -331,8 +331,8 @@ export class SqliteStorage implements Storage {
   }
 
   #markLost(loss: string): void {
-    if (this.#loss !== null) return;
-    this.#loss = loss;
+    if (this.#fileLoss !== null) return;
+    this.#fileLoss = loss;
     this.#monitor.stop();
     this.#disk.stop();
     this.#onLost?.(loss);

@@ -45,10 +45,10 @@ export interface Volume {
    */
   reclaim(): void;
   /**
-   * Begins to create (`isHeld`) or delete a reserve file of {@link RESERVE_BYTES} on each file
+   * Begins to create (`shouldExist`) or delete a reserve file of {@link RESERVE_BYTES} on each file
    * system, unless that is under way or done.
    */
-  setReserve(isHeld: boolean): void;
+  setReserve(shouldExist: boolean): void;
 }
 
 export class DataVolume implements Volume {
@@ -61,7 +61,7 @@ export class DataVolume implements Volume {
    * left it.
    */
   #hasReserve: boolean | null = null;
-  #isChanging = false;
+  #isChangingReserve = false;
 
   constructor(
     directory: string,
@@ -92,22 +92,22 @@ export class DataVolume implements Volume {
     this.#shrinkLog();
   }
 
-  setReserve(isHeld: boolean): void {
-    if (this.#isChanging || isHeld === this.#hasReserve) return;
-    this.#hasReserve = isHeld;
-    this.#isChanging = true;
+  setReserve(shouldExist: boolean): void {
+    if (this.#isChangingReserve || shouldExist === this.#hasReserve) return;
+    this.#hasReserve = shouldExist;
+    this.#isChangingReserve = true;
     const path = this.#disk.path(RESERVE_FILE);
     const logPath = join(this.#directory, LOG_RESERVE_FILE);
     const change = async (): Promise<void> => {
       await this.#disk.remove(path);
       await this.#disk.remove(logPath);
-      if (!isHeld) return;
+      if (!shouldExist) return;
       await this.#fill(path);
       const { logFreeBytes = 0 } = (await this.#measureSpace()) ?? {};
       if (logFreeBytes > LOG_RESERVE_FROM_BYTES) await this.#fill(logPath);
     };
     this.#disk.run("reserving space", change, () => {
-      this.#isChanging = false;
+      this.#isChangingReserve = false;
     });
   }
 

@@ -53,7 +53,7 @@ const PAGE_CELLS = 16 * 1024;
 const SENT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMESTAMPS = 10;
 /** How much of the trace is kept before and after the last election, as a fraction of a segment. */
-const ELECTION_SHARE = 1 / 8;
+const ELECTION_MARGIN_FRACTION = 1 / 8;
 
 /**
  * An in-memory ring of a core's most recent inputs and outputs. A new segment evicts the oldest,
@@ -108,7 +108,7 @@ export class NodeTrace implements TraceSink {
    * the core's outputs. The chunk is appended to a `time` row, because the trace readers of
    * released versions ignore extra cells but reject a new kind of row.
    */
-  chunkSent(to: NodeId, message: InstallSnapshot): void {
+  recordChunkSent(to: NodeId, message: InstallSnapshot): void {
     this.cells.push("time", this.#options.wallMs(), to);
     writeMessage(this.cells, message);
   }
@@ -119,11 +119,11 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Why {@link page} is too large to send to a client, or null if it can be sent. */
-  whyNotSent(bootId: string | null, position: number): string | null {
+  checkPageSize(bootId: string | null, position: number): string | null {
     const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
-    const isKnown = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
+    const canResume = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
     const entries = this.#firstSegment(bootId)?.checkpoint.entryCount ?? 0;
-    return isKnown || entries <= sentEntriesMax
+    return canResume || entries <= sentEntriesMax
       ? null
       : `its trace begins with a log of ${entries} entries, but at most ${sentEntriesMax} can be sent; try again after its next snapshot`;
   }
@@ -157,7 +157,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** The whole trace, as lines of a recording. */
-  whole(): Uint8Array {
+  readAll(): Uint8Array {
     let page = this.page(null, 0);
     const lines = [page.line];
     while (page.hasMore) {
@@ -185,7 +185,7 @@ export class NodeTrace implements TraceSink {
   }
 
   #holdsElection({ start, cells }: Segment): boolean {
-    const margin = ELECTION_SHARE * this.#segmentCells;
+    const margin = ELECTION_MARGIN_FRACTION * this.#segmentCells;
     const position = this.#electionPosition;
     return start <= position + margin && position - margin <= start + cells.length;
   }

@@ -37,7 +37,7 @@ export class TracedCore extends RaftCore {
   readonly #sink: TraceSink;
   #recordedRole: Role = "follower";
   #recordedTerm: Term = 0;
-  #isCatchingUp = false;
+  #isPassingQuietTicks = false;
 
   constructor(
     sink: TraceSink,
@@ -53,7 +53,7 @@ export class TracedCore extends RaftCore {
   }
 
   override tick(): void {
-    if (!this.#isCatchingUp) this.#sink.beforeTick();
+    if (!this.#isPassingQuietTicks) this.#sink.beforeTick();
     this.#sink.cells.push("tick", END);
     super.tick();
   }
@@ -64,9 +64,9 @@ export class TracedCore extends RaftCore {
    * due.
    */
   override passQuietTicks(count: number): void {
-    this.#isCatchingUp = true;
+    this.#isPassingQuietTicks = true;
     super.passQuietTicks(count);
-    this.#isCatchingUp = false;
+    this.#isPassingQuietTicks = false;
     this.#sink.afterQuietTicks?.();
   }
 

@@ -17,7 +17,7 @@ export class DialRounds {
   /** Failed rounds since the peer was last seen alive. */
   #failedRounds = 0;
   /** Whether a failure in this round may be transient. */
-  #isTransient = false;
+  #hasTransientFailure = false;
   #refusal: HelloRefused | null = null;
 
   constructor(limits: PeerLinkLimits, random: Random) {
@@ -26,8 +26,8 @@ export class DialRounds {
   }
 
   /** Records a failed dial: rejected with `refusal`, or without a reply (null). */
-  failed(refusal: HelloRefused | null): void {
-    this.#isTransient ||= refusal === null || refusal.code === "tooManyConnections";
+  recordFailure(refusal: HelloRefused | null): void {
+    this.#hasTransientFailure ||= refusal === null || refusal.code === "tooManyConnections";
     // A rejection by the peer itself is more informative than one by another node at its address.
     const isMoreInformative =
       refusal !== null && (this.#refusal === null || refusal.code !== "wrongNode");
@@ -37,7 +37,7 @@ export class DialRounds {
   /** Ends the round, after every address has failed. */
   end(): RoundEnd {
     this.#failedRounds += 1;
-    const pauseMs = this.#isTransient ? this.#backoffMs() : this.#limits.refusedPauseMs;
+    const pauseMs = this.#hasTransientFailure ? this.#backoffMs() : this.#limits.refusedPauseMs;
     const refusal = this.#refusal;
     this.#clearRound();
     return { pauseMs, refusal };
@@ -50,7 +50,7 @@ export class DialRounds {
   }
 
   #clearRound(): void {
-    this.#isTransient = false;
+    this.#hasTransientFailure = false;
     this.#refusal = null;
   }
 

@@ -8,7 +8,7 @@ export const BULK_CAPABILITY = "bulk";
 /** The connections that peers dialed: per peer, one for messages and one for snapshots. */
 export class Inbound {
   readonly #connections = new Map<string, Connection>();
-  readonly #missedRounds = new WeakMap<Connection, number>();
+  readonly #failedDialRounds = new WeakMap<Connection, number>();
 
   /**
    * Adds a connection. Closes the peer's older connection of the same kind, and all connections
@@ -16,7 +16,7 @@ export class Inbound {
    */
   add(connection: Connection): void {
     const { from, bootId } = connection.remoteHello;
-    for (const other of this.of(from)) {
+    for (const other of this.connectionsFrom(from)) {
       if (other.remoteHello.bootId === bootId) continue;
       this.#connections.delete(keyOf(other));
       end(other, `${from} connected from another process`);
@@ -42,11 +42,11 @@ export class Inbound {
 
   /** The Hello of an inbound connection from `id`, or null. */
   helloOf(id: NodeId): Hello | null {
-    return this.of(id)[0]?.remoteHello ?? null;
+    return this.connectionsFrom(id)[0]?.remoteHello ?? null;
   }
 
   has(id: NodeId): boolean {
-    return this.of(id).length > 0;
+    return this.connectionsFrom(id).length > 0;
   }
 
   /**
@@ -54,26 +54,28 @@ export class Inbound {
    * during one inbound connection from `id`: the peer is up, so our address for it is probably
    * wrong. The first round proves nothing, because it may have begun before a partition healed.
    */
-  noteMissed(id: NodeId): boolean {
-    const counts = this.of(id).map((connection) => {
-      const count = (this.#missedRounds.get(connection) ?? 0) + 1;
-      this.#missedRounds.set(connection, count);
+  noteDialRoundFailed(id: NodeId): boolean {
+    const counts = this.connectionsFrom(id).map((connection) => {
+      const count = (this.#failedDialRounds.get(connection) ?? 0) + 1;
+      this.#failedDialRounds.set(connection, count);
       return count;
     });
     return counts.includes(2);
   }
 
   /**
-   * Records that `id` was dialed successfully. {@link noteMissed} then never reports a wrong
-   * address for its current connections.
+   * Records that `id` was dialed successfully. {@link noteDialRoundFailed} then never reports a
+   * wrong address for its current connections.
    */
   noteReached(id: NodeId): void {
-    for (const connection of this.of(id)) this.#missedRounds.set(connection, Infinity);
+    for (const connection of this.connectionsFrom(id)) {
+      this.#failedDialRounds.set(connection, Infinity);
+    }
   }
 
   /** Closes the connections from `id`. */
-  end(id: NodeId, why: string): void {
-    for (const connection of this.of(id)) end(connection, why);
+  closeFrom(id: NodeId, why: string): void {
+    for (const connection of this.connectionsFrom(id)) end(connection, why);
   }
 
   close(): void {
@@ -82,7 +84,7 @@ export class Inbound {
   }
 
   /** The connections from `id`. */
-  of(id: NodeId): Connection[] {
+  connectionsFrom(id: NodeId): Connection[] {
     return [...this.#connections.values()].filter(({ remoteHello }) => remoteHello.from === id);
   }
 }

@@ -9,9 +9,9 @@ const RESOLUTION = 1_000_000;
 
 /** The delayed messages of one link, in the order in which they were sent. */
 interface Queue {
-  readonly waiting: { dueMs: number; readonly pass: () => void }[];
+  readonly waiting: { dueMs: number; readonly deliver: () => void }[];
   timer: Timer | null;
-  isPassing: boolean;
+  isDelivering: boolean;
 }
 
 /** Injected faults: drops and delays outgoing and incoming messages, per peer and direction. */
@@ -68,17 +68,20 @@ export class LinkFaultInjector {
     return this.#byLink.get(keyOf(peer, direction))?.dropRate === 1;
   }
 
-  /** Calls `pass` now, later or never. Messages on one link keep their order. */
-  apply(peer: NodeId, direction: Direction, pass: () => void): void {
+  /** Calls `deliver` now, later or never. Messages on one link keep their order. */
+  apply(peer: NodeId, direction: Direction, deliver: () => void): void {
     const link = keyOf(peer, direction);
     const { dropRate = 0, delayMs = this.#delayMs, jitterMs = 0 } = this.#byLink.get(link) ?? {};
     if (dropRate > 0 && this.#random.below(RESOLUTION) < dropRate * RESOLUTION) return;
     const queue = this.#queues.get(link);
     const jitterOffsetMs =
       jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(RESOLUTION)) / RESOLUTION - 1);
-    if (queue === undefined && delayMs === 0) pass();
+    if (queue === undefined && delayMs === 0) deliver();
     else {
-      this.#enqueue(link, queue, { dueMs: this.#clock.nowMs() + delayMs + jitterOffsetMs, pass });
+      this.#enqueue(link, queue, {
+        dueMs: this.#clock.nowMs() + delayMs + jitterOffsetMs,
+        deliver,
+      });
     }
   }
 
@@ -87,10 +90,10 @@ export class LinkFaultInjector {
     existingQueue: Queue | undefined,
     message: Queue["waiting"][number],
   ): void {
-    const queue = existingQueue ?? { waiting: [], timer: null, isPassing: false };
+    const queue = existingQueue ?? { waiting: [], timer: null, isDelivering: false };
     this.#queues.set(link, queue);
     queue.waiting.push(message);
-    if (queue.timer === null && !queue.isPassing) this.#schedule(link, queue);
+    if (queue.timer === null && !queue.isDelivering) this.#schedule(link, queue);
   }
 
   #schedule(link: string, queue: Queue): void {
@@ -110,16 +113,16 @@ export class LinkFaultInjector {
 
   /** The rule is checked for each message, because delivering one may change the rules. */
   #deliverUntil(link: string, queue: Queue, untilMs: number): void {
-    if (queue.isPassing) return;
+    if (queue.isDelivering) return;
     queue.timer?.cancel();
     queue.timer = null;
-    queue.isPassing = true;
+    queue.isDelivering = true;
     for (let first = queue.waiting[0]; first !== undefined; first = queue.waiting[0]) {
       if (first.dueMs > untilMs) break;
       queue.waiting.shift();
-      if (this.#byLink.get(link)?.dropRate !== 1) first.pass();
+      if (this.#byLink.get(link)?.dropRate !== 1) first.deliver();
     }
-    queue.isPassing = false;
+    queue.isDelivering = false;
     if (this.#queues.get(link) === queue) this.#schedule(link, queue);
   }
 }

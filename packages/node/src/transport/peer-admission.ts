@@ -8,7 +8,7 @@ import type { OwnLineage } from "./succession.ts";
 import { checkSuccession } from "./succession.ts";
 
 /** Identifies the data directory and process start with which a peer was last admitted. */
-export interface PeerStart {
+export interface PeerBoot {
   readonly incarnation: string;
   readonly bootNumber: number;
   readonly bootId: string;
@@ -30,11 +30,11 @@ export interface AdmissionRules {
    * this node's own id is special: its `incarnation` field holds the origin (unique id) of the
    * cluster that this node joined.
    */
-  peerStart(id: NodeId): PeerStart | null;
+  storedBootOf(id: NodeId): PeerBoot | null;
   /** The nodes known during bootstrap; null afterwards. */
   bootstrapPeers(): BootstrapPeers | null;
   /** Resolves once the record is durable. The peer must not get a reply before that. */
-  rememberPeer(id: NodeId, start: PeerStart): Promise<void>;
+  rememberPeer(id: NodeId, boot: PeerBoot): Promise<void>;
   /** Checks a peer that has a known data directory, but not the recorded boot number and boot id. */
   checkRestart(hello: Hello): Promise<HelloRefused | null>;
 }
@@ -47,7 +47,7 @@ export interface AdmissionRules {
 export class Admission {
   readonly #rules: AdmissionRules;
   /** Admissions that are not durable yet. Handshakes in the meantime are checked against them. */
-  readonly #pending = new Map<NodeId, PendingStart>();
+  readonly #pending = new Map<NodeId, PendingBoot>();
 
   constructor(rules: AdmissionRules) {
     this.#rules = rules;
@@ -57,7 +57,7 @@ export class Admission {
   check(hello: Hello): HelloRefused | null | Promise<HelloRefused | null> {
     const refusal = this.#checkTarget(hello);
     if (refusal !== null || hello.role !== "peer") return refusal;
-    const answer = this.#checkMember(hello) ?? this.#checkStart(hello);
+    const answer = this.#checkMember(hello) ?? this.#checkBoot(hello);
     if (answer === null || answer instanceof Promise) this.#rules.bootstrapPeers()?.learn(hello);
     return answer;
   }
@@ -68,7 +68,7 @@ export class Admission {
    * records the origin. From those entries alone, the node would look separately bootstrapped.
    */
   get joinedOriginId(): OriginId | null {
-    return this.lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
+    return this.lastBootOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
   /**
@@ -83,7 +83,7 @@ export class Admission {
   }
 
   /** Records the origin of the peer that sends the first entries to this node's empty log. */
-  join({ origin, bootId }: Hello): void {
+  recordJoinedOrigin({ origin, bootId }: Hello): void {
     if (origin === undefined) return;
     void this.remember(this.#rules.nodeId, { incarnation: origin, bootNumber: 0, bootId });
   }
@@ -146,7 +146,7 @@ export class Admission {
 
   #checkLineage(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { clusterId, nodeId } = this.#rules;
-    const lastAdmitted = this.#rules.peerStart(hello.from);
+    const lastAdmitted = this.#rules.storedBootOf(hello.from);
     const wasAdmitted = lastAdmitted !== null && lastAdmitted.incarnation === hello.incarnation;
     const localState = { clusterId, nodeId, joined: this.joinedOriginId, ...this.#rules.members() };
     return (
@@ -213,13 +213,13 @@ export class Admission {
     );
   }
 
-  #checkStart(hello: Hello): HelloRefused | Promise<HelloRefused | null> | null {
+  #checkBoot(hello: Hello): HelloRefused | Promise<HelloRefused | null> | null {
     const { from, incarnation, bootNumber, bootId } = hello;
     if (incarnation === null) {
       return lostDataRefusal(from, "its handshake identifies no data directory");
     }
-    const start: PeerStart = { incarnation, bootNumber: bootNumber ?? 0, bootId };
-    const lastAdmitted = this.lastStartOf(from);
+    const boot: PeerBoot = { incarnation, bootNumber: bootNumber ?? 0, bootId };
+    const lastAdmitted = this.lastBootOf(from);
     // Also check the initial members that the origin lists: a node that joined while one of them
     // was down knows its data directory only from the log.
     const initialMember = this.#rules.members().origin?.founders.find(({ id }) => id === from);
@@ -231,7 +231,7 @@ export class Admission {
       // A version without boot numbers sends none, and a new boot id after each start.
       const isUnnumbered = bootNumber === null && lastAdmitted.bootNumber === 0;
       if (
-        start.bootNumber === lastAdmitted.bootNumber &&
+        boot.bootNumber === lastAdmitted.bootNumber &&
         (isUnnumbered || bootId === lastAdmitted.bootId)
       ) {
         // While the disk is full, the peer keeps reconnecting. All attempts share one write.
@@ -239,7 +239,7 @@ export class Admission {
       }
       return this.#rules.checkRestart(hello);
     }
-    return this.remember(from, start);
+    return this.remember(from, boot);
   }
 
   /**
@@ -263,23 +263,23 @@ export class Admission {
    * The identity of the process of `id` that was last admitted, even if that record is not durable
    * yet.
    */
-  lastStartOf(id: NodeId): PeerStart | null {
-    return this.#pending.get(id)?.start ?? this.#rules.peerStart(id);
+  lastBootOf(id: NodeId): PeerBoot | null {
+    return this.#pending.get(id)?.boot ?? this.#rules.storedBootOf(id);
   }
 
   /** Records the identity of an admitted process, and resolves once that is durable. */
-  remember(id: NodeId, start: PeerStart): Promise<null> {
-    const durable = this.#rules.rememberPeer(id, start).then(() => {
-      if (this.#pending.get(id)?.start === start) this.#pending.delete(id);
+  remember(id: NodeId, boot: PeerBoot): Promise<null> {
+    const durable = this.#rules.rememberPeer(id, boot).then(() => {
+      if (this.#pending.get(id)?.boot === boot) this.#pending.delete(id);
       return null;
     });
-    this.#pending.set(id, { start, durable });
+    this.#pending.set(id, { boot, durable });
     return durable;
   }
 }
 
-interface PendingStart {
-  readonly start: PeerStart;
+interface PendingBoot {
+  readonly boot: PeerBoot;
   readonly durable: Promise<null>;
 }
 

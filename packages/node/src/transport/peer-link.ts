@@ -6,7 +6,7 @@ import type { Random } from "../ports/random.ts";
 import { excludesDialer } from "./copy-refusal.ts";
 import { DialRounds } from "./dial-rounds.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
-import type { PeerStart } from "./peer-admission.ts";
+import type { PeerBoot } from "./peer-admission.ts";
 import { PeerOutbox } from "./peer-outbox.ts";
 import type { AddressCandidates } from "./address-candidates.ts";
 import { isSameServer } from "./same-server.ts";
@@ -20,7 +20,7 @@ export interface PeerLinkEvents {
    */
   onDown(refused: boolean): void;
   /** Called after each round of dials in which every address of the peer failed. */
-  onMissed(): void;
+  onDialRoundFailed(): void;
   /** A dial failed without a rejection. Each distinct error is reported once per outage. */
   onUnreachable(error: ConnectionError): void;
   /**
@@ -38,14 +38,14 @@ export interface CutDirections {
 
 export interface PeerLinkOptions {
   /** The directions of this link that an injected fault currently cuts. */
-  readonly lost: () => CutDirections;
+  readonly cutDirections: () => CutDirections;
   readonly peer: NodeId;
   /** Shared by all links to the peer. */
   readonly candidates: AddressCandidates;
   /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
   /** The identity of the peer process that was last admitted; null if the peer has never connected. */
-  readonly start: () => PeerStart | null;
+  readonly start: () => PeerBoot | null;
   /** Validates the Hello that the dialed node replied with. */
   readonly validate: (hello: Hello) => HelloRefused | null;
   readonly limits: PeerLinkLimits;
@@ -94,7 +94,7 @@ export class PeerLink {
   readonly #outbox = new PeerOutbox();
   readonly #reportedErrors = new Set<string>();
   #isOpen = false;
-  #isTried = false;
+  #hasFinishedFirstDial = false;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
@@ -106,8 +106,8 @@ export class PeerLink {
   }
 
   /** Whether it has connected, or has failed at every address, at least once. */
-  get isTried(): boolean {
-    return this.#isTried;
+  get hasFinishedFirstDial(): boolean {
+    return this.#hasFinishedFirstDial;
   }
 
   get connection(): Connection | null {
@@ -238,7 +238,7 @@ export class PeerLink {
     const address = this.#connection === null ? candidates.next : candidates.preferred;
     if (address === null || address === this.address) return;
     if (this.#isCut()) {
-      this.#isTried = true;
+      this.#hasFinishedFirstDial = true;
       this.#redialAfter(limits.connectTimeoutMs);
       return;
     }
@@ -266,7 +266,7 @@ export class PeerLink {
     attempt.connected.then(
       (connection) => {
         dialedConnection = connection;
-        if (this.#attempt === attempt) this.#connected(connection);
+        if (this.#attempt === attempt) this.#onConnected(connection);
         else connection.close();
       },
       (error: unknown) => {
@@ -283,32 +283,32 @@ export class PeerLink {
           // may have replaced it.
           this.#noteRefusal(error.refusal);
         }
-        if (this.#attempt === attempt) this.#failed(error, address);
+        if (this.#attempt === attempt) this.#onDialFailed(error, address);
       },
     );
   }
 
-  #connected(connection: Connection): void {
-    const { candidates, lost, events, limits, validate } = this.#options;
+  #onConnected(connection: Connection): void {
+    const { candidates, cutDirections, events, limits, validate } = this.#options;
     const refusal = validate(connection.remoteHello);
     if (refusal !== null) {
       connection.close();
       this.#ownRefusal = refusal;
-      this.#failed(rejectionError(connection, refusal), connection.remoteAddress);
+      this.#onDialFailed(rejectionError(connection, refusal), connection.remoteAddress);
       return;
     }
     if (!this.#isCurrentPeerProcess(connection)) {
       connection.close();
-      this.#failed(stalePeerError(connection, "protocol"), connection.remoteAddress);
+      this.#onDialFailed(stalePeerError(connection, "protocol"), connection.remoteAddress);
       return;
     }
     const oldConnection = this.#connection;
     this.#attempt = null;
     this.#connection = connection;
-    this.#isTried = true;
+    this.#hasFinishedFirstDial = true;
     // The peer ignores messages still in flight on the old connection. Raft retransmits them.
     oldConnection?.close();
-    connection.lose(lost());
+    connection.lose(cutDirections());
     candidates.markReached(connection.remoteAddress);
     this.#rounds.restart();
     this.#isLossUnresolved = false;
@@ -328,7 +328,7 @@ export class PeerLink {
     this.dialNow();
   }
 
-  #failed(error: ConnectionError, address: string): void {
+  #onDialFailed(error: ConnectionError, address: string): void {
     const { limits, candidates, events } = this.#options;
     this.#attempt = null;
     if (this.#isRepeatingHandshake) {
@@ -344,26 +344,27 @@ export class PeerLink {
       this.#isLossUnresolved = false;
       events.onDown(true);
     }
-    const isDying = this.#isLossUnresolved && (error.kind === "reset" || error.kind === "closed");
-    if (isDying && this.#quickRedials < QUICK_REDIALS) {
+    const mayBeExiting =
+      this.#isLossUnresolved && (error.kind === "reset" || error.kind === "closed");
+    if (mayBeExiting && this.#quickRedials < QUICK_REDIALS) {
       this.#quickRedials += 1;
       this.#redialAfter(1);
       return;
     }
     this.#report(error);
     if (isOwnTlsRefusal(error)) this.#ownRefusal = error.refusal;
-    this.#rounds.failed(error.refusal);
+    this.#rounds.recordFailure(error.refusal);
     if (!candidates.markFailed(address)) {
       this.#dial();
       return;
     }
     const { pauseMs, refusal } = this.#rounds.end();
     this.#noteRefusal(refusal);
-    this.#isTried = true;
+    this.#hasFinishedFirstDial = true;
     this.#heldMessages = [];
     // A peer that rejects the handshake was reached, so its address is right.
     if (refusal === null || refusal.code === "wrongNode" || refusal.code === "wrongCluster") {
-      events.onMissed();
+      events.onDialRoundFailed();
     }
     this.#redialAfter(pauseMs);
   }
@@ -385,7 +386,7 @@ export class PeerLink {
 
   /** A handshake needs both directions, so a dial on a cut link could only time out. */
   #isCut(): boolean {
-    const { sending, receiving } = this.#options.lost();
+    const { sending, receiving } = this.#options.cutDirections();
     return sending || receiving;
   }
 

@@ -1,5 +1,5 @@
 import type { Hello, NodeId, RaftMessage } from "@quorate/wire";
-import type { PeerStart } from "./peer-admission.ts";
+import type { PeerBoot } from "./peer-admission.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { PeerLinkEvents, PeerLinkOptions } from "./peer-link.ts";
 import type { PeerAddresses } from "./address-candidates.ts";
@@ -21,7 +21,7 @@ const BULK_QUEUE_MAX_BYTES = 4 * 1024 * 1024;
 const NO_EVENTS: PeerLinkEvents = {
   onConnected: () => undefined,
   onDown: () => undefined,
-  onMissed: () => undefined,
+  onDialRoundFailed: () => undefined,
   onUnreachable: () => undefined,
   onRefused: () => undefined,
 };
@@ -38,7 +38,7 @@ export class Peer {
   readonly #options: PeerOptions;
   readonly #candidates: AddressCandidates;
   /** The identity of the peer process that was last admitted; null if the peer has never connected. */
-  #lastAdmittedIdentity: PeerStart | null = null;
+  #lastAdmittedIdentity: PeerBoot | null = null;
   #snapshotLink: PeerLink | null = null;
   #isClosed = false;
 

@@ -115,7 +115,7 @@ function checkWithoutOrigin(
     origin === null
       ? hello.isEmpty === true || !isSoleMember(localLog) || isKnown
       : supportsOrigins &&
-        (hello.isEmpty === true || (isKnown && isBehind(origin, hello, wasAdmitted)));
+        (hello.isEmpty === true || (isKnown && isMemberAwaitingOrigin(origin, hello, wasAdmitted)));
   return isSameLineage ? null : lineageRefusal(localLog, hello);
 }
 
@@ -154,7 +154,11 @@ function isSoleMember({ nodeId, configuration, isCommitted, isWhole }: OwnLog): 
 }
 
 /** Whether a peer without an origin is a member that has not yet received the origin's entry. */
-function isBehind(origin: Origin, { from, incarnation }: Hello, wasAdmitted: boolean): boolean {
+function isMemberAwaitingOrigin(
+  origin: Origin,
+  { from, incarnation }: Hello,
+  wasAdmitted: boolean,
+): boolean {
   const initialMember = origin.founders.find(({ id }) => id === from);
   return initialMember === undefined ? wasAdmitted : initialMember.incarnation === incarnation;
 }

@@ -1,12 +1,12 @@
 import type { Hello } from "@quorate/wire";
-import type { PeerStart } from "./peer-admission.ts";
+import type { PeerBoot } from "./peer-admission.ts";
 
 /**
  * Whether the sender of `hello` is the peer recorded in `known`: the same data directory, and the
  * same process or a later one. False if it runs on an older state or a copy of that directory. True
  * if nothing is recorded yet.
  */
-export function isSameServer(hello: Hello, known: PeerStart | null): boolean {
+export function isSameServer(hello: Hello, known: PeerBoot | null): boolean {
   if (known === null) return true;
   if (hello.incarnation !== known.incarnation) return false;
   // A version without boot numbers sends none, and a new boot id after each start.

@@ -222,7 +222,7 @@ export class TcpTransport implements Transport {
   isCongested(peer: NodeId): boolean {
     const nowMs = (this.#options.stack ?? systemStack).nowMs();
     const outbound = this.#links().map(({ connection }) => connection);
-    return [...outbound, ...this.#inbound.of(peer)].some(
+    return [...outbound, ...this.#inbound.connectionsFrom(peer)].some(
       (connection) => connection !== null && mayStall(connection, nowMs),
     );
   }
@@ -278,7 +278,7 @@ export class TcpTransport implements Transport {
     for (const link of this.#links()) link.recheck(validate);
     for (const { remoteHello } of this.#inbound.connections) {
       const refusal = validate(remoteHello);
-      if (refusal !== null) this.#inbound.end(remoteHello.from, refusal.message);
+      if (refusal !== null) this.#inbound.closeFrom(remoteHello.from, refusal.message);
     }
   }
 
@@ -299,12 +299,14 @@ export class TcpTransport implements Transport {
 
   /** The connections that `id` has dialed, and that are open. */
   inboundOf(id: NodeId): Connection[] {
-    return this.#inbound.of(id).filter(({ isOpen }) => isOpen);
+    return this.#inbound.connectionsFrom(id).filter(({ isOpen }) => isOpen);
   }
 
   /** Whether every member has been reached, or has been dialed in vain at all its addresses. */
   get hasTriedAll(): boolean {
-    return [...this.#members].every((id) => this.#peers.get(id)?.link.isTried !== false);
+    return [...this.#members].every(
+      (id) => this.#peers.get(id)?.link.hasFinishedFirstDial !== false,
+    );
   }
 
   /**
@@ -355,7 +357,7 @@ export class TcpTransport implements Transport {
     const { helloTo, limits, clock, random, onRefused, onElsewhere } = this.#options;
     const { judge: validate = (): null => null } = this.#options;
     const peer = new Peer({
-      lost: () => this.#cutDirections(id),
+      cutDirections: () => this.#cutDirections(id),
       id,
       addresses,
       helloTo,
@@ -373,9 +375,9 @@ export class TcpTransport implements Transport {
           }
         },
         onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
-        onMissed: () => {
+        onDialRoundFailed: () => {
           const { preferredAddress } = peer;
-          if (preferredAddress !== null && this.#inbound.noteMissed(id)) {
+          if (preferredAddress !== null && this.#inbound.noteDialRoundFailed(id)) {
             onElsewhere?.(id, null, preferredAddress);
           }
         },
@@ -393,7 +395,7 @@ export class TcpTransport implements Transport {
     clock.after(limits.farewellMs, () => {
       if (this.#closed || this.#members.has(id)) return;
       this.#drop(id);
-      this.#inbound.end(id, `${id} is no longer a member`);
+      this.#inbound.closeFrom(id, `${id} is no longer a member`);
     });
   }
 

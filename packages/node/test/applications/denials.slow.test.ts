@@ -14,7 +14,10 @@ async function setUp(scene: Scene) {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const [admin, app] = (["admin", "user"] as const).map((kind) => {
     const name = kind === "user" ? ROLE.user : "";
-    scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));
+    scene.streams.setCertificate(
+      kind,
+      simCertificate({ kind, name, serial: "1", clusterId: "main" }),
+    );
     return scene.program(kind, { endpoints }).client;
   });
   assert.ok(admin !== undefined && app !== undefined);

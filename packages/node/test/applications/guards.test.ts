@@ -51,7 +51,7 @@ test("revert: a time in the future is refused", async (scene) => {
 
 test("auth: requiring TLS while plaintext clients are connected gives a warning by default, and is refused with force: false", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
-  scene.streams.certify(
+  scene.streams.setCertificate(
     "admin",
     simCertificate({ kind: "admin", name: "", serial: "1", clusterId: "main" }),
   );

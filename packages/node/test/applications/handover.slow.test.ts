@@ -24,7 +24,7 @@ test("lock: a waiter acquires a released lock as soon as the leader's watch even
     const waiting = waiter.lock("m");
     await scene.runFor(100);
     const followers = cluster.servers.filter(({ isLeader }) => !isLeader).map(({ host }) => host);
-    const join = scene.cut("waiter", followers);
+    const join = scene.partition("waiter", followers);
     scene.streams.block("waiter", cluster.leader?.host ?? "");
     await scene.until(lock.release());
     const taken = await scene.until(waiting, 100);
@@ -161,7 +161,7 @@ test("lock: a waiter connected to a partitioned leader acquires the lock soon af
   const waiting = waiter.lock("m");
   await scene.runFor(100);
   // The deposed leader still answers the waiter's pings.
-  scene.cut(cluster.leader?.host ?? "", cluster.hosts);
+  scene.partition(cluster.leader?.host ?? "", cluster.hosts);
   await scene.until(Promise.all([lock.release(), waiter.put("k", "v")]));
   await scene.until(waiting, 600);
 });

@@ -165,7 +165,10 @@ test("client.lead: a paused process sees its lost leadership as soon as it resum
 test("client.lead: a permission error is fatal on the first campaign, but is retried if access is revoked later", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const connect = (kind: "admin" | "user", name: string) => {
-    scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));
+    scene.streams.setCertificate(
+      kind,
+      simCertificate({ kind, name, serial: "1", clusterId: "main" }),
+    );
     return scene.program(kind, { endpoints }).client;
   };
   const [{ auth }, client] = [connect("admin", ""), connect("user", "ann")];

@@ -10,7 +10,7 @@ for (const clusterId of ["other", "main"]) {
     const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
     const endpoints = [...cluster.endpoints, ...other.endpoints];
     const { client, name } = scene.program("app", { endpoints });
-    const join = scene.cut(name, other.hosts);
+    const join = scene.partition(name, other.hosts);
     await scene.until(client.put("k", "1"));
     join();
 
@@ -68,12 +68,12 @@ for (const hasMetFollower of [true, false]) {
     const follower = leader === "n2" ? "n3" : "n2";
     const { client } = scene.program("app", { endpoints: cluster.endpoints });
     // The search ends before the follower has replied.
-    let join = scene.cut("app", [follower]);
+    let join = scene.partition("app", [follower]);
     await scene.until(client.put("k", "1"));
     if (hasMetFollower) {
       join();
       await scene.runFor(2000);
-      join = scene.cut("app", [leader]);
+      join = scene.partition("app", [leader]);
     }
     // The node that the client has never used must lead, or the write would not go there.
     do cluster.rebuild();
@@ -141,7 +141,7 @@ for (const restarts of [0, 3]) {
     await scene.until(watch.next());
 
     // When the client returns, revisions and boot numbers have passed those that it knows.
-    const join = scene.cut("app", cluster.hosts);
+    const join = scene.partition("app", cluster.hosts);
     cluster.restore(backup);
     for (let count = 0; count < restarts; count++) {
       await scene.start(cluster);

@@ -83,7 +83,7 @@ test("watch: moves away from a partitioned member even before any change is miss
   const { client } = scene.program("app", { endpoints: [`${isolated.host}:7001`] });
   let connects = 0;
   await scene.until(client.watch("k", { onConnect: () => (connects += 1) }).opened);
-  scene.cut(isolated.host, cluster.hosts);
+  scene.partition(isolated.host, cluster.hosts);
   await scene.runFor(6500);
   assert.equal(connects, 2);
 });

@@ -94,7 +94,7 @@ test("client-side cache: its state is 'disconnected' from the start of an outage
   const mirror: Mirror = await scene.until(
     client.mirror(CONFIG, { onStateChange: (state) => seen.push(`${state} ${mirror.revision}`) }),
   );
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   cluster.stop();
   await scene.runFor(20_000);
   assert.deepEqual([mirror.state, contentOf(mirror)], ["disconnected", ["c/a=1", "c/b=2"]]);
@@ -114,7 +114,7 @@ test("client-side cache: after a short disconnection, its state returns to 'curr
     client.mirror(CONFIG, { onStateChange: (state) => seen.push(`${state} ${mirror.revision}`) }),
   );
   await scene.runFor(100);
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   await scene.until(writer.put("c/a", "3"));
   assert.ok(await scene.runUntil(() => seen.length > 0, 4000));
   join();
@@ -127,7 +127,7 @@ test("client-side cache: when the revisions missed during a disconnection were c
   await scene.until(writer.put("c/same", "0"));
   const mirror = await scene.until(client.mirror(CONFIG));
   const changes = mirror.changes();
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   await scene.runFor(10_000);
   await scene.until(writer.delete("c/a"));
   await scene.until(writer.put("c/b", "3"));
@@ -151,7 +151,7 @@ test("client-side cache: shows the restored cluster's values after a restore, ev
   const waiting = assert.rejects(mirror.waitFor(4, { timeoutMs: Infinity }), {
     code: "historyChanged",
   });
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   cluster.restore(backup);
   await scene.start(cluster);
   await scene.until(
@@ -172,7 +172,7 @@ test("client-side cache: after the cluster is re-created, waitFor does not confu
     causes.push((error as RequestError | null)?.code);
   await scene.until(client.put("c/a", "3"));
   const mirror = await scene.until(client.mirror(CONFIG, { json, onStateChange }));
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   cluster.rebuild();
   await scene.start(cluster);
   await scene.until(

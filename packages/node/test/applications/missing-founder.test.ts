@@ -18,7 +18,7 @@ async function setUp(scene: Scene) {
   const met = cluster.leader?.host ?? assert.fail();
   const unmet = met === "n2" ? "n3" : "n2";
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
-  const join = scene.cut("app", [unmet]);
+  const join = scene.partition("app", [unmet]);
   await scene.until(client.put("k", "1"));
   return { cluster, client, start, met, unmet, join };
 }
@@ -27,8 +27,8 @@ for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "all members now start" : "a different member is now missing";
   test(`client: detects a re-created cluster through a node it has not used before, even if one original member never started (${rebuilt})`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
-    scene.cut("app", [met]);
-    const joinFirst = scene.cut("app", ["n1"]);
+    scene.partition("app", [met]);
+    const joinFirst = scene.partition("app", ["n1"]);
     cluster.rebuild();
     await start(hasOrigin ? cluster.hosts : ["n1", unmet]);
     join();
@@ -49,7 +49,7 @@ test("client: when an initial member never started, failing over to an unfamilia
 
 test("client: when only two of three members ever start, reads work through either, even if the client connected before the election", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
-  const joinPeers = scene.cut("n2", ["n3"]);
+  const joinPeers = scene.partition("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   const put = client.put("k", "1");
@@ -57,7 +57,7 @@ test("client: when only two of three members ever start, reads work through eith
   joinPeers();
   await scene.until(put);
   for (const host of ["n2", "n3"]) {
-    const join = scene.cut("app", [host]);
+    const join = scene.partition("app", [host]);
     assert.equal((await scene.until(client.get("k"))).found?.text(), "1");
     join();
   }

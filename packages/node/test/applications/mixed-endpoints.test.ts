@@ -53,7 +53,7 @@ test("client: when the endpoints span two clusters, uses the cluster given by th
 test("endpoints: when an unresponsive endpoint later turns out to belong to another cluster, the client warns once and keeps working", async (scene) => {
   const { main, other, endpoints } = await twoClusters(scene);
   const { client, name, warnings } = scene.program("app", { endpoints });
-  const join = scene.cut(name, other.hosts);
+  const join = scene.partition(name, other.hosts);
   await scene.until(client.put("k", "1"), 200);
   await scene.until(client.put("k", "2"), 50);
   await scene.runFor(2000);
@@ -68,7 +68,7 @@ test("endpoints: when an unresponsive endpoint later turns out to belong to anot
 test("client: warns when only one endpoint replies and the other endpoints are not members of that node's cluster", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
-  scene.cut(right.name, main.hosts.slice(1));
+  scene.partition(right.name, main.hosts.slice(1));
   await scene.until(right.client.get("k"));
   assert.deepEqual(right.warnings, []);
   main.stop();

@@ -96,7 +96,7 @@ test("a write succeeds exactly once through an outage longer than its session's 
   const put = client.put("k", "2", { timeoutMs: 200_000 });
   await scene.runFor(10);
   // The reply is lost, so only the session knows that the write took effect.
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   await scene.runFor(100_000);
   end();
   await scene.runFor(3000);

@@ -55,7 +55,7 @@ async function start(scene: Scene, settings: Partial<NodeSettings> = {}) {
     return { client, query, add: (bytes = 1) => scene.until(client.apply(new Uint8Array(bytes))) };
   };
   const isolate = ({ id }: SimNode) =>
-    scene.cut(
+    scene.partition(
       id,
       cluster.hosts.filter((host) => host !== id),
     );
@@ -98,7 +98,7 @@ test("queries are answered while every disk is full", async (scene) => {
   await add();
   for (const { settings, data } of cluster.servers) {
     const device = settings.device ?? assert.fail();
-    device.foreignBytes = device.freeBytes(data);
+    device.otherProgramsBytes = device.freeBytes(data);
   }
   await scene.runFor(2000);
   await assert.rejects(add(), { code: "storageFull" });

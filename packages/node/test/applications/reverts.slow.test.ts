@@ -293,7 +293,10 @@ test("reverting keys: when the cluster has been rebuilt since the preview, the p
 test("reverting keys to an earlier revision requires permission to read them, write them and use their leases", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const clientOf = (kind: "admin" | "user", name: string) => {
-    scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));
+    scene.streams.setCertificate(
+      kind,
+      simCertificate({ kind, name, serial: "1", clusterId: "main" }),
+    );
     return scene.program(kind, { endpoints }).client;
   };
   const [admin, ann] = [clientOf("admin", ""), clientOf("user", "ann")];

@@ -6,7 +6,7 @@ async function setUp(scene: Scene) {
   const cluster = await scene.cluster();
   const { client: writer } = scene.program("writer", { endpoints: cluster.endpoints });
   const { client } = scene.program("app", { endpoints: ["n1:7001"] });
-  const join = scene.cut("app", ["n2", "n3"]);
+  const join = scene.partition("app", ["n2", "n3"]);
   await scene.until(writer.put("flags/a", "kept"));
 
   /** What `act` causes is undone, and n1's replies are held up until `release`. */
@@ -91,7 +91,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
       await scene.until(client.put("k", "kept"));
       const disks = cluster.snapshotDisks();
       await scene.until(client.put("k", "undone"));
-      const join = scene.cut("app", hosts);
+      const join = scene.partition("app", hosts);
       cluster.restore(disks);
       // This write reuses the undone revision as soon as there is a leader.
       const eager = scene.program(`eager${round}`, { endpoints, sessions: false }).client;

@@ -71,7 +71,7 @@ test("service registry: a registration restores its key after a delete, an overw
 test("service registry: after a partition, an instance registers again with its latest value", async (scene) => {
   const { cluster, program, untilListed } = await setUp(scene);
   const registration = await scene.until(program("app").client.register("web", "a", WEB_1));
-  const join = scene.cut("app", cluster.hosts);
+  const join = scene.partition("app", cluster.hosts);
   await assert.rejects(scene.until(registration.update("b")), {
     code: "timeout",
     outcome: "unknown",

@@ -43,7 +43,7 @@ for (const route of ["at the leader", "through a follower"]) {
     const cluster = await scene.cluster(SMALL);
     const leads = route === "at the leader";
     const at = cluster.servers.findIndex(({ isLeader }) => isLeader === leads);
-    scene.cut("app", cluster.hosts.toSpliced(at, 1));
+    scene.partition("app", cluster.hosts.toSpliced(at, 1));
     const endpoints = cluster.endpoints.slice(at, at + 1);
     const { client } = scene.program("app", { endpoints, timeoutMs: 30_000 });
     await scene.until(client.put("old", "1"));

@@ -25,7 +25,7 @@ test("without CheckQuorum, when a partition leaves two leaders, clients of the o
     "n5",
   ]);
   const [ally = "", ...majority] = others.map(({ id }) => id);
-  const heals = [scene.cut(old.id, majority), scene.cut(ally, majority)];
+  const heals = [scene.partition(old.id, majority), scene.partition(ally, majority)];
   await scene.until(client.put("x", "2"));
   await scene.runFor(5000);
   assert.equal(cluster.servers.filter(({ isLeader }) => isLeader).length, 2);

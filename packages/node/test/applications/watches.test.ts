@@ -40,7 +40,7 @@ test("watch: reconnects to its restarted node if no other node is reachable", as
   const cluster = await scene.cluster();
   const near = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined);
-  scene.cut(
+  scene.partition(
     "app",
     cluster.hosts.filter((host) => host !== near.host),
   );
@@ -59,8 +59,8 @@ test("watch: reconnects to its restarted node if the only other reachable node h
   const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined && isolated !== undefined);
   const majority = cluster.hosts.filter((host) => host !== near.host && host !== isolated.host);
-  scene.cut("app", majority);
-  scene.cut(isolated.host, [near.host, ...majority]);
+  scene.partition("app", majority);
+  scene.partition(isolated.host, [near.host, ...majority]);
   const watch = scene.program("app", { endpoints: [`${near.host}:7001`] }).client.watch("k");
   await scene.until(watch.opened);
   await scene.runFor(2000);

@@ -5,7 +5,7 @@ import { Acknowledgements, describeLoss } from "../../src/membership/acknowledge
 import { findForkRevision } from "../../src/membership/forked-lineage.ts";
 import type { Participation } from "../../src/membership/participation.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import type { PeerStart } from "../../src/transport/peer-admission.ts";
+import type { PeerBoot } from "../../src/transport/peer-admission.ts";
 import {
   appendEntries,
   appendReply,
@@ -28,7 +28,7 @@ function lossAfter(messages: readonly RaftMessage[], now: Partial<Standing>): st
 }
 
 /** n2 after a restart, on a directory with these `rows`. */
-function restarted(view: Partial<RaftView>, rows = new Map<string, PeerStart>()): Participation {
+function restarted(view: Partial<RaftView>, rows = new Map<string, PeerBoot>()): Participation {
   const identity = { ...TEST_IDENTITY, nodeId: "n2" };
   return testNode({ identity, rows, view: () => viewOf(view) }).participation;
 }
@@ -67,7 +67,7 @@ test("rollback detection: losing state that was never durable does not count as 
 });
 
 test("a running node permanently stops taking part in Raft if a peer shows that the node has lost entries it acknowledged", () => {
-  const rows = new Map<string, PeerStart>();
+  const rows = new Map<string, PeerBoot>();
   const view = { currentTerm: 3, lastLogIndex: 5 };
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   const node = restarted(view, rows);

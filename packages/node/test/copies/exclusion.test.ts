@@ -10,7 +10,7 @@ async function startSite(t: TestContext, size: number): Promise<CopySite> {
   site.testbed.promises.start();
   t.after(() => site.testbed.promises.stop());
   site.startAll();
-  await site.initialize();
+  await site.initAndWait();
   await site.write(1);
   await site.testbed.runFor(SETTLE_MS);
   return site;
@@ -25,7 +25,7 @@ test("when a node's disk is rolled back to a time when the node was the only vot
   await site.restart(first);
   await site.untilHealthy();
   const term = first.status()?.currentTerm;
-  site.keepConfirming();
+  site.keepApprovingJoins();
   for (const name of ["n2", "n3"]) {
     const initialCluster = ["n1", name].map((id) => ({ id, address: simAddress(id) }));
     site.addHost({ name, machine: name, initialCluster }).start();
@@ -33,7 +33,7 @@ test("when a node's disk is rolled back to a time when the node was the only vot
   }
   const others = site.hosts.filter((host) => host !== first);
   installImage(first, image);
-  const heal = site.cut(first, others);
+  const heal = site.partition(first, others);
   await site.untilHealthy(others);
   first.start();
   await site.until("it elects itself", () => first.status()?.role === "leader");
@@ -42,7 +42,7 @@ test("when a node's disk is rolled back to a time when the node was the only vot
   assert.equal(first.status()?.role, "follower");
   await site.testbed.runFor(SETTLE_MS);
 
-  site.cut(first, others);
+  site.partition(first, others);
   await site.restart(first);
   await site.testbed.runFor(10_000);
   const status = first.status();

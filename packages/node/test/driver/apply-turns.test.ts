@@ -52,7 +52,7 @@ function createApplier(
 ): EntryApplier<KvResult> {
   const waiting = {
     proposals: new PendingProposals<KvResult>(1),
-    changes: new PendingProposals<null>(1),
+    memberChanges: new PendingProposals<null>(1),
     reads: new PendingReads(),
   };
   const observer = { onStep: () => undefined, onAppliedPart };

@@ -42,7 +42,7 @@ class IntakeFixture {
   });
 
   take(chunk: SnapshotChunk): void {
-    this.intake.take(chunk);
+    this.intake.handleChunk(chunk);
   }
 
   /** Completes the disk operation in flight. */

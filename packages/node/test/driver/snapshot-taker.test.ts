@@ -46,7 +46,7 @@ class TakerFixture {
       random: { below: (exclusiveMax) => exclusiveMax - 1 },
       logBytes,
       snapshotBytes: () => this.snapshotBytes,
-      awaitedBytes: () => this.awaitedBytes,
+      catchUpSnapshotBytes: () => this.awaitedBytes,
       onTaken: ({ lastIncludedIndex }) => {
         this.taken.push(lastIncludedIndex);
         return this.isOfUse;
@@ -63,7 +63,7 @@ class TakerFixture {
 
   apply(index: number, bytes: number): void {
     this.taker.applied({ index, term: 1, kind: "command", data: Buffer.alloc(bytes) });
-    this.taker.appliedAll();
+    this.taker.onBatchApplied();
     this.taker.startIfDue();
   }
 
@@ -110,7 +110,7 @@ test("SnapshotTaker: aborting at any step deletes the file and releases the stat
     scene.apply(7, 1000);
     scene.clock.pass(1);
     for (let call = 0; call < ended; call++) scene.endCall();
-    scene.taker.restart();
+    scene.taker.reset();
     assert.equal(scene.machine.isBeingRead, false);
     while (scene.calls.length > 0) scene.endCall();
     assert.deepEqual(scene.taken, []);

@@ -119,7 +119,7 @@ function createIdleBench(): Bench & { readonly hear: () => void } {
     },
     sleep: {
       quietTicks: () => quietTicks,
-      pass: (count) => {
+      onSkipped: (count) => {
         quietTicks -= count;
         log.push(`${count} quiet`);
       },

@@ -71,7 +71,7 @@ test("snapshots: when a newer snapshot replaces the file that is about to be sen
     recentlyActive: true,
   }));
   sender.request("n2", { ...view, peers });
-  sender.stored(snapshot, { ...view, peers });
+  sender.onSnapshotDurable(snapshot, { ...view, peers });
   cluster.runFor(10);
   assert.deepEqual(sent, [2]);
 });

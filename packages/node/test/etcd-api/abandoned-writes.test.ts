@@ -22,7 +22,7 @@ async function follower(scene: Scene) {
   const connection = frontEnd.connect("client");
   const call = (): SimCall => new SimCall(connection, null);
   const halfClosed = (agoMs = 0): SimCall =>
-    Object.assign(call(), { halfClosedAfterMs: process.nowMs() - agoMs });
+    Object.assign(call(), { halfClosedRequestAtMs: process.nowMs() - agoMs });
   const count = async (): Promise<number> => {
     const everything = { key: bytes("\0"), rangeEnd: bytes("\0") };
     const reply = await scene.until(call().unary("Range", everything));
@@ -30,7 +30,7 @@ async function follower(scene: Scene) {
     return reply.count;
   };
   const others = cluster.hosts.filter((host) => host !== id);
-  return { call, halfClosed, count, isolate: () => scene.cut(id, others) };
+  return { call, halfClosed, count, isolate: () => scene.partition(id, others) };
 }
 
 test("after a client half-closes its connection, a follower forwards the client's write to the leader only within a short grace period", async (scene) => {
@@ -79,7 +79,7 @@ test("etcd Election: when a client cancels a Campaign call at a partitioned lead
   assert.ok(!(granted instanceof EtcdError));
   const [name, lease] = [bytes("election"), granted.id];
   const { id } = leader.node;
-  const heal = scene.cut(
+  const heal = scene.partition(
     id,
     cluster.hosts.filter((host) => host !== id),
   );

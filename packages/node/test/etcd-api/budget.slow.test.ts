@@ -352,7 +352,9 @@ budgetTest(
       assert.match((await response.toArray()).join(""), /auth token|user name|web pages/u);
     }
     const connections = new Set(added.mock.calls.map((call) => call.arguments[0] as ApiConnection));
-    const checks = [...connections].map(({ overhead }) => t.mock.method(overhead, "measure").mock);
+    const checks = [...connections].map(
+      ({ overhead }) => t.mock.method(overhead, "measureExcessBytes").mock,
+    );
     await until("the next poll", () => checks.every((check) => check.callCount() > 0), 5);
     assert.deepEqual(
       [...connections].map(({ isClosed }) => isClosed),
@@ -411,7 +413,7 @@ budgetTest(
     assert.equal(usageOf("user carol"), undefined);
     assert.equal(added.mock.calls[0]?.arguments[0], connection);
     const goaway = once(session, "goaway");
-    connection.retire();
+    connection.requestReconnect();
     assert.equal((await goaway)[0], 0);
   },
 );
@@ -431,7 +433,7 @@ budgetTest(
         }).on("error", reject);
       });
     assert.deepEqual(await probe(), [false, "keep-alive"]);
-    added.mock.calls[0]?.arguments[0]?.retire();
+    added.mock.calls[0]?.arguments[0]?.requestReconnect();
     assert.deepEqual(await probe(), [true, "close"]);
     assert.deepEqual(await probe(), [false, "keep-alive"]);
   },

@@ -77,13 +77,13 @@ test("when memory is needed for a reply, an enlarged HTTP/2 flow-control window 
 test("when the number of long-lived calls changes, the HTTP/2 stream limit is adjusted using only a few SETTINGS frames", () => {
   const { open, expire } = recordingSessions();
   const { limits, sent, acks } = open();
-  for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count, Infinity);
+  for (let count = 1; count <= 1600; count++) limits.setOpenEndedCallCount(count, Infinity);
   assert.equal(sent.length, 4);
   acks.shift()?.();
   // The client may replace all of them at once, and Node.js still counts the old ones then.
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 64 + 2 * 1600);
   acks.shift()?.();
-  limits.setOpenEnded(0, Infinity);
+  limits.setOpenEndedCallCount(0, Infinity);
   assert.equal(limits.streamsMax, 64 + 2 * 1600);
   expire();
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);

@@ -28,7 +28,7 @@ class Loop {
     let left = count;
     const job: Job = {
       resume: () => {
-        for (; left > 0 && this.#turns.allows(job, queue); left--) {
+        for (; left > 0 && this.#turns.mayRunNow(job, queue); left--) {
           this.timeMs += costMs;
           this.done.push(name);
         }
@@ -91,18 +91,18 @@ function setUpDeadlines(room = Infinity): {
   const admitted = new Set<UnauthenticatedConnection>();
   const add = (
     name: string,
-    source = "host a",
+    hostName = "host a",
     activity: UnauthenticatedConnection["activity"] = "idle",
   ): UnauthenticatedConnection => {
     const stranger: UnauthenticatedConnection = {
-      source,
+      hostName,
       activity,
       get isAdmitted() {
         return admitted.has(stranger);
       },
       tryAdmit: () => admitted.size < room && admitted.add(stranger).has(stranger),
       evict: () => stranger.disconnect(),
-      retire: () => seen.push(`${name} retires at ${clock.nowMs()}`),
+      requestReconnect: () => seen.push(`${name} retires at ${clock.nowMs()}`),
       disconnect: () => {
         seen.push(`${name} closes at ${clock.nowMs()}`);
         admitted.delete(stranger);
@@ -162,31 +162,31 @@ test("flood detection: a connection's allowance for protocol overhead grows with
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new Overhead(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
-  overhead.explain(2000);
-  assert.equal(overhead.measure(0), 7000);
-  assert.equal(overhead.measure(1000), 3000);
+  overhead.recordBodyBytes(2000);
+  assert.equal(overhead.measureExcessBytes(0), 7000);
+  assert.equal(overhead.measureExcessBytes(1000), 3000);
   socket.bytesWritten += 1e9;
-  assert.equal(overhead.measure(1000), -10 * 1024 * 1024);
+  assert.equal(overhead.measureExcessBytes(1000), -10 * 1024 * 1024);
   socket.bytesRead += 11 * 1024 * 1024;
-  assert.equal(overhead.measure(1000), 1024 * 1024);
+  assert.equal(overhead.measureExcessBytes(1000), 1024 * 1024);
 });
 
 test("flood detection: when a client sends too much protocol overhead across several connections, the offending connections are closed", () => {
   const clock = new SimClock();
   const poll = new OverheadPoll(clock, OVERHEAD.strangers);
   const closed: string[] = [];
-  const open = (name: string, sender: string): ((mib: number, bodyMib?: number) => void) => {
+  const open = (name: string, userName: string): ((mib: number, bodyMib?: number) => void) => {
     const socket = { bytesRead: 0, bytesWritten: 0 };
     const overhead = new Overhead(socket, clock.nowMs());
     const disconnect = (): void => {
       closed.push(name);
       poll.remove(connection);
     };
-    const connection = { overhead, sender, disconnect };
+    const connection = { overhead, userName, disconnect };
     poll.add(connection);
     return (mib, bodyMib = 0) => {
       overhead.credit(OVERHEAD.creditMaxBytes);
-      overhead.explain(bodyMib * 2 ** 20);
+      overhead.recordBodyBytes(bodyMib * 2 ** 20);
       socket.bytesRead += (mib + bodyMib) * 2 ** 20;
     };
   };

@@ -61,7 +61,7 @@ export class WatchedStore extends SecuredStore {
   do(command: KvCommand): void {
     assert.notEqual(this.apply(ADMIN, command).kind, "refusal");
     this.#service.access.applied();
-    this.hub.applied();
+    this.hub.onApplied();
   }
 
   put(key: string, value: Uint8Array = bytes("v")): void {
@@ -88,7 +88,7 @@ export class WatchedStore extends SecuredStore {
     return new Client(
       clock,
       (responses) =>
-        new WatchStream({ ...parts, context, account, count: { watches: 0 }, responses }),
+        new WatchStream({ ...parts, context, account, watchCount: { watches: 0 }, responses }),
     );
   }
 }

@@ -101,7 +101,7 @@ export class ModelAdapter implements StoreAdapter {
     this.#index += 1;
     const entry = { index: this.#index, term: 1 };
     this.#model.committed(entry, { ...command, clusterTimeMs: atMs, session: null }, true);
-    const { outcome } = this.#model.pointAt(this.#index);
+    const { outcome } = this.#model.stateAt(this.#index);
     if (outcome === null || outcome.kind === "refused") return outcome ?? { kind: "done" };
     const { answer, ttls } = outcome.fields;
     if (answer !== undefined) return { kind: "txn", answer: answer as ModelTransactionAnswer };

@@ -82,9 +82,9 @@ test("injected faults: each fault expires after its own duration, reports its st
   faults.aim(LINK, 100);
   faults.aim(GATE, 2500);
   pass(100);
-  assert.deepEqual(faults.all, [GATE]);
+  assert.deepEqual(faults.activeFaults, [GATE]);
   pass(2400);
-  assert.deepEqual([faults.all, timers.size], [[], 0]);
+  assert.deepEqual([faults.activeFaults, timers.size], [[], 0]);
   assert.deepEqual(told, [
     "has a degraded link to n2 (50±10 ms delay), on purpose",
     "drops outgoing AppendEntries, on purpose",
@@ -101,7 +101,7 @@ test("fault injection: a fault rule on a network link overrides a one-off fault 
   assert.deepEqual(links, [[LINK], [RULE], [LINK]]);
   faults.setRules([RULE], 400);
   pass(399);
-  assert.deepEqual([faults.all, links.at(-1)], [[], [RULE]]);
+  assert.deepEqual([faults.activeFaults, links.at(-1)], [[], [RULE]]);
   pass(1);
   assert.deepEqual([links.at(-1), timers.size], [[], 0]);
 });
@@ -191,7 +191,7 @@ test("injected faults: a fault that could never take effect is rejected", () => 
     [{ ...GATE, action: "hold", message: "Put" }, /only receives/u],
   ];
   for (const [fault, words] of wrong) assert.match(faults.aim(fault, 10) ?? "", words);
-  assert.deepEqual(faults.all, []);
+  assert.deepEqual(faults.activeFaults, []);
 });
 
 test("link faults: delays stay within the jitter, and a busy link keeps its message order and throughput", () => {

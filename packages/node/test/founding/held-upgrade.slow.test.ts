@@ -56,7 +56,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
   test(`a deferred format upgrade stays deferred after elections, member replacements and restarts that omit the setting (seed ${seed})`, async (t) => {
     const { site, n1 } = await heldCluster(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
-    site.keepConfirming();
+    site.keepApprovingJoins();
     setHold(n1, false);
     const restart = async (hosts: readonly SimNode[]): Promise<void> => {
       for (const host of hosts) host.crash(random.chance(0.5));
@@ -141,7 +141,7 @@ test("when the leader crashes before replicating a data format upgrade, it can r
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);
   const others = site.hosts.filter((host) => host !== leader);
-  const heal = site.testbed.cut(
+  const heal = site.testbed.partition(
     leader.settings.machine,
     others.map(({ settings }) => settings.machine),
   );

@@ -4,7 +4,7 @@ import { RequestError } from "@quorate/client/lib";
 import { sampled } from "@quorate/testkit/scale";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
+import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { failed, founded, memberIds, succeeded, threeHosts, wipe } from "./sites.ts";
 
 const isReserved = ({ volume }: SimNode): boolean => (volume.record?.reservations.length ?? 0) > 0;
@@ -28,9 +28,9 @@ test("quorate init: nodes without data wait for init, and reject clients with an
   site.startAll();
   const refusals: unknown[] = [];
   site.program.run(() => site.program.client.put("a", "1").catch((error) => refusals.push(error)));
-  await site.testbed.runFor(3 * SIM_REPLACE_MS);
+  await site.testbed.runFor(3 * SIM_AUTO_REPLACE_MS);
   assert.ok(site.hosts.every(({ volume }) => volume.member === null));
-  assert.equal(n1.waiting()?.reason, "init");
+  assert.equal(n1.waitingStatus()?.reason, "init");
   const [refusal] = refusals;
   assert.ok(refusal instanceof RequestError);
   assert.equal(refusal.outcome, "notApplied");
@@ -40,7 +40,7 @@ test("quorate init: nodes without data wait for init, and reject clients with an
 test("quorate init: a second call changes nothing", async (t) => {
   const { site } = await founded(t);
   const volumes = site.hosts.map(({ volume }) => volume.member);
-  assert.equal(succeeded(await site.initialize()).isNew, false);
+  assert.equal(succeeded(await site.initAndWait()).isNew, false);
   assert.ok(site.hosts.every(({ volume }, at) => volume.member === volumes[at]));
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
   await site.checkWrites();
@@ -64,7 +64,7 @@ test("quorate init: when a listed node is down, the command fails and leaves no 
   const { site, n1, n2 } = threeHosts(t);
   n1.start();
   n2.start();
-  const error = failed(await site.initialize(2000));
+  const error = failed(await site.initAndWait(2000));
   assert.equal(error.code, "unreachable");
   assert.match(error.why.join(), /^n3:7001: connection refused/u);
   assert.ok(!site.hosts.some((host) => isReserved(host)));
@@ -74,7 +74,7 @@ test("quorate init: fails if the nodes' initial-cluster settings differ", async 
   const { site, n3 } = threeHosts(t);
   n3.settings = { ...n3.settings, initialCluster: n3.settings.initialCluster.slice(1) };
   site.startAll();
-  const error = failed(await site.initialize());
+  const error = failed(await site.initAndWait());
   assert.equal(error.code, "mismatch");
   assert.match(error.why.join(), /^n3 has initial-cluster n2=n2:7001,n3=n3:7001, not n1=/u);
   assert.ok(!site.hosts.some((host) => isReserved(host)));
@@ -96,7 +96,7 @@ for (const fault of ["crash", "wipe"] as const) {
       };
       await site.until("the step", () => steps >= step);
       site.startAll();
-      succeeded(await site.initialize());
+      succeeded(await site.initAndWait());
       await site.untilVoters();
     }
   });
@@ -136,13 +136,13 @@ test("quorate init: a delayed message from an earlier call cannot create a secon
 test("quorate init: does not create an empty cluster after two of three disks are wiped", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n1, n2);
-  await site.testbed.runFor(3 * SIM_REPLACE_MS);
-  const error = failed(await site.initialize(2000));
+  await site.testbed.runFor(3 * SIM_AUTO_REPLACE_MS);
+  const error = failed(await site.initAndWait(2000));
   assert.match(error.message, /already exists \(its data is on n3\), but has no leader/u);
-  assert.match(n1.waiting()?.text ?? "", /waiting for a quorum: .*data is on n3/u);
+  assert.match(n1.waitingStatus()?.text ?? "", /waiting for a quorum: .*data is on n3/u);
   n3.crash();
   await site.testbed.runFor(2000);
-  assert.equal(failed(await site.initialize(2000)).code, "unreachable");
+  assert.equal(failed(await site.initAndWait(2000)).code, "unreachable");
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
@@ -154,7 +154,7 @@ test("quorate init: fails if a node took part in an earlier bootstrap that may h
   run.process.kill();
   wipe(n1, n2);
   n3.start();
-  const error = failed(await site.initialize(2000));
+  const error = failed(await site.initAndWait(2000));
   assert.match(
     error.why.join(),
     /n3 was reserved for a cluster with n1 and n2, which may have run/u,
@@ -168,8 +168,8 @@ test("quorate init: fails while a member outside initial-cluster still has the c
   await site.untilVoters();
   wipe(n1, n2, n3);
   await site.until("all have heard of n4", () =>
-    [n1, n2, n3].every((host) => host.waiting()?.reason === "quorum"),
+    [n1, n2, n3].every((host) => host.waitingStatus()?.reason === "quorum"),
   );
-  assert.match(failed(await site.initialize(2000)).why.join(), /its data is on n4\./u);
+  assert.match(failed(await site.initAndWait(2000)).why.join(), /its data is on n4\./u);
   assert.ok([n1, n2, n3].every((host) => !isReserved(host)));
 });

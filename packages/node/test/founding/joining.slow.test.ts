@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
+import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { founded, memberIds, threeHosts, wipe } from "./sites.ts";
 
-const LONG_MS = 2 * SIM_REPLACE_MS;
+const LONG_MS = 2 * SIM_AUTO_REPLACE_MS;
 
 function idOf({ volume }: SimNode): string {
   return volume.member?.id ?? "";
@@ -31,9 +31,9 @@ function hostOfLeader(site: SimSite): SimNode {
 test("when a wiped node rejoins, it replaces its old member id only after that id has been unresponsive for a timeout period", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
-  await site.testbed.runFor(SIM_REPLACE_MS - 500);
+  await site.testbed.runFor(SIM_AUTO_REPLACE_MS - 500);
   assert.match(
-    n3.waiting()?.text ?? "",
+    n3.waitingStatus()?.text ?? "",
     /replaces the member n3 once that has been silent for 3 s/u,
   );
   await site.untilVoters();
@@ -43,7 +43,7 @@ test("when a wiped node rejoins, it replaces its old member id only after that i
 
 test("joining: all nodes can be wiped in turn with operator confirmation, and then move to new addresses", async (t) => {
   const { site } = await founded(t);
-  site.keepConfirming();
+  site.keepApprovingJoins();
   for (const host of site.hosts) {
     wipe(host);
     await site.untilVoters();
@@ -96,7 +96,7 @@ test("joining: a second machine with the name of a healthy member is not admitte
   await site.testbed.runFor(LONG_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
   for (const twin of twins) {
-    assert.match(twin.waiting()?.text ?? "", /give this node another name/u);
+    assert.match(twin.waitingStatus()?.text ?? "", /give this node another name/u);
   }
 });
 
@@ -129,7 +129,7 @@ test("joining: a new leader restarts the timeout for replacing an unresponsive m
   for (const host of [n1, n2, n3]) host.crash();
   await site.testbed.runFor(LONG_MS);
   for (const host of site.hosts) if (host !== n3) host.start();
-  await site.testbed.runFor(SIM_REPLACE_MS);
+  await site.testbed.runFor(SIM_AUTO_REPLACE_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
@@ -170,7 +170,7 @@ test("joining: a node that replaces a learner stays a learner", async (t) => {
   for (let round = 0; round < 2; round++) {
     wipe(n4);
     await site.until("it has replaced the learner", () => memberIds(site)[3] === idOf(n4));
-    await site.testbed.runFor(SIM_REPLACE_MS);
+    await site.testbed.runFor(SIM_AUTO_REPLACE_MS);
     assert.deepEqual(
       site.committedMembers()?.map(({ role }) => role),
       ["voter", "voter", "voter", "learner"],
@@ -180,11 +180,14 @@ test("joining: a node that replaces a learner stays a learner", async (t) => {
 
 test("joining: when the leader cannot reach a new node's address, the node is not added", async (t) => {
   const { site } = await founded(t);
-  const n4 = site.addHost({ name: "n4", machine: "n4", advertised: "elsewhere:7001" });
+  const n4 = site.addHost({ name: "n4", machine: "n4", advertisedAddress: "elsewhere:7001" });
   n4.start();
-  await site.testbed.runFor(SIM_REPLACE_MS);
+  await site.testbed.runFor(SIM_AUTO_REPLACE_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
-  assert.match(n4.waiting()?.text ?? "", /does not find it at its advertised address: elsewhere/u);
+  assert.match(
+    n4.waitingStatus()?.text ?? "",
+    /does not find it at its advertised address: elsewhere/u,
+  );
 });
 
 test("joining: a cluster created with --bootstrap can switch to auto-join", async (t) => {
@@ -210,7 +213,7 @@ for (const side of ["leader", "joiner"] as const) {
     await founded(t, three);
     wipe(n3);
     await site.testbed.runFor(LONG_MS);
-    const text = n3.waiting()?.text ?? "";
+    const text = n3.waitingStatus()?.text ?? "";
     const [, withId = "", address = ""] =
       /quorate member replace n3 (\S+) (\S+)$/u.exec(text) ?? [];
     assert.equal(address, n3.address, text);
@@ -224,10 +227,10 @@ for (const side of ["leader", "joiner"] as const) {
 test("joining: when a node is added and removed again before it learns of either, it joins under a new id", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
-  site.onChange = () => n4.crash();
+  site.onConfigurationAppended = () => n4.crash();
   n4.start();
   await site.until("n4 is added", () => site.committedMembers()?.length === 4);
-  site.onChange = () => undefined;
+  site.onConfigurationAppended = () => undefined;
   const id = `n4.${n4.volume.record?.suffix}`;
   await site.request((client) => client.changeMembers({ kind: "remove", id }));
   n4.start();
@@ -239,8 +242,8 @@ test("when a volume is mounted over the data directory while a node is asking to
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const [late, covered] = [n4.swapDisk(), n4.volume];
-  site.onChange = () => {
-    site.onChange = () => undefined;
+  site.onConfigurationAppended = () => {
+    site.onConfigurationAppended = () => undefined;
     n4.mount(late);
   };
   n4.start();

@@ -3,18 +3,18 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { RequestError } from "@quorate/client/lib";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
+import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { founded, memberIds, succeeded, wipe } from "./sites.ts";
 
-const LONG_MS = 3 * SIM_REPLACE_MS;
+const LONG_MS = 3 * SIM_AUTO_REPLACE_MS;
 
 async function foundedWith(t: TestContext, size: number): Promise<SimSite> {
   const site = new SimSite(1, size);
   site.testbed.promises.start();
   t.after(() => site.testbed.promises.stop());
   site.startAll();
-  succeeded(await site.initialize());
+  succeeded(await site.initAndWait());
   site.keepWriting();
   await site.untilVoters();
   return site;
@@ -28,7 +28,7 @@ function bootLate(host: SimNode): () => void {
 }
 
 async function untilNeedsOperator(site: SimSite, host: SimNode): Promise<string> {
-  const text = (): string => host.waiting()?.text ?? "";
+  const text = (): string => host.waitingStatus()?.text ?? "";
   await site.until("it waits for an operator", () => text().includes("an operator must confirm"));
   return text();
 }
@@ -84,7 +84,7 @@ test("an unresponsive voter counts against the limit on how many members may be 
   wipe(n1);
   await site.untilVoters();
   n2.crash();
-  await site.testbed.runFor(SIM_REPLACE_MS);
+  await site.testbed.runFor(SIM_AUTO_REPLACE_MS);
   wipe(n3);
   assert.match(await untilNeedsOperator(site, n3), /n2 is silent/u);
   n2.start();
@@ -160,14 +160,14 @@ test("when the limit on automatic member replacements is reached, a removed host
   await site.untilVoters([n1, n2, n3]);
   wipe(n4);
   assert.match(await untilNeedsOperator(site, n4), /quorate member add n4\.\w+ n4:/u);
-  site.keepConfirming();
+  site.keepApprovingJoins();
   await site.untilVoters();
 });
 
 test("when a node boots before its data volume is mounted, it resumes from the volume once mounted, without a membership change", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
-  await site.testbed.runFor(SIM_REPLACE_MS / 2);
+  await site.testbed.runFor(SIM_AUTO_REPLACE_MS / 2);
   const before = site.leader()?.configurationIndex;
   mount();
   await site.testbed.runFor(LONG_MS);
@@ -182,11 +182,11 @@ for (const isConfirmed of [false, true]) {
     if (isConfirmed) {
       wipe(n2);
       await site.untilVoters();
-      site.keepConfirming();
+      site.keepApprovingJoins();
     }
     const mount = bootLate(n3);
-    site.onChange = () => {
-      site.onChange = () => undefined;
+    site.onConfigurationAppended = () => {
+      site.onConfigurationAppended = () => undefined;
       site.testbed.after(0, mount);
     };
     await site.until("the learner is added", () => memberIds(site).length === 4);

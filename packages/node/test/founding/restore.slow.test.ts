@@ -9,7 +9,7 @@ import { sampled } from "@quorate/testkit/scale";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
+import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import type { ThreeHosts } from "./sites.ts";
@@ -65,33 +65,33 @@ function kill(site: SimSite, { process, machine }: SimInit): void {
 
 test("restore: the restored cluster has the backup's keys, and continues at a higher revision than the backup's", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
-  const { first, isNew, origin } = succeeded(await site.initialize()) as RestoreResult;
+  const { first, isNew, origin } = succeeded(await site.initAndWait()) as RestoreResult;
   assert.ok(isNew && first !== null && first.revision >= 1.9e15);
   assert.deepEqual(originOf(n1)?.replaces, ["saved", "older"]);
   assert.equal(originOf(n1)?.id, origin);
   assert.equal(await dayOf(site), "monday");
   const { revision } = await site.request((client) => client.put("new", "1"));
   assert.equal(revision, first.revision + 1);
-  assert.equal(succeeded(await site.initialize()).isNew, false);
+  assert.equal(succeeded(await site.initAndWait()).isNew, false);
   assert.equal(site.leader()?.revision, revision);
 });
 
 test("restore: restoring under a different cluster id does not mark the original cluster as replaced", async (t) => {
   const { site, n1 } = blankHosts(t, simBackup({ day: "monday" }, { clusterId: "production" }));
-  succeeded(await site.initialize());
+  succeeded(await site.initAndWait());
   assert.deepEqual(Object.keys(originOf(n1) ?? {}), ["id", "founders"]);
 });
 
 test("restore: when the system clock is earlier than the backup's timestamp, the revision still does not go backwards", async (t) => {
   const { site } = blankHosts(t, simBackup({ day: "monday" }, { timeMs: 2e12 }));
-  assert.equal(succeeded(await site.initialize()).leader.revision, 2e15);
+  assert.equal(succeeded(await site.initAndWait()).leader.revision, 2e15);
 });
 
 test("restore: fails on a cluster that already has data, even data from another backup", async (t) => {
   for (const earlier of [null, TUESDAY]) {
     const { site } = await founded(t, blankHosts(t, earlier));
     site.chooseBackup = () => MONDAY;
-    assert.equal(failed(await site.initialize()).code, "hasData");
+    assert.equal(failed(await site.initAndWait()).code, "hasData");
     assert.notEqual(await dayOf(site), "monday");
     await site.checkWrites();
     await site.testbed.promises.stop();
@@ -103,11 +103,11 @@ for (const step of Object.keys(STEPS)) {
     const { site } = blankHosts(t, MONDAY);
     await injectFaultAt(site, step, (_host, run) => kill(site, run));
     site.chooseBackup = () => null;
-    const plain = await site.initialize();
+    const plain = await site.initAndWait();
     if (step === "created") assert.equal(succeeded(plain).isNew, false);
     else assert.equal(failed(plain).code, "restoring");
     site.chooseBackup = () => MONDAY;
-    succeeded(await site.initialize());
+    succeeded(await site.initAndWait());
     await site.untilVoters();
     assert.deepEqual([await dayOf(site), memberIds(site)], ["monday", ["n1", "n2", "n3"]]);
   });
@@ -137,7 +137,7 @@ test("restore: a node that crashes during the upload gets the backup again", asy
     n2.crash();
     site.testbed.after(500, () => n2.start());
   };
-  succeeded(await site.initialize());
+  succeeded(await site.initAndWait());
   assert.equal(crash, null);
   assert.equal(await dayOf(site), "monday");
 });
@@ -146,18 +146,18 @@ test("restore: a different backup can be restored after an interrupted restore",
   const { site } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   site.chooseBackup = () => TUESDAY;
-  succeeded(await site.initialize());
+  succeeded(await site.initAndWait());
   assert.equal(await dayOf(site), "tuesday");
 });
 
 test("when an interrupted restore is resumed much later, the new cluster's start revision is recomputed from the current time", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
-  const planned = n1.waiting()?.reservation?.restore?.revision ?? Infinity;
+  const planned = n1.waitingStatus()?.reservation?.restore?.revision ?? Infinity;
   for (const host of site.hosts) host.crash();
   await site.testbed.runFor(3_600_000);
   site.startAll();
-  assert.ok(succeeded(await site.initialize()).leader.revision >= planned + 3600e6);
+  assert.ok(succeeded(await site.initAndWait()).leader.revision >= planned + 3600e6);
 });
 
 test("restore: two concurrent restores of the same backup both succeed", async (t) => {
@@ -186,13 +186,13 @@ test("restore: nodes reject an upload that does not match the announced backup, 
   const { site } = blankHosts(t, null);
   for (const [backup, why] of cases) {
     site.chooseBackup = () => backup;
-    const error = failed(await site.initialize());
+    const error = failed(await site.initAndWait());
     assert.equal(error.code, "unusable");
     assert.match(error.why.join(), why);
     assert.ok(site.hosts.every(({ volume }) => volume.member === null));
   }
   site.chooseBackup = () => MONDAY;
-  succeeded(await site.initialize());
+  succeeded(await site.initAndWait());
 });
 
 test("restore: when a node loses the backup uploaded to it, the node joins as a new member instead of starting with an empty log", async (t) => {
@@ -246,10 +246,10 @@ test("restore: a node that is being restored does not join the old cluster when 
     host.swapDisk(old[at]);
     host.start();
   }
-  await site.testbed.runFor(4 * SIM_REPLACE_MS);
+  await site.testbed.runFor(4 * SIM_AUTO_REPLACE_MS);
   assert.notEqual(site.leader(), null);
   assert.equal(n3.volume.member, null);
-  assert.match(n3.waiting()?.text ?? "", /is being restored/u);
+  assert.match(n3.waitingStatus()?.text ?? "", /is being restored/u);
 });
 
 test("when an old backup is restored from an archive, the new cluster starts at a revision above every revision in that archive", async (t) => {
@@ -259,7 +259,7 @@ test("when an old backup is restored from an archive, the new cluster starts at 
   const begun = site.hosts.flatMap(({ volume }) => volume.record?.reservations ?? []);
   const revision = Math.max(...begun.map(({ restore }) => restore?.revision ?? 0)) + 3e8;
   site.chooseBackup = () => ({ ...MONDAY, later: { revision, timeMs: 0, origins: ["newer"] } });
-  const { first } = succeeded(await site.initialize()) as RestoreResult;
+  const { first } = succeeded(await site.initAndWait()) as RestoreResult;
   assert.equal(first?.revision, revision + 1);
   assert.deepEqual(originOf(n1)?.replaces, ["newer", "saved", "older"]);
 });

@@ -29,7 +29,7 @@ export async function founded(
 ): Promise<ThreeHosts> {
   const { site } = three;
   site.startAll();
-  succeeded(await site.initialize());
+  succeeded(await site.initAndWait());
   site.keepWriting();
   await site.until("some writes", () => site.acknowledgedCount >= 2);
   return three;

@@ -14,7 +14,13 @@ test("simulation: when a new cluster replaces an old one, every old member stops
     });
     reports.push(report);
   }
-  for (const what of ["splitWrites", "recoveries", "rollbacks", "stopped", "moves"] as const) {
+  for (const what of [
+    "splitBrainWrites",
+    "recoveries",
+    "rollbacks",
+    "oldMembersStopped",
+    "clientSwitches",
+  ] as const) {
     assert.ok(
       reports.some((report) => report[what] > 0),
       `no run has ${what}`,
@@ -23,7 +29,7 @@ test("simulation: when a new cluster replaces an old one, every old member stops
 });
 
 test("cluster replacement simulation: the checker detects a new cluster that does not record its predecessor", async () => {
-  await assert.rejects(simulateSuccession(1, { forgetsOrigin: true }), {
+  await assert.rejects(simulateSuccession(1, { omitsReplacedOrigin: true }), {
     name: "InvariantViolation",
   });
 });

@@ -70,16 +70,16 @@ test("when a new cluster replaces an old one, the old daemons exit and refuse to
 
   const successor = await startSuccessor(t, first.address, origin);
   for (const node of others) {
-    assert.equal(await node.awaitEnd(GENEROUS_MS), 9);
-    assert.match(node.printed, /error: .* from before a restore or recovery.*--join/u);
+    assert.equal(await node.waitForExit(GENEROUS_MS), 9);
+    assert.match(node.output, /error: .* from before a restore or recovery.*--join/u);
   }
   await assert.rejects(client.get("colour"), { code: "historyChanged" });
   assert.equal((await client.get("colour")).found, null);
 
   await successor.stop();
   for (const node of others) {
-    node.launch({ mayEnd: true });
-    assert.equal(await node.awaitEnd(GENEROUS_MS), 9);
+    node.launch({ mayExit: true });
+    assert.equal(await node.waitForExit(GENEROUS_MS), 9);
     rmSync(join(node.dataDirectory, REPLACED_FILE));
     node.launch();
   }

@@ -58,8 +58,8 @@ test("KeyIndex: keys queued with addBatched() are found after settle()", () => {
   index.reserve(15_000);
   const { reservedBytes } = index;
   for (let slot = 0; slot < 20_000; slot++) index.addBatched(slot, keyHash([1, 2], keyOf(slot)));
-  index.settle();
-  index.settle();
+  index.flushBatches();
+  index.flushBatches();
   for (let slot = 0; slot < 20_000; slot++) {
     assert.equal(index.find(keyOf(slot), keyHash([1, 2], keyOf(slot))), slot);
   }

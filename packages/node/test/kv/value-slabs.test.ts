@@ -40,7 +40,7 @@ class SlabsUnderTest {
 
   check(): void {
     for (const [slot, location] of this.locations) {
-      assert.equal(Buffer.compare(this.slabs.viewAt(location), this.valueOf(slot)), 0);
+      assert.equal(Buffer.compare(this.slabs.valueViewAt(location), this.valueOf(slot)), 0);
       assert.ok(this.slabs.hasKey(location, bytes(`key ${slot}`)));
       assert.ok(!this.slabs.hasKey(location, bytes(`kex ${slot}`)));
     }

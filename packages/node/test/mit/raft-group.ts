@@ -73,7 +73,7 @@ function planOf(
       // As the course's InstallSnapshot: one message has room for all of it.
       pieceMaxBytes: CHUNK_MAX_BYTES,
     },
-    changeGapMeanUs: null,
+    membershipChangeGapMeanUs: null,
     store: hasHousekeeping ? { userCount: 0, limits: STORE_LIMITS } : null,
   };
 }

@@ -98,7 +98,7 @@ test("Joint consensus: the cluster serves client requests throughout the change 
   for (let steps = 0; steps < 200; steps += 1) {
     if (steps % 20 === 0) indexes.push(cluster.propose("n1", `${steps}`));
     const posted = cluster.network[0];
-    const writer = cluster.ids.find((id) => cluster.hasWrite(id));
+    const writer = cluster.ids.find((id) => cluster.hasPendingWrite(id));
     if (writer !== undefined) cluster.finishWrite(writer);
     else if (posted !== undefined) cluster.deliver(posted);
   }
@@ -198,7 +198,7 @@ test("Leader crash: a membership change interrupted at any step ends in either C
     cluster.tick(TICKS.heartbeatTicks);
     cluster.changeMembers("n1", { voters: ["n1", "n4", "n5"] }, { force: true });
     for (let steps = 0; steps < crashAfter; steps += 1) {
-      const writer = ids.find((id) => cluster.hasWrite(id));
+      const writer = ids.find((id) => cluster.hasPendingWrite(id));
       const posted = cluster.network[0];
       if (writer !== undefined) cluster.finishWrite(writer);
       else if (posted !== undefined) cluster.deliver(posted);

@@ -119,7 +119,7 @@ test("Disk stall: the followers replace a stalled leader without losing entries"
     for (const id of cluster.ids) cluster.step(id, (core) => core.tick());
     for (let posted = cluster.network[0]; posted !== undefined; posted = cluster.network[0]) {
       cluster.deliver(posted);
-      for (const id of ["n2", "n3"]) if (cluster.hasWrite(id)) cluster.finishWrite(id);
+      for (const id of ["n2", "n3"]) if (cluster.hasPendingWrite(id)) cluster.finishWrite(id);
     }
   }
   const leader = ["n2", "n3"].find((id) => cluster.view(id).role === "leader");

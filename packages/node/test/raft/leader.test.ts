@@ -155,7 +155,7 @@ test("CheckQuorum: a follower with a stalled disk still counts as active, even i
   const read = cluster.read("n1");
   for (let ticks = 0; ticks < 3 * TICKS.electionTicks; ticks += 1) {
     cluster.step("n1", (core) => core.tick());
-    if (cluster.hasWrite("n1")) cluster.finishWrite("n1");
+    if (cluster.hasPendingWrite("n1")) cluster.finishWrite("n1");
     for (let posted = cluster.network[0]; posted !== undefined; posted = cluster.network[0]) {
       cluster.deliver(posted);
     }

@@ -8,7 +8,7 @@ import {
   allVoters,
   hasQuorum,
   majorityOf,
-  quorumReached,
+  quorumValue,
 } from "../../src/raft/quorum.ts";
 
 const IDS = ["a", "b", "c", "d", "e", "f", "g", "h"];
@@ -65,7 +65,7 @@ test("hasQuorum: matches a brute-force check for simple and joint configurations
   );
 });
 
-test("quorumReached: matches a brute-force search for the highest index on a quorum (Raft §5.3, §6)", () => {
+test("quorumValue: matches a brute-force search for the highest index on a quorum (Raft §5.3, §6)", () => {
   const reached = fc.array(fc.nat({ max: 12 }), { minLength: IDS.length, maxLength: IDS.length });
   fc.assert(
     fc.property(configurations, reached, (configuration, numbers) => {
@@ -75,7 +75,7 @@ test("quorumReached: matches a brute-force search for the highest index on a quo
         const holders = new Set(IDS.filter((id) => numberOf(id) >= candidate));
         if (naiveHasQuorum(configuration, holders)) expected = candidate;
       }
-      assert.equal(quorumReached(configuration, numberOf), expected);
+      assert.equal(quorumValue(configuration, numberOf), expected);
     }),
     { numRuns: 300 },
   );

@@ -48,12 +48,12 @@ async function loseHalf(t: TestContext, size: number) {
       logFile: join(folder, `${id}.log`),
       flags: ["--cluster-id=test", "--snapshot-log-bytes=65536"],
       environment: { NODE_OPTIONS: `--import=${PRELOAD}`, QUORATE_TEST_STEPS: stepsOf(id) },
-      onUnexpectedEnd: (end) => end === "SIGKILL" && node.launch(),
+      onUnexpectedExit: (end) => end === "SIGKILL" && node.launch(),
     });
     nodes.push(node);
   }
   for (const node of nodes) {
-    node.members = nodes.map(({ id, address }) => `${id}=${address}`).join(",");
+    node.initialCluster = nodes.map(({ id, address }) => `${id}=${address}`).join(",");
     node.launch({ flags: ["--bootstrap"] });
   }
   const survivors = nodes.slice(0, size / 2);

@@ -42,7 +42,7 @@ function recoveryTest(
       const seal = async (): Promise<SealedData> => {
         await replyTo(target, host(1).address, { ...SEAL, plan });
         await sleep(100);
-        return host(1).volume.kept ?? assert.fail("not sealed");
+        return host(1).volume.sealedData ?? assert.fail("not sealed");
       };
       await script({
         ...operator,
@@ -62,7 +62,7 @@ recoveryTest(
   async ({ apply, host }) => {
     await assert.rejects(apply({ planId: "0" }), { code: "moved", message: /is not the plan/u });
     await assert.rejects(apply({ lost: [] }), { code: "moved", why: ["they are: n2"] });
-    assert.equal(host(1).volume.kept, null);
+    assert.equal(host(1).volume.sealedData, null);
   },
 );
 

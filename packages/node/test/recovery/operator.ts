@@ -22,7 +22,7 @@ export async function operate(
   try {
     for (const host of site.hosts) host.start();
     await site.testbed.runFor(100);
-    const command = site.command((target) =>
+    const command = site.launchCommand((target) =>
       script({
         site,
         target,

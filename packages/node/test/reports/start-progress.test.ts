@@ -38,7 +38,7 @@ class StartFixture {
 test("StartProgress: a fast start writes no progress file, and removes a stale file left by a killed process", (context) => {
   const scene = new StartFixture(context);
   writeFileSync(scene.path, "{}");
-  scene.progress.reached("log", 1000);
+  scene.progress.recordBytesRead("log", 1000);
   scene.clock.pass(200);
   assert.equal(readFileSync(scene.path, "utf8"), "{}");
   scene.progress.end(true);
@@ -47,12 +47,12 @@ test("StartProgress: a fast start writes no progress file, and removes a stale f
 
 test("StartProgress: a slow start writes its phase and percentage to a file, and removes the file at the end", (context) => {
   const scene = new StartFixture(context);
-  scene.progress.reached("log", 500);
+  scene.progress.recordBytesRead("log", 500);
   scene.clock.pass(300);
   const first = scene.told();
   assert.deepEqual([first.pid, first.doing], [process.pid, "reading its log"]);
-  scene.progress.reached("log", Infinity);
-  scene.progress.reached("snapshot", 5000);
+  scene.progress.recordBytesRead("log", Infinity);
+  scene.progress.recordBytesRead("snapshot", 5000);
   scene.clock.pass(300);
   const second = scene.told();
   assert.equal(second.doing, "loading its snapshot");
@@ -65,7 +65,7 @@ test("StartProgress: a slow start writes its phase and percentage to a file, and
 
 test("StartProgress: CPU use and disk reads count as progress, but elapsed time alone does not", (context) => {
   const scene = new StartFixture(context);
-  scene.progress.reached("log", 500);
+  scene.progress.recordBytesRead("log", 500);
   scene.clock.pass(300);
   const { moves } = scene.told();
   scene.clock.pass(60_000);

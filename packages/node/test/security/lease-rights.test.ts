@@ -4,7 +4,7 @@ import type { Principal } from "@quorate/wire";
 import { checkAction } from "../../src/kv/state/authorize.ts";
 import { NO_OWNER, keyRightsOf, Rights } from "../../src/kv/access/rights.ts";
 import { KvState } from "../../src/kv/state/kv-state.ts";
-import { KeyChecks } from "../../src/kv/access/key-checks.ts";
+import { LeasePermissionCache } from "../../src/kv/access/key-checks.ts";
 import type { Action } from "../../src/kv/access/required-permissions.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { ADMIN, certificate, putStep, rangeOf, SecuredStore, txn, user } from "./secured-store.ts";
@@ -116,7 +116,7 @@ test("access to a large lease is re-evaluated when its keys or the user's permis
 
 test("leases: when access to a lease is checked repeatedly, keys that already passed the permission check are not checked again", () => {
   const keys = new Set<number>();
-  const checks = new KeyChecks(keys);
+  const checks = new LeasePermissionCache(keys);
   let count = 0;
   const passes = (slot: number): boolean => ++count > 0 && slot !== 1000;
   for (let slot = 0; slot <= 1000; slot++) {
@@ -152,7 +152,7 @@ test("leases: a transaction is refused as 'tooLarge' if it would need permission
 test("leases: while a large write is changing a lease's keys, repeated permission checks on that lease still use the cache", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
-  leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);
+  leases.visibleKeys = new Map([["1", new Set(Array(100).keys())]]);
   let count = 0;
   const passes = (): boolean => ++count > 0;
   assert.ok(leases.everyKey("1", passes, passes) && leases.everyKey("1", passes, passes));

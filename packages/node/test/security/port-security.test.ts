@@ -13,7 +13,7 @@ import {
   type PortSecurityOptions,
 } from "../../src/security/port-security.ts";
 import { TrustCheck } from "../../src/security/trust-check.ts";
-import type { PeerStart } from "../../src/transport/peer-admission.ts";
+import type { PeerBoot } from "../../src/transport/peer-admission.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
 
@@ -163,10 +163,10 @@ test("TrustCheck: appending an unrelated trusted certificate does not make a cha
 });
 
 test("DurableFlags: replaying old log entries after a restart does not roll back the persisted TLS and authentication settings", () => {
-  const rows = new Map<string, PeerStart>();
+  const rows = new Map<string, PeerBoot>();
   const storage = {
     peerIdentity: (id: string) => rows.get(id) ?? null,
-    rememberPeer: (id: string, row: PeerStart) => void rows.set(id, row),
+    rememberPeer: (id: string, row: PeerBoot) => void rows.set(id, row),
   };
   const history: VersionedFlags[] = [false, false, true, false, true, false].map(
     (isAuthEnabled, revision) => ({ revision, isTlsRequired: revision > 0, isAuthEnabled }),

@@ -20,7 +20,7 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
     random: { below: () => 0xab },
     outboundHelloOf: (id) => answers[id] ?? null,
     propose: (origin) => minted.push(origin),
-    onKnown: () => undefined,
+    onOriginKnown: () => undefined,
   });
   keeper.onStep(view, view);
   return minted;

@@ -15,7 +15,7 @@ import type { NodeAssemblyOptions } from "../../src/server/assembly-options.ts";
 import { PORT_LIMITS } from "../../src/server/assembly-options.ts";
 import { NodeAssembly } from "../../src/server/node-assembly.ts";
 import { SimDisk } from "../../src/model/disk/sim-disk.ts";
-import type { PeerStart } from "../../src/transport/peer-admission.ts";
+import type { PeerBoot } from "../../src/transport/peer-admission.ts";
 import { PEER_LINK_DEFAULTS } from "../../src/transport/tcp-transport.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { SimClock } from "./sim-clock.ts";
@@ -39,7 +39,7 @@ export interface TestNodeOptions extends Partial<
   readonly config?: Partial<NodeConfig>;
   readonly directory?: Partial<NodeDirectory>;
   /** The directory's table of peers. A node with the same map is a restart. */
-  readonly rows?: Map<NodeId, PeerStart>;
+  readonly rows?: Map<NodeId, PeerBoot>;
   /** The Raft state that the parts see, for a test that steps them itself. */
   readonly view?: () => RaftView;
   /** Overrides of the driver that decide the outcomes of proposals and reads. */
@@ -48,7 +48,7 @@ export interface TestNodeOptions extends Partial<
 
 /** The real parts of n1, in memory, in the third start of its directory. It has not begun to run. */
 export function testNode({
-  rows = new Map<NodeId, PeerStart>(),
+  rows = new Map<NodeId, PeerBoot>(),
   view,
   driver = {},
   ...options

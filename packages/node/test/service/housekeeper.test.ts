@@ -170,7 +170,7 @@ test("Housekeeper: history size and snapshot size stay bounded when snapshots ru
     random: { below: () => 0 },
     logBytes: 1000,
     snapshotBytes: () => 0,
-    awaitedBytes: () => null,
+    catchUpSnapshotBytes: () => null,
     onTaken: (_name, work) => sizes.push(work.bytes) > 0,
   });
   leader.onApplied = (entry) => {

@@ -169,12 +169,12 @@ test("reads: a read with a future minRevision waits for that revision, up to a t
   const late = node.get({ minRevision: 2 });
   assert.deepEqual([early, late], [[], []]);
   node.put(null);
-  node.reads.applied();
+  node.reads.onApplied();
   assert.deepEqual([early.map(codeOf), late], [["GetReply"], []]);
   node.clock.pass(1000);
   assert.deepEqual(late.map(codeOf), ["behind"]);
   node.put(null);
-  node.reads.applied();
+  node.reads.onApplied();
   assert.deepEqual([early.length, late.length], [1, 1]);
 });
 

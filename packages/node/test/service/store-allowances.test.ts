@@ -5,7 +5,11 @@ import { LIMITS } from "@quorate/wire";
 import { Code } from "@quorate/wire/etcd";
 import { toGrpcStatus } from "../../src/api/etcd/errors.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { allowancesOf, ASSURED_REPLIES, STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import {
+  leaseAndReplyLimits,
+  GUARANTEED_REPLIES,
+  STORE_LIMITS,
+} from "../../src/kv/state/store-limits.ts";
 import { LEASE_IS_FULL } from "../../src/kv/transaction/transaction-run.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
@@ -55,7 +59,7 @@ class Leader extends StoreUnderTest {
 }
 
 test("the default storage quota is large enough for the maximum number of leases and of cached replies", () => {
-  const { leases, extraReplies } = allowancesOf(STORE_LIMITS);
+  const { leases, extraReplies } = leaseAndReplyLimits(STORE_LIMITS);
   assert.ok(leases >= LIMITS.leases.value);
   assert.ok(extraReplies >= LIMITS.sessions.value * WINDOW);
 });
@@ -88,7 +92,7 @@ test("at the maximum number of leases, new grants are refused until a lease ends
 
 test("when the reply cache that deduplicates retries is full, each client session can still have a few writes in flight", () => {
   const leader = new Leader();
-  const full = Math.ceil(allowancesOf(TINY).extraReplies / (WINDOW - ASSURED_REPLIES));
+  const full = Math.ceil(leaseAndReplyLimits(TINY).extraReplies / (WINDOW - GUARANTEED_REPLIES));
   const [first = 0, second = 0] = Array.from({ length: full }, () => {
     const sessionId = leader.open();
     assert.equal(leader.burst(sessionId), WINDOW);
@@ -96,8 +100,8 @@ test("when the reply cache that deduplicates retries is full, each client sessio
   });
   const { extraReplies } = leader.machine;
   const late = leader.open();
-  assert.equal(leader.burst(late), ASSURED_REPLIES);
-  assert.equal(leader.burst(late, 1 + ASSURED_REPLIES), ASSURED_REPLIES);
+  assert.equal(leader.burst(late), GUARANTEED_REPLIES);
+  assert.equal(leader.burst(late, 1 + GUARANTEED_REPLIES), GUARANTEED_REPLIES);
   assert.equal(leader.machine.extraReplies, extraReplies);
   const beyond = { sessionId: late, serial: 30, ackedBelow: 1 };
   assert.equal(leader.judge(beyond)?.code, "overloaded");
@@ -114,7 +118,7 @@ test("when the reply cache that deduplicates retries is full, each client sessio
   assert.ok(leader.machine.hasReplyTo({ ...acknowledging, serial: WINDOW - 1 }));
   assert.equal(leader.judge(beyond), null);
   leader.apply({ kind: "closeSession", sessionId: second });
-  assert.equal(leader.machine.extraReplies, extraReplies - 2 * (WINDOW - ASSURED_REPLIES));
+  assert.equal(leader.machine.extraReplies, extraReplies - 2 * (WINDOW - GUARANTEED_REPLIES));
   leader.apply({ kind: "delete", key }, { atMs: 2000 });
   assert.equal(leader.machine.extraReplies, 0);
 });

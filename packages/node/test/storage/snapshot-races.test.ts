@@ -110,11 +110,11 @@ test("snapshot files: ENOSPC in an abandoned snapshot does not abort the next sn
     random: { below: () => 0 },
     logBytes: 1,
     snapshotBytes: () => 0,
-    awaitedBytes: () => null,
+    catchUpSnapshotBytes: () => null,
     onTaken: () => true,
   });
   const startAt = (index: number): void => {
-    taker.restart();
+    taker.reset();
     taker.applied({ index, term: 1, kind: "command", data: CONTENT });
     taker.startIfDue();
   };

@@ -80,11 +80,11 @@ test("disk rollback: if the cluster has lost committed entries, a member that st
   for (const node of [victim, absent]) node.launch();
   await clientOf(t, victim, absent).put("after", "1");
 
-  keeper.launch({ mayEnd: true });
-  assert.equal(await keeper.awaitEnd(GENEROUS_MS), 9);
-  assert.match(keeper.printed, /error: .* has committed entries that the cluster has lost/u);
-  assert.match(keeper.printed, /If this directory is a copy.*If it is the original/su);
-  assert.doesNotMatch(keeper.printed, /InvariantError|ended by a bug/u);
+  keeper.launch({ mayExit: true });
+  assert.equal(await keeper.waitForExit(GENEROUS_MS), 9);
+  assert.match(keeper.output, /error: .* has committed entries that the cluster has lost/u);
+  assert.match(keeper.output, /If this directory is a copy.*If it is the original/su);
+  assert.doesNotMatch(keeper.output, /InvariantError|ended by a bug/u);
 
   for (const node of [victim, absent]) await node.end();
   keeper.launch();

@@ -218,7 +218,7 @@ test("membership: a node wiped with rm -rf is refused, and can be replaced by a 
   for (const flag of ["--bootstrap", "--join"]) {
     wiped.launch({ flags: [flag] });
     const refusal = await eventually(`${wiped.id} to be refused`, () => {
-      const log = wiped.printed;
+      const log = wiped.output;
       return /quorate member replace|member remove/u.test(log) ? log : null;
     });
     assert.match(refusal, new RegExp(`member (?:replace|remove) ${wiped.id}`, "u"));

@@ -109,7 +109,7 @@ test("quorated: a failed disk write aborts the process, even if the error cannot
       0,
     );
     client.send({ type: "Put", key: bytes("k"), value: new Uint8Array(100_000) });
-    assert.equal(await daemon.awaitEnd(), "SIGABRT");
+    assert.equal(await daemon.waitForExit(), "SIGABRT");
     assert.ok(client.replies.every(({ type }) => type !== "PutReply"));
     if (logged) {
       const told = await daemon.waitForLog(({ level }) => level === "fatal");
@@ -133,7 +133,7 @@ test("quorated: exits with code 9 if the data directory or port is in use, or th
   const [otherPort] = await freePorts(1);
   const flagsIn = (folder: string, clusterId = "test"): string[] => [
     `--name=${holder.id}`,
-    `--initial-cluster=${holder.members}`,
+    `--initial-cluster=${holder.initialCluster}`,
     `--data-dir=${folder}`,
     `--cluster-id=${clusterId}`,
   ];

@@ -25,7 +25,7 @@ for (const release of RELEASES) {
         flags,
         program: programs.quorated,
       });
-      old.members = `n1=${one.advertiseAddress},n2=${address}`;
+      old.initialCluster = `n1=${one.advertiseAddress},n2=${address}`;
       old.launch();
       const server = await startOne(t, await withCertificate(one));
       await using client = new QuorateClient({

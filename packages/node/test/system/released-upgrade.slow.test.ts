@@ -63,8 +63,8 @@ test(
     const back = cluster.node("n1");
     await appliesNewWrites(cluster, back);
     await back.end("SIGTERM");
-    back.launch({ program: FIRST, mayEnd: true });
-    await back.awaitEnd();
+    back.launch({ program: FIRST, mayExit: true });
+    await back.waitForExit();
     assert.match(back.outputTail, /has format 11.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
@@ -111,8 +111,8 @@ testWith(
     const back = cluster.node("n1");
     await appliesNewWrites(cluster, back);
     await back.end("SIGTERM");
-    back.launch({ program: old, mayEnd: true });
-    await back.awaitEnd();
+    back.launch({ program: old, mayExit: true });
+    await back.waitForExit();
     assert.match(back.outputTail, /has format 11.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();

@@ -19,7 +19,7 @@ test("signals: SIGHUP, SIGUSR1 and SIGUSR2 reopen the log file and do not start 
         : null,
     );
   }
-  assert.doesNotMatch(daemon.printed, /debugger/iu);
+  assert.doesNotMatch(daemon.output, /debugger/iu);
 });
 
 test("signals: the daemon logs which signal stopped it", async (t) => {

@@ -4,7 +4,7 @@ import type { Hello, HelloRefusalCode, NodeId } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
 import { CopyCheck } from "../../src/membership/copy-check.ts";
 import { BootstrapPeers } from "../../src/transport/bootstrap-peers.ts";
-import type { KnownMembers, PeerStart } from "../../src/transport/peer-admission.ts";
+import type { KnownMembers, PeerBoot } from "../../src/transport/peer-admission.ts";
 import { Admission } from "../../src/transport/peer-admission.ts";
 import { clientHello } from "../server/raw-client.ts";
 import { testNode } from "../server/test-node.ts";
@@ -20,7 +20,7 @@ const MEMBERS: KnownMembers = {
 
 /** n1 of cluster "test", and what it remembers durably. */
 class AdmittingNode {
-  readonly starts = new Map<NodeId, PeerStart>();
+  readonly starts = new Map<NodeId, PeerBoot>();
   members: KnownMembers = MEMBERS;
   bootstrapPeers: BootstrapPeers | null = null;
   /** Callbacks that complete the pending writes. Null: writes complete at once. */
@@ -35,7 +35,7 @@ class AdmittingNode {
       members: () => this.members,
       addressOf: (id) => `${id}:7001`,
       bootstrapPeers: () => this.bootstrapPeers,
-      peerStart: (id) => this.starts.get(id) ?? null,
+      storedBootOf: (id) => this.starts.get(id) ?? null,
       rememberPeer: async (id, start) => {
         const { waiting } = this;
         if (waiting !== null) await new Promise<void>((resolve) => waiting.push(resolve));
@@ -163,7 +163,7 @@ test("admission: once an empty node has joined a cluster, it refuses peers from 
   assert.equal(await memory.codeOf(shows("theirs")), null);
   assert.equal(memory.admission.joinedOriginId, null, "a peer that only calls sends no entries");
   memory.waiting = [];
-  memory.admission.join(helloOf(shows("ours")));
+  memory.admission.recordJoinedOrigin(helloOf(shows("ours")));
   assert.equal(await memory.codeOf(shows("theirs")), "otherHistory", "judged by it already");
   for (const finish of memory.waiting) finish();
   await new Promise(setImmediate);

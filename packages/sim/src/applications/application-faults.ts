@@ -38,7 +38,7 @@ export interface FaultTargets {
  */
 export class ApplicationFaults {
   /** When the random faults begin. */
-  readonly delayMs: number = 0;
+  readonly startDelayMs: number = 0;
   readonly #testbed: Testbed;
   readonly #targets: FaultTargets;
   readonly #random: SeededRandom;
@@ -60,11 +60,12 @@ export class ApplicationFaults {
       ["pause", () => this.#pause(this.#randomServer())],
       [
         "partition",
-        () => this.#scheduleRepair(testbed.cut(this.#randomServer().host, targets.cluster.hosts)),
+        () =>
+          this.#scheduleRepair(testbed.partition(this.#randomServer().host, targets.cluster.hosts)),
       ],
       ["diskStall", () => this.#randomServer().stallDisk(this.#durationMs())],
-      ["streamReset", () => testbed.streams.breakOne()],
-      ["halfOpen", () => testbed.streams.blackholeOne()],
+      ["streamReset", () => testbed.streams.resetRandomConnection()],
+      ["halfOpen", () => testbed.streams.blackholeRandomConnection()],
       ["clientCut", () => this.#cut(this.#random.pick(targets.programs))],
       ["clientPause", () => this.#stall(this.#random.pick(targets.programs))],
     ];
@@ -78,7 +79,7 @@ export class ApplicationFaults {
     // Most runs begin with a disk rollback before any other fault starts, because amid other faults
     // a rollback seldom has any writes to undo.
     if (onReplaced !== undefined && this.#random.chance(0.7)) {
-      this.delayMs = ROLLBACK_MS;
+      this.startDelayMs = ROLLBACK_MS;
       this.#rollBack(onReplaced);
       testbed.after(ROLLBACK_MS, begin);
     } else begin();
@@ -91,7 +92,7 @@ export class ApplicationFaults {
     this.#repairs.clear();
     this.#phase.end();
     const { cluster } = this.#targets;
-    for (const { data } of cluster.servers) data.disk.trouble.end();
+    for (const { data } of cluster.servers) data.disk.trouble.clear();
     cluster.start();
   }
 
@@ -130,7 +131,7 @@ export class ApplicationFaults {
   #cut({ name }: SimProgram): void {
     const hosts = this.#random.shuffle(this.#targets.cluster.hosts);
     this.#scheduleRepair(
-      this.#testbed.cut(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)),
+      this.#testbed.partition(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)),
     );
   }
 
@@ -170,7 +171,7 @@ export class ApplicationFaults {
       return;
     }
     if (step === "stranger") {
-      this.#takeOver(this.#randomServer());
+      this.#takeOverAddress(this.#randomServer());
       return;
     }
     if (step === "rebuild") {
@@ -181,7 +182,7 @@ export class ApplicationFaults {
       cluster.restore(this.#random.pick(this.#backups));
       this.#testbed.coverage.add("clustersRestored");
       onReplaced();
-    } else if (cluster.lineage.epochRevision < Infinity) {
+    } else if (cluster.lineage.firstEpochRevision < Infinity) {
       // Back up only once a leader has logged an epoch (a random id for its leadership). Before
       // that, a client cannot always detect a restore (decision 0017).
       this.#backups.push(cluster.backUp());
@@ -202,7 +203,7 @@ export class ApplicationFaults {
   #rollBack(onReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
     // Before the first epoch, a client cannot always detect a rollback (decision 0017).
-    if (cluster.lineage.epochRevision === Infinity) return;
+    if (cluster.lineage.firstEpochRevision === Infinity) return;
     const delayedPrograms = programs.filter(
       (program) => watchers.includes(program) || this.#random.chance(0.3),
     );
@@ -245,7 +246,7 @@ export class ApplicationFaults {
   }
 
   /** Temporarily runs a one-node cluster, with the same cluster id, at a member's address. */
-  #takeOver(server: SimNode): void {
+  #takeOverAddress(server: SimNode): void {
     const { cluster, deployments } = this.#targets;
     const { host } = server;
     // Take over only one address, and only out of three or more: replacing a majority would amount

@@ -52,7 +52,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   let permits = new PermitLedger();
   cluster.onChange = (event) => {
     const { type, kv } = event;
-    permits.changed(event);
+    permits.onChange(event);
     if (type === "delete") locks.leaseEnded(Buffer.from(kv.key).toString().split("/").at(-1) ?? "");
   };
   const program = (name: string, endpoints = cluster.endpoints, sessions = true): SimProgram =>
@@ -91,7 +91,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
       permits = new PermitLedger();
     },
   });
-  await testbed.runFor(faults.delayMs + (plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
+  await testbed.runFor(faults.startDelayMs + (plan.faultPhaseUs / 1000) * FAULT_TIME_FACTOR);
   faults.stop();
   for (const user of [...mirrors, services]) user.stop();
 
@@ -207,7 +207,7 @@ function deploy(
         try {
           commands.recordExecution(execution);
         } catch (error) {
-          testbed.promises.failed(error);
+          testbed.promises.fail(error);
         }
       }),
   });

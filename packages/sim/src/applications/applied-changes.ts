@@ -19,26 +19,26 @@ export class AppliedChanges {
    * The revision at which a leader first logged an epoch, the marker by which clients detect a
    * restore. Infinity if none has yet.
    */
-  epochRevision: number = Infinity;
+  firstEpochRevision: number = Infinity;
   /** When a restore or a rebuild replaced it. */
   endedAtMs: number = Infinity;
   /** Element r is the time at which any node first applied a revision after r. */
-  readonly #passedAtMs: number[] = [];
+  readonly #outdatedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
   /**
    * The lineage that this one was restored from. It supplies the changes that the backup's
    * snapshots cover, which are never applied here.
    */
-  readonly #original: AppliedChanges | null;
+  readonly #restoredFrom: AppliedChanges | null;
 
-  constructor(cluster: string, original: AppliedChanges | null = null) {
+  constructor(cluster: string, restoredFrom: AppliedChanges | null = null) {
     this.cluster = cluster;
-    this.#original = original;
+    this.#restoredFrom = restoredFrom;
   }
 
   changesAt(revision: number): readonly string[] {
     if (revision > this.revision) return [];
-    return this.#changes.get(revision) ?? this.#original?.changesAt(revision) ?? [];
+    return this.#changes.get(revision) ?? this.#restoredFrom?.changesAt(revision) ?? [];
   }
 
   /**
@@ -46,7 +46,7 @@ export class AppliedChanges {
    * it is still current.
    */
   outdatedAtMs(revision: number): number {
-    return this.#passedAtMs[revision] ?? this.endedAtMs;
+    return this.#outdatedAtMs[revision] ?? this.endedAtMs;
   }
 
   /** A node has advanced from `fromRevision`. Returns the changes that it is the first to apply. */
@@ -64,8 +64,11 @@ export class AppliedChanges {
       newEvents.push(...events);
     }
     this.revision = Math.max(this.revision, machine.revision);
-    while (this.#passedAtMs.length < this.revision) this.#passedAtMs.push(nowMs);
-    this.epochRevision = Math.min(this.epochRevision, machine.epochs[0]?.revision ?? Infinity);
+    while (this.#outdatedAtMs.length < this.revision) this.#outdatedAtMs.push(nowMs);
+    this.firstEpochRevision = Math.min(
+      this.firstEpochRevision,
+      machine.epochs[0]?.revision ?? Infinity,
+    );
     return newEvents;
   }
 }

@@ -96,7 +96,7 @@ async function checkCutOff(
       () => "the lease of a busy holder has ended, but it believes that it holds the lock",
     );
   };
-  testbed.cut(name, cluster.hosts);
+  testbed.partition(name, cluster.hosts);
   requireInvariant(
     await testbed.runUntil(() => isDeleted, 2 * TTL_MS),
     "Leases Last",

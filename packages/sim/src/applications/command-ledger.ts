@@ -21,16 +21,16 @@ export class CommandLedger {
   /** Every state that an application has been in. */
   readonly #states = new Set(["0 commands with checksum 0"]);
   /** By lineage, the highest command count that any client has observed. */
-  readonly #seenCounts = new Map<number, number>();
-  readonly #lineage: () => number;
+  readonly #observedCommandCounts = new Map<number, number>();
+  readonly #currentLineage: () => number;
 
   constructor(lineage: () => number) {
-    this.#lineage = lineage;
+    this.#currentLineage = lineage;
   }
 
   /** How many commands a linearizable query that begins now must see. */
-  get seenCount(): number {
-    return this.#seenCounts.get(this.#lineage()) ?? 0;
+  get observedCommandCount(): number {
+    return this.#observedCommandCounts.get(this.#currentLineage()) ?? 0;
   }
 
   /**
@@ -40,8 +40,8 @@ export class CommandLedger {
    * null while the state has fewer than `minCount` commands.
    */
   begin(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
-    const lineage = this.#lineage();
-    const requiredCount = isLinearizable ? this.seenCount : 0;
+    const lineage = this.#currentLineage();
+    const requiredCount = isLinearizable ? this.observedCommandCount : 0;
     return (answer) => {
       const state = answer === null ? null : Buffer.from(answer).toString();
       requireInvariant(
@@ -49,14 +49,16 @@ export class CommandLedger {
         "Fresh Reads",
         () => `a call saw "${state}", which was never an application's state`,
       );
-      if (lineage !== this.#lineage()) return;
+      if (lineage !== this.#currentLineage()) return;
       const count = state === null ? minCount - 1 : Number(state.split(" ")[0]);
       requireInvariant(
         count >= requiredCount,
         "Fresh Reads",
         () => `a call saw at most ${count} commands, after another had seen ${requiredCount}`,
       );
-      if (state !== null) this.#seenCounts.set(lineage, Math.max(this.seenCount, count));
+      if (state !== null) {
+        this.#observedCommandCounts.set(lineage, Math.max(this.observedCommandCount, count));
+      }
     };
   }
 
@@ -66,7 +68,7 @@ export class CommandLedger {
       "Exactly Once",
       () => `command ${id} was applied again at ${index}`,
     );
-    const position = `${this.#lineage()}/${index}`;
+    const position = `${this.#currentLineage()}/${index}`;
     const firstReply = this.#replyAt.get(position) ?? reply;
     requireInvariant(
       reply === firstReply,

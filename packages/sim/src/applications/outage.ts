@@ -38,17 +38,17 @@ export function beginOutage(
         server.crash(random.chance(0.5));
         return () => restart(host);
       case "partition":
-        return testbed.cut(host, hosts);
+        return testbed.partition(host, hosts);
       case "frozen":
         process?.pause();
         return () => process?.resume();
       case "disksStalled":
       case "followersStalled":
         server.stallDisk(Infinity);
-        return () => data.disk.trouble.end();
+        return () => data.disk.trouble.clear();
       case "disksFull":
         data.disk.trouble.isFull = true;
-        return () => data.disk.trouble.end();
+        return () => data.disk.trouble.clear();
     }
   });
   return () => {

@@ -15,17 +15,17 @@ export class SimCache {
   /** The revision up to which its copy is current. */
   #revision = 0;
   /** Each change that the current watch has delivered, by revision. */
-  #seen = new Map<number, string>();
+  #deliveredChanges = new Map<number, string>();
   #startRevision = 0;
   /** Lineages that contradict a change that the current watch has delivered. */
-  #excluded = new Set<AppliedChanges>();
+  #ruledOutLineages = new Set<AppliedChanges>();
 
   constructor(program: SimProgram, deployment: Deployment) {
     this.program = program;
     this.#deployment = deployment;
     program.run(async () => {
       for (;;) {
-        const result = await resultOrError(this.#follow());
+        const result = await resultOrError(this.#listAndWatch());
         const code = result instanceof RequestError ? result.code : "end";
         program.world.trace.record("unwatched", program.name, code);
         if (code === "historyChanged") program.world.coverage.add("watchesEndedByNewHistories");
@@ -40,23 +40,23 @@ export class SimCache {
     return this.#matches(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));
   }
 
-  async #follow(): Promise<void> {
+  async #listAndWatch(): Promise<void> {
     const { client, name, world } = this.program;
     const { revision } = await client.list({ prefix: DATA_PREFIX });
     this.#revision = revision;
     this.#startRevision = revision + 1;
-    this.#seen = new Map();
-    this.#excluded = new Set();
+    this.#deliveredChanges = new Map();
+    this.#ruledOutLineages = new Set();
     const watch = client.watch({ prefix: DATA_PREFIX }, { startRevision: revision + 1 });
     for await (const change of watch) {
       world.trace.record("watched", name, change.revision);
-      this.#seen.set(change.revision, change.events.map(describeChange).join());
+      this.#deliveredChanges.set(change.revision, change.events.map(describeChange).join());
       const matching = this.#deployment.lineages.filter((lineage) => {
         const matches = this.#matches(lineage, this.#startRevision, change.revision);
         // Rule out a lineage only once it has reached this revision: a restored cluster reapplies
         // the end of its log only when it has a leader.
-        if (!matches && lineage.revision >= change.revision) this.#excluded.add(lineage);
-        return matches && !this.#excluded.has(lineage);
+        if (!matches && lineage.revision >= change.revision) this.#ruledOutLineages.add(lineage);
+        return matches && !this.#ruledOutLineages.has(lineage);
       });
       requireInvariant(
         change.revision > this.#revision && matching.length > 0,
@@ -73,7 +73,7 @@ export class SimCache {
       const changes = lineage
         .changesAt(revision)
         .filter((change) => change.includes(` ${DATA_PREFIX}`));
-      if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;
+      if (changes.join() !== (this.#deliveredChanges.get(revision) ?? "")) return false;
     }
     return true;
   }

@@ -33,7 +33,7 @@ export class SimQuerier {
     const { client, name, random, world } = this.program;
     const consistency = random.chance(0.25) ? "stale" : "linearizable";
     const waitMs = random.pick([0, 0, 300]);
-    const minCount = waitMs === 0 ? 0 : this.#ledger.seenCount + random.below(2);
+    const minCount = waitMs === 0 ? 0 : this.#ledger.observedCommandCount + random.below(2);
     const member = random.chance(0.6) ? { endpoint: random.pick(this.#endpoints) } : {};
     const check = this.#ledger.begin(consistency === "linearizable", minCount);
     const result = await resultOrError(

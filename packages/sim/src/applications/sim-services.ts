@@ -16,7 +16,7 @@ class SimInstance {
   registration: Registration | null = null;
   value = "";
   isActive = true;
-  isIdle = false;
+  hasStopped = false;
   #count = 0;
 
   constructor(program: SimProgram, id: string) {
@@ -44,7 +44,7 @@ class SimInstance {
       }
       await this.program.sleep(random.exponential(700));
     }
-    this.isIdle = true;
+    this.hasStopped = true;
   }
 
   #newValue(): string {
@@ -60,7 +60,7 @@ export class SimServices {
   readonly #instances: readonly SimInstance[];
   #discovery: Discovery | null = null;
   #isActive = true;
-  #isIdle = false;
+  #hasStoppedTampering = false;
 
   constructor(program: (name: string) => SimProgram) {
     const finder = program("finder");
@@ -106,7 +106,9 @@ export class SimServices {
   }
 
   #isSettled(): boolean {
-    if (!this.#isIdle || this.#instances.some(({ isIdle }) => !isIdle)) return false;
+    if (!this.#hasStoppedTampering || this.#instances.some(({ hasStopped }) => !hasStopped)) {
+      return false;
+    }
     const alive = this.#instances.filter(({ registration }) => registration?.state !== "closed");
     const holders = alive.filter(({ registration }) => registration?.state === "registered");
     return (
@@ -143,6 +145,6 @@ export class SimServices {
       }
       await program.sleep(random.exponential(1500));
     }
-    this.#isIdle = true;
+    this.#hasStoppedTampering = true;
   }
 }

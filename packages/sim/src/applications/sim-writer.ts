@@ -82,7 +82,7 @@ export class SimWriter {
     this.#lastAcknowledged = { revision, change, cluster: lineage.cluster };
     // Until a leader has logged the lineage's first epoch (a random id for its leadership), a
     // client may fail to notice a restore or rebuild (decision 0017).
-    this.#mayChangeLineage = revision <= lineage.epochRevision;
+    this.#mayChangeLineage = revision <= lineage.firstEpochRevision;
     this.writes += 1;
   }
 }

@@ -32,7 +32,7 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
   const otherHosts = cluster.hosts.filter((other) => other !== host);
   const program = (name: string, hosts: readonly string[]): SimProgram =>
     new SimProgram(name, testbed, random.fork(name), { endpoints: hosts.map(simAddress) });
-  testbed.cut("confined", otherHosts);
+  testbed.partition("confined", otherHosts);
   const [mirrorProgram, watchProgram] = [program("confined", [host]), program("roaming", [host])];
   const mirrors: Mirror[] = [];
   mirrorProgram.run(async () => mirrors.push(await mirrorProgram.client.mirror("time")));

@@ -30,7 +30,7 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   await testbed.runFor(500);
 
   const reachableNodeIndex = random.below(hosts.length);
-  testbed.cut("far", hosts.toSpliced(reachableNodeIndex, 1));
+  testbed.partition("far", hosts.toSpliced(reachableNodeIndex, 1));
   const heavyClients = [
     program("g1"),
     program("g2"),
@@ -72,13 +72,17 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
       () => `${key} ${text}`,
     );
   }
-  const isServed = [...outcomes.values()].includes(true);
-  requireInvariant(isServed, "Liveness", () => "a cluster with a tiny budget accepts no write");
+  const hasAppliedWrite = [...outcomes.values()].includes(true);
+  requireInvariant(
+    hasAppliedWrite,
+    "Liveness",
+    () => "a cluster with a tiny budget accepts no write",
+  );
 
   for (const user of [...heavyClients, reader]) user.run(() => user.client.close());
-  const isFree = (): boolean =>
+  const isMemoryReleased = (): boolean =>
     cluster.servers.every(({ serving }) => serving?.budget.usedBytes === 0);
-  await eventually(isFree, "a node holds memory for clients that have left");
+  await eventually(isMemoryReleased, "a node holds memory for clients that have left");
   cluster.stop();
 }
 

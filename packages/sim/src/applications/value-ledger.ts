@@ -51,7 +51,7 @@ export class ValueLedger {
   check(lineages: readonly AppliedChanges[]): void {
     const replays = lineages.map((lineage) => new Replay(lineage, this.#appliedAtMs.get(lineage)));
     for (const [id, outcome] of this.outcomes) {
-      const isApplied = replays.some(({ ids }) => ids.has(id));
+      const isApplied = replays.some(({ transactionIds }) => transactionIds.has(id));
       requireInvariant(
         outcome === "unknown" || isApplied === (outcome === "applied"),
         "Honest Outcomes",
@@ -60,7 +60,7 @@ export class ValueLedger {
     }
     for (const snapshot of this.snapshots) {
       requireInvariant(
-        replays.some(({ states }) => states.has(snapshot)),
+        replays.some(({ accountStates }) => accountStates.has(snapshot)),
         "Transactions Serialize",
         () => `a transaction read "${snapshot}", which the store never held`,
       );
@@ -70,9 +70,9 @@ export class ValueLedger {
 
 /** Checks each change of one lineage against the state before it. */
 class Replay {
-  readonly ids = new Set<string>();
+  readonly transactionIds = new Set<string>();
   /** Every state that the accounts have had. */
-  readonly states = new Set([""]);
+  readonly accountStates = new Set([""]);
   readonly #values = new Map<string, string>();
   #accounts = "";
 
@@ -87,7 +87,7 @@ class Replay {
       }
       const accounts = [...this.#values].filter(([name]) => name.startsWith(ACCOUNTS));
       this.#accounts = describeAccounts(accounts);
-      this.states.add(this.#accounts);
+      this.accountStates.add(this.#accounts);
     }
   }
 
@@ -95,7 +95,7 @@ class Replay {
     if (name === RECEIPT) {
       const { id, saw } = JSON.parse(value) as Receipt;
       requireInvariant(
-        !this.ids.has(id),
+        !this.transactionIds.has(id),
         "Exactly Once",
         () => `the transaction ${id} was applied twice`,
       );
@@ -104,7 +104,7 @@ class Replay {
         "Transactions Serialize",
         () => `${id} read "${saw}", but committed after "${this.#accounts}"`,
       );
-      this.ids.add(id);
+      this.transactionIds.add(id);
     } else if (name === COUNTER && /^[1-9]/u.test(value)) {
       const before = this.#values.get(name) ?? "0";
       requireInvariant(

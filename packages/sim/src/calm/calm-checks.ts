@@ -1,7 +1,7 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import { allMembers, hasQuorum, isVoter } from "@quorate/node/internal/raft/index";
-import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
+import { snapshotThresholdBytes } from "@quorate/node/internal/driver/snapshot-taker";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -45,7 +45,8 @@ export async function requireBoundedLogs(
   { snapshots }: SimulationPlan,
 ): Promise<void> {
   const limitBytesOf = (node: SimNode): number =>
-    FORCED_COMPACTION_FACTOR * dueBytes(snapshots.logBytes, node.snapshotBytes()) + SLACK_BYTES;
+    FORCED_COMPACTION_FACTOR * snapshotThresholdBytes(snapshots.logBytes, node.snapshotBytes()) +
+    SLACK_BYTES;
   const findOverLimit = (): SimNode | undefined =>
     cluster.nodes.find((node) => node.appliedBytesAboveSnapshot() > limitBytesOf(node));
   await cluster.runUntil(() => findOverLimit() === undefined, COMPACTION_US);
@@ -63,7 +64,7 @@ export async function requireBoundedLogs(
  * A leader with a stalled disk still sends heartbeats, so no follower times out. If a quorum exists
  * without it, another node must nevertheless take over and serve writes.
  */
-export async function stallLeader(cluster: SimCluster): Promise<void> {
+export async function checkStalledLeader(cluster: SimCluster): Promise<void> {
   const stalled = cluster.leader();
   const view = stalled?.view() ?? null;
   if (stalled === null || view === null) return;
@@ -71,22 +72,22 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
   cluster.trace.record("disk stall", stalled.id, STALL_US);
   stalled.disk.trouble.stalledUntilUs = cluster.scheduler.nowUs + STALL_US;
   let written = 0;
-  let isServed = false;
+  let isAppliedByNewLeader = false;
   const tryWrite = (): boolean => {
     const leader = cluster.leader();
     const value = Buffer.from(`${++written}`);
     const command = encodeCommand({ kind: "put", key: Buffer.from("stall check"), value });
     leader?.propose(command, ({ kind }) => {
-      isServed ||= kind === "applied" && leader !== stalled;
+      isAppliedByNewLeader ||= kind === "applied" && leader !== stalled;
     });
-    return isServed;
+    return isAppliedByNewLeader;
   };
   requireInvariant(
     await cluster.runUntilCaughtUp(tryWrite, TRANSFER_LIMIT_US),
     "Liveness",
     () => `the disk of ${stalled.id} is stalled, and no other node serves writes`,
   );
-  stalled.disk.trouble.end();
+  stalled.disk.trouble.clear();
   cluster.coverage.add("stalledLeadersReplaced");
 }
 

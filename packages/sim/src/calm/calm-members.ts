@@ -30,7 +30,7 @@ export async function checkMembershipChanges(
   plan: SimulationPlan,
   random: SeededRandom,
 ): Promise<void> {
-  if (plan.changeGapMeanUs === null) return;
+  if (plan.membershipChangeGapMeanUs === null) return;
   const newNode = cluster.addNode();
   newNode.start();
   await addStagingLearner(cluster, newNode.id);

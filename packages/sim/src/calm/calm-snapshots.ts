@@ -1,6 +1,6 @@
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import { hasQuorum } from "@quorate/node/internal/raft/index";
-import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
+import { snapshotThresholdBytes } from "@quorate/node/internal/driver/snapshot-taker";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -41,7 +41,7 @@ export async function forceSnapshotConflict(
   cluster.block(otherNodes, [oldLeader]);
   const writer = new Writer(cluster, plan);
   writer.write(oldLeader, plan.raft.trailingEntries + TAIL_ENTRIES, 0);
-  if (plan.changeGapMeanUs !== null) addLearner(oldLeader, cluster.addNode());
+  if (plan.membershipChangeGapMeanUs !== null) addLearner(oldLeader, cluster.addNode());
   const successor = (): SimNode | null => {
     const leader = cluster.leader();
     return leader === oldLeader ? null : leader;
@@ -83,7 +83,7 @@ class Writer {
   constructor(cluster: SimCluster, plan: SimulationPlan) {
     this.#cluster = cluster;
     this.#plan = plan;
-    this.#isMembershipChangeDone = plan.changeGapMeanUs === null;
+    this.#isMembershipChangeDone = plan.membershipChangeGapMeanUs === null;
   }
 
   /** Proposes `count` values of this size. Calls `onApplied` for each one that is applied. */
@@ -108,7 +108,7 @@ class Writer {
       if (missing > 0) {
         this.write(leader, missing, 0);
       } else {
-        const bytes = Math.ceil(dueBytes(snapshots.logBytes, leader.snapshotBytes()));
+        const bytes = Math.ceil(snapshotThresholdBytes(snapshots.logBytes, leader.snapshotBytes()));
         this.write(leader, 1, Math.min(bytes, VALUE_MAX_BYTES), () =>
           this.#scheduleMembershipChange(leader),
         );

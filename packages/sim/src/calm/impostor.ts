@@ -35,7 +35,7 @@ const OBSERVATION_US = 300_000;
  * added to a fault-free cluster, without any prior check. Like version 0.1, it accepts every peer,
  * so the nodes that dial it must detect the mismatch. None of them may send it a message.
  */
-export async function addImpostor(cluster: SimCluster): Promise<void> {
+export async function checkImpostorRejected(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
   if (streams === null) return;
   await requireOrigin(cluster);
@@ -54,7 +54,7 @@ export async function addImpostor(cluster: SimCluster): Promise<void> {
       return {
         onMessage: (message) => {
           // Clients try every address in the membership. They get no reply.
-          if (role === "peer") cluster.promises.failed(admissionViolation(connection, message));
+          if (role === "peer") cluster.promises.fail(admissionViolation(connection, message));
         },
         onBatchEnd: () => undefined,
         onClose: () => undefined,

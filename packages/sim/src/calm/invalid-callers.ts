@@ -19,7 +19,7 @@ import { ConnectionError, dial } from "@quorate/wire/net";
 import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
 import type { RaftView } from "@quorate/node/internal/raft/index";
 import { allMembers } from "@quorate/node/internal/raft/index";
-import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import type { PeerBoot } from "@quorate/node/internal/transport/peer-admission";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
@@ -49,9 +49,9 @@ interface ProbeTarget {
   readonly id: NodeId;
   readonly view: RaftView;
   /** The members that it has admitted, each with its last known boot. */
-  readonly peers: readonly (readonly [id: NodeId, start: PeerStart])[];
+  readonly peers: readonly (readonly [id: NodeId, start: PeerBoot])[];
   /** Removed servers, each with the identity of its next boot. */
-  readonly retired: readonly (readonly [id: NodeId, start: PeerStart])[];
+  readonly retired: readonly (readonly [id: NodeId, start: PeerBoot])[];
 }
 
 /**
@@ -73,7 +73,7 @@ export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
     const probes = node === null ? Promise.resolve() : prober.probe(node, node === leader);
     probes.then(
       () => pendingMembers.delete(id),
-      (error: unknown) => cluster.promises.failed(error),
+      (error: unknown) => cluster.promises.fail(error),
     );
   }
   requireInvariant(
@@ -201,23 +201,23 @@ function inspect(node: SimNode, cluster: SimCluster): ProbeTarget | null {
   if (view === null) return null;
   const { configuration } = view;
   const peers = allMembers(configuration).flatMap((id) => {
-    const start = id === node.id ? null : node.data.identity.peer(id);
-    return start === null ? [] : [[id, start] as const];
+    const boot = id === node.id ? null : node.data.identity.peer(id);
+    return boot === null ? [] : [[id, boot] as const];
   });
   const retired = configuration.retired.flatMap((id) => {
     const identity = cluster.node(id)?.data.identity;
-    return identity === undefined ? [] : [[id, nextStart(identity)] as const];
+    return identity === undefined ? [] : [[id, nextBoot(identity)] as const];
   });
   return { id: node.id, view, peers, retired };
 }
 
-function nextStart({ incarnation, bootNumber }: SimIdentity): PeerStart {
+function nextBoot({ incarnation, bootNumber }: SimIdentity): PeerBoot {
   return { incarnation, bootNumber: bootNumber + 1, bootId: `${incarnation}-next` };
 }
 
 function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readonly InvalidCaller[] {
-  const unknownStart = { incarnation: "nobodys", bootNumber: 1, bootId: "nobodys-1" };
-  const nonMember = peerHello("nobody", id, unknownStart, view);
+  const unknownBoot = { incarnation: "nobodys", bootNumber: 1, bootId: "nobodys-1" };
+  const nonMember = peerHello("nobody", id, unknownBoot, view);
   const callers: InvalidCaller[] = [
     { description: "is not a member", hello: nonMember, code: "notMember" },
     {
@@ -232,8 +232,8 @@ function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readon
     },
     { description: "uses another cluster", hello: clientHello("another"), code: "wrongCluster" },
   ];
-  for (const [from, start] of retired) {
-    const hello = peerHello(from, id, start, view);
+  for (const [from, boot] of retired) {
+    const hello = peerHello(from, id, boot, view);
     callers.push({ description: `was removed as ${from}`, hello, code: "retired" });
   }
   const [known] = peers;
@@ -243,13 +243,13 @@ function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readon
 
 /** Callers that use the name of an admitted member: other servers, or an older boot of that member. */
 function createImpersonators(
-  [from, start]: readonly [NodeId, PeerStart],
+  [from, boot]: readonly [NodeId, PeerBoot],
   id: NodeId,
   view: RaftView,
 ): readonly InvalidCaller[] {
-  const hello = peerHello(from, id, start, view);
+  const hello = peerHello(from, id, boot, view);
   const { origin: _, ...withoutOrigin } = hello;
-  const { bootNumber } = start;
+  const { bootNumber } = boot;
   const older = { ...hello, bootId: "older", bootNumber: bootNumber - 1 };
   const next = { ...hello, bootId: "next", bootNumber: bootNumber + 1 };
   return [
@@ -288,7 +288,7 @@ function createImpersonators(
 function peerHello(
   from: NodeId,
   to: NodeId,
-  { incarnation, bootNumber, bootId }: PeerStart,
+  { incarnation, bootNumber, bootId }: PeerBoot,
   { configurationIndex, origin }: RaftView,
 ): Hello {
   return {

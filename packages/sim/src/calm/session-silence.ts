@@ -31,7 +31,7 @@ export interface SilenceOptions {
   /** Cuts the client off from all nodes, or pauses it. Returns a function that undoes this. */
   begin(): () => void;
   /** Called when the silence has ended. */
-  ended(): void;
+  onEnded(): void;
   /** Whether faults have ended. If so, this silence is neither begun nor ended. */
   isOver(): boolean;
 }
@@ -50,7 +50,7 @@ export function silenceClient(client: SimLibraryClient, silence: SilenceOptions)
       const ttlUs = plan.sessionTtlMs * 1000;
       later(random.between(ttlUs, SILENCE_MAX_TTLS * ttlUs), () => {
         end();
-        silence.ended();
+        silence.onEnded();
       });
     });
   });
@@ -79,7 +79,7 @@ export async function checkSessionExpiry(
       random,
       begin: () =>
         random.chance(0.5) ? client.pause() : client.cut(streams, cluster.nodes, "both"),
-      ended: () => silent.delete(client),
+      onEnded: () => silent.delete(client),
       isOver: () => false,
     });
   }

@@ -210,7 +210,7 @@ class BulkTransferChecker {
     let isDone = false;
     act().then(
       () => (isDone = true),
-      (error: unknown) => promises.failed(error),
+      (error: unknown) => promises.fail(error),
     );
     const isOver = (): boolean => {
       this.#requireLeader(what);

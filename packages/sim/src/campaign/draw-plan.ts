@@ -115,7 +115,7 @@ export function drawPlan(
     streams: usesStreams ? drawStreams(streamRandom, streamPicker) : null,
     thinLinks: null,
     disk: drawDisk(random, picker),
-    turnMeanUs: random.fork("turns").pick([0, 100, 1_000]),
+    loopIterationMeanUs: random.fork("turns").pick([0, 100, 1_000]),
     faultGapMeanUs: random.pick([80_000, 250_000, 800_000]),
     crashDuringSyncChance: picker.pick("crashDuringSync", [0.002, 0.01, 0.03], 0),
     snapshots: {
@@ -125,7 +125,7 @@ export function drawPlan(
       damageChance: faults.has("snapshotDamage") ? 0.3 : 0,
     },
     hasSnapshotConflict: random.fork("meetings").chance(SNAPSHOT_CONFLICT_SHARE),
-    changeGapMeanUs: random.pick([null, 60_000, 200_000, 600_000]),
+    membershipChangeGapMeanUs: random.pick([null, 60_000, 200_000, 600_000]),
     clientCount: random.between(1, 6),
     sessionCount: random.between(0, 3),
     sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_SHARE)
@@ -134,12 +134,12 @@ export function drawPlan(
     store: drawStore(random.fork("store"), usesStreams),
     keyCount: random.pick([1, 3, 10, 50]),
     valueBytes: random.pick([0, 0, 100, 500]),
-    thinkMeanUs: random.pick([3_000, 10_000, 40_000]),
+    thinkTimeMeanUs: random.pick([3_000, 10_000, 40_000]),
     readChance: random.pick([0.1, 0.4, 0.8]),
-    promptReadShare: random.fork("prompt reads").pick([0, 0.05, 0.3]),
-    nonsenseChance: random.fork("nonsense").pick([0, 0, 0.01, 0.1]),
+    readBackShare: random.fork("prompt reads").pick([0, 0.05, 0.3]),
+    invalidCommandChance: random.fork("nonsense").pick([0, 0, 0.01, 0.1]),
     requestTimeoutUs: random.pick([100_000, 400_000, 1_500_000]),
-    safetyUs: random.pick([2_000_000, 4_000_000, 8_000_000]),
+    faultPhaseUs: random.pick([2_000_000, 4_000_000, 8_000_000]),
     usesSqlite: random.chance(0.05),
   };
 }

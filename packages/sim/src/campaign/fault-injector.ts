@@ -38,7 +38,7 @@ export class FaultInjector {
       ["bridge", () => this.#bridge()],
       ["isolateLeader", () => this.#isolateLeader()],
       ["transfer", () => this.#transfer()],
-      ["earlyTimeout", () => this.#someNodes().forEach((node) => node.expireTimer())],
+      ["earlyTimeout", () => this.#someNodes().forEach((node) => node.forceTimeout())],
     ];
     const machineActions: readonly (readonly [Fault, () => void])[] = [
       ["diskFull", () => this.#fillDisks()],

@@ -106,7 +106,7 @@ export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): Si
     sessionCount: sizes.sessions ?? plan.sessionCount,
     keyCount: sizes.keys ?? plan.keyCount,
     valueBytes: sizes["value-bytes"] ?? plan.valueBytes,
-    safetyUs: safetyMs === undefined ? plan.safetyUs : safetyMs * 1000,
+    faultPhaseUs: safetyMs === undefined ? plan.faultPhaseUs : safetyMs * 1000,
     usesSqlite: storage === undefined ? plan.usesSqlite : storage === "sqlite",
   };
 }
@@ -129,11 +129,11 @@ function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): Sim
     ...plan,
     raft: { ...plan.raft, leaseReads: plan.raft.leaseReads && has("leases") },
     snapshots: { ...plan.snapshots, logBytes },
-    changeGapMeanUs: has("changes") ? plan.changeGapMeanUs : null,
-    promptReadShare: has("promptReads") ? plan.promptReadShare : 0,
+    membershipChangeGapMeanUs: has("changes") ? plan.membershipChangeGapMeanUs : null,
+    readBackShare: has("promptReads") ? plan.readBackShare : 0,
     hasSnapshotConflict: plan.hasSnapshotConflict && has("meetings"),
     store: has("store") ? store : null,
-    turnMeanUs: has("busyLoops") ? plan.turnMeanUs : 0,
+    loopIterationMeanUs: has("busyLoops") ? plan.loopIterationMeanUs : 0,
     sessionTtlMs: has("expiry") ? plan.sessionTtlMs : SESSION_TTL_DEFAULT_MS,
   };
 }
@@ -141,11 +141,11 @@ function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): Sim
 /** The faults and activities of a plan that could still be omitted. */
 export function enabledFeatures(plan: SimulationPlan): Dispensable[] {
   const activities = ACTIVITIES.filter((activity) => {
-    if (activity === "changes") return plan.changeGapMeanUs !== null;
+    if (activity === "changes") return plan.membershipChangeGapMeanUs !== null;
     if (activity === "leases") return plan.raft.leaseReads;
-    if (activity === "promptReads") return plan.promptReadShare > 0;
+    if (activity === "promptReads") return plan.readBackShare > 0;
     if (activity === "meetings") return plan.hasSnapshotConflict;
-    if (activity === "busyLoops") return plan.turnMeanUs > 0;
+    if (activity === "busyLoops") return plan.loopIterationMeanUs > 0;
     if (activity === "store") return plan.store !== null;
     if (activity === "etcdApi") return plan.store?.etcdNodeId !== undefined;
     if (activity === "expiry") {
@@ -158,7 +158,7 @@ export function enabledFeatures(plan: SimulationPlan): Dispensable[] {
 
 export function planSizes(plan: SimulationPlan): Record<SizeName, number> {
   return {
-    "safety-ms": Math.ceil(plan.safetyUs / 1000),
+    "safety-ms": Math.ceil(plan.faultPhaseUs / 1000),
     nodes: plan.configuration.voters.length,
     clients: plan.clientCount,
     sessions: plan.sessionCount,

@@ -108,7 +108,7 @@ export interface SimulationPlan {
    * Mean duration of an event loop iteration. Messages and reads can arrive during it, before the
    * node applies committed entries.
    */
-  readonly turnMeanUs: number;
+  readonly loopIterationMeanUs: number;
   /** Mean interval between injected faults. */
   readonly faultGapMeanUs: number;
   readonly crashDuringSyncChance: number;
@@ -116,7 +116,7 @@ export interface SimulationPlan {
   /** Whether the run ends by sending a server a snapshot that conflicts with its log. */
   readonly hasSnapshotConflict: boolean;
   /** Mean interval between the operator's membership changes; null: no changes. */
-  readonly changeGapMeanUs: number | null;
+  readonly membershipChangeGapMeanUs: number | null;
   readonly clientCount: number;
   /** Clients with sessions. */
   readonly sessionCount: number;
@@ -131,15 +131,15 @@ export interface SimulationPlan {
   /** Minimum size of a value. Larger values make snapshots take longer. */
   readonly valueBytes: number;
   /** Mean time between a reply and the client's next request. */
-  readonly thinkMeanUs: number;
+  readonly thinkTimeMeanUs: number;
   readonly readChance: number;
   /** Share of writes that are read back as soon as they are acknowledged. */
-  readonly promptReadShare: number;
+  readonly readBackShare: number;
   /** Probability that a client proposes an invalid command. */
-  readonly nonsenseChance: number;
+  readonly invalidCommandChance: number;
   readonly requestTimeoutUs: number;
   /** Duration of the fault phase. */
-  readonly safetyUs: number;
+  readonly faultPhaseUs: number;
   /** The nodes store their logs in real databases instead of the model. */
   readonly usesSqlite: boolean;
 }

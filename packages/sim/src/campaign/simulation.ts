@@ -29,12 +29,12 @@ import {
   checkNoDisruption,
   checkLeadershipTransfer,
   requireBoundedLogs,
-  stallLeader,
+  checkStalledLeader,
 } from "../calm/calm-checks.ts";
 import { checkMembershipChanges } from "../calm/calm-members.ts";
 import { forceSnapshotConflict } from "../calm/calm-snapshots.ts";
 import { checkThinLinks, limitLinks } from "../calm/thin-links.ts";
-import { addImpostor } from "../calm/impostor.ts";
+import { checkImpostorRejected } from "../calm/impostor.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { CreateClient } from "../clients/create-client.ts";
@@ -183,7 +183,7 @@ async function run(
   const injector = new FaultInjector(cluster, plan, random.fork("faults"));
   injector.start();
   const operator = startOperator(cluster, plan, random);
-  await cluster.runUntil(() => false, plan.safetyUs);
+  await cluster.runUntil(() => false, plan.faultPhaseUs);
 
   injector.stop();
   users.injector?.stop();
@@ -194,8 +194,8 @@ async function run(
   healMajority(cluster, random.fork("heal"));
   const writers = [...users.writers, ...users.startLateClients()];
   await requireWrites(cluster, writers);
-  await checkSessionExpiry(cluster, users.library, plan, random.fork("silence"));
-  for (const client of [...writers, ...users.others]) client.stop();
+  await checkSessionExpiry(cluster, users.libraryClients, plan, random.fork("silence"));
+  for (const client of [...writers, ...users.otherClients]) client.stop();
   reader?.stop();
 
   for (const node of cluster.nodes) cluster.start(node);
@@ -213,14 +213,14 @@ async function run(
   // Runs with limited bandwidth end here, because the checks below assume local-network latency.
   if (plan.thinLinks !== null) return checkThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
   await checkInvalidCallers(cluster);
-  await addImpostor(cluster);
+  await checkImpostorRejected(cluster);
   await checkNoDisruption(cluster, plan, random.fork("disturb"));
   if (cluster.scheduler.nowUs - convergedUs > REMOVAL_NOTICE_LIMIT_US) {
     checkRemovedPeersDropped(cluster);
   }
   await checkLeadershipTransfer(cluster, plan, random.fork("hand over"));
   await checkOneWayPartition(cluster, plan);
-  if (plan.faults.has("diskStall")) await stallLeader(cluster);
+  if (plan.faults.has("diskStall")) await checkStalledLeader(cluster);
   await checkReadsAfterPause(cluster, plan, random.fork("hiccup"));
   await checkMembershipChanges(cluster, plan, random.fork("members"));
   await requireLeasesExpire(cluster);
@@ -234,7 +234,7 @@ interface Users {
   /** Their writes show that the cluster is available. */
   readonly writers: readonly WritingClient[];
   /** Clients whose writes are not used for the availability check. */
-  readonly others: readonly { stop(): void }[];
+  readonly otherClients: readonly { stop(): void }[];
   readonly watchers: readonly AnyWatcher[];
   /**
    * Starts clients whose endpoints are the running nodes. The endpoints of the initial clients may
@@ -243,30 +243,37 @@ interface Users {
   startLateClients(): readonly WritingClient[];
   readonly injector: StreamInjector | null;
   /** The initial clients that use the client library. */
-  readonly library: readonly SimLibraryClient[];
+  readonly libraryClients: readonly SimLibraryClient[];
 }
 
 function startUsers(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
-  create: CreateClient | undefined,
+  createClient: CreateClient | undefined,
 ): Users {
   const { streams } = cluster;
   if (streams === null) {
     const writers = startClients(cluster, plan, random);
-    const others = [
+    const otherClients = [
       ...startSessions(cluster, plan, random),
       ...startStoreUsers(cluster, plan, random),
     ];
     const watchers = startWatchers(cluster, plan, random);
-    return { writers, others, watchers, startLateClients: () => [], injector: null, library: [] };
+    return {
+      writers,
+      otherClients,
+      watchers,
+      startLateClients: () => [],
+      injector: null,
+      libraryClients: [],
+    };
   }
   const count = Math.min(plan.clientCount + plan.sessionCount, LIBRARY_CLIENTS_MAX);
   const writers = Array.from({ length: count }, (_, offset) => {
     const hasSessions = random.fork(`sessions ${offset}`).chance(0.6);
     const name = `${hasSessions ? "s" : "c"}${offset + 1}`;
-    const options = { cluster, streams, plan, random: random.fork(`client ${name}`), create };
+    const options = { cluster, streams, plan, random: random.fork(`client ${name}`), createClient };
     return new SimLibraryClient(name, hasSessions, options);
   });
   for (const client of writers) client.start();
@@ -276,13 +283,27 @@ function startUsers(
   injector.start();
   const startLateClients = (): readonly WritingClient[] => {
     const nodes = cluster.nodes.filter((node) => node.isRunning).map(({ id }) => id);
-    const options = { cluster, streams, plan, random: random.fork("newcomer"), create, nodes };
+    const options = {
+      cluster,
+      streams,
+      plan,
+      random: random.fork("newcomer"),
+      createClient,
+      nodes,
+    };
     const lateClient = new SimLibraryClient("newcomer", false, options);
     lateClient.start();
     return [lateClient];
   };
   const watchers = startLibraryWatchers(cluster, streams, plan, random);
-  return { writers, others: lockers, watchers, startLateClients, injector, library: writers };
+  return {
+    writers,
+    otherClients: lockers,
+    watchers,
+    startLateClients,
+    injector,
+    libraryClients: writers,
+  };
 }
 
 /**
@@ -307,10 +328,10 @@ function startLockUsers(
 
 function startReadBackClient(
   cluster: SimCluster,
-  { promptReadShare }: SimulationPlan,
+  { readBackShare }: SimulationPlan,
   random: SeededRandom,
 ): ReadBackClient | null {
-  return promptReadShare === 0 ? null : new ReadBackClient(cluster, promptReadShare, random);
+  return readBackShare === 0 ? null : new ReadBackClient(cluster, readBackShare, random);
 }
 
 function startSubscriber(cluster: SimCluster, random: SeededRandom): SimSubscriber | null {
@@ -414,11 +435,11 @@ async function requireLeasesExpire(cluster: SimCluster): Promise<void> {
 
 function startOperator(
   cluster: SimCluster,
-  { changeGapMeanUs }: SimulationPlan,
+  { membershipChangeGapMeanUs }: SimulationPlan,
   random: SeededRandom,
 ): SimOperator | null {
-  if (changeGapMeanUs === null) return null;
-  const operator = new SimOperator(cluster, changeGapMeanUs, random.fork("operator"));
+  if (membershipChangeGapMeanUs === null) return null;
+  const operator = new SimOperator(cluster, membershipChangeGapMeanUs, random.fork("operator"));
   operator.start();
   return operator;
 }
@@ -472,7 +493,7 @@ async function requireWrites(
 async function requireReplacement(cluster: SimCluster): Promise<void> {
   let nextAttemptUs = 0;
   const isDone = (): boolean => {
-    if (!cluster.nodes.some((node) => node.isLost)) return true;
+    if (!cluster.nodes.some((node) => node.isDataLost)) return true;
     if (cluster.scheduler.nowUs < nextAttemptUs) return false;
     nextAttemptUs = cluster.scheduler.nowUs + OPERATOR_RETRY_US;
     return replaceLostMembers(cluster);

@@ -53,8 +53,8 @@ export class StreamInjector {
     this.#plan = plan;
     this.#silenceRandom = random.fork("silence");
     const actions: readonly (readonly [Fault, () => void])[] = [
-      ["streamReset", () => streams.breakOne()],
-      ["halfOpen", () => streams.blackholeOne()],
+      ["streamReset", () => streams.resetRandomConnection()],
+      ["halfOpen", () => streams.blackholeRandomConnection()],
       ["clientPause", () => this.#pause(random.pick(clients))],
       ["strangers", () => this.#floodConnections(random.pick(cluster.nodes))],
       ["clientCut", () => this.#cut(random.pick(clients))],
@@ -95,7 +95,7 @@ export class StreamInjector {
           random.chance(0.5)
             ? client.pause()
             : client.cut(this.#streams, this.#cluster.nodes, "both"),
-        ended: () => this.#silenceLater(client),
+        onEnded: () => this.#silenceLater(client),
         isOver: () => !this.#isActive,
       });
     };

@@ -46,13 +46,13 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
       pieceMaxBytes: CHUNK_MAX_BYTES,
       sendBytesPerSecond: 64 * 1024 * 1024,
     },
-    changeGapMeanUs: null,
+    membershipChangeGapMeanUs: null,
     sessionTtlMs: SESSION_TTL_DEFAULT_MS,
     store: { limits: STORE_LIMITS, userCount: 0 },
     // Larger than a connection's initial send window, so that a fault can occur while a frame is
     // only partly sent.
     valueBytes: 20_000,
-    thinkMeanUs: 200_000,
+    thinkTimeMeanUs: 200_000,
     faultGapMeanUs: 800_000,
     requestTimeoutUs: 5_000_000,
     usesSqlite: false,

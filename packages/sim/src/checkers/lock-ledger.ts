@@ -18,7 +18,7 @@ interface LockHolder {
 export class LockLedger {
   readonly #holders = new Map<string, LockHolder>();
 
-  acquired(holder: string, name: string, held: HeldLock): void {
+  onAcquired(holder: string, name: string, held: HeldLock): void {
     // Ignore a lock that its holder already knows to be lost. This happens if the process was
     // paused between the cluster's reply and this call.
     if (held.signal.aborted) return;

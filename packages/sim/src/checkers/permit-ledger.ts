@@ -37,12 +37,12 @@ export class PermitLedger {
    * Exempts the key's holder from the checks: somebody is about to delete the key, and the holder
    * can only learn of that afterwards.
    */
-  evicting(key: string): void {
+  beforeEviction(key: string): void {
     this.#evicted.add(key);
     this.#holders.delete(key);
   }
 
-  changed({ type, kv }: WatchEvent): void {
+  onChange({ type, kv }: WatchEvent): void {
     const key = Buffer.from(kv.key).toString();
     if (!this.#advanceTo(kv.modRevision) || !key.startsWith(PERMITS_PREFIX)) return;
     const name = key.slice(0, key.lastIndexOf("/"));
@@ -80,7 +80,7 @@ export class PermitLedger {
     return true;
   }
 
-  acquired(holder: string, held: HeldLock): void {
+  onAcquired(holder: string, held: HeldLock): void {
     const contender = this.#eligible.get(held.token);
     requireInvariant(
       contender !== undefined,

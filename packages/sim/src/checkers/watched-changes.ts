@@ -94,7 +94,7 @@ export class WatchedChanges {
   }
 
   /** Whether all matching changes up to `revision` have been delivered. */
-  hasAll(revision: number): boolean {
+  hasDeliveredUpTo(revision: number): boolean {
     return this.#pendingUntil(revision).length <= this.#deliveredInNextRevision;
   }
 

@@ -98,7 +98,7 @@ function createLibraryRead(
         .get(key, { endpoint: simAddress(node.id), timeoutMs: TIMEOUT_MS })
         .then(({ found, appliedIndex }) => onReply(appliedIndex, found?.value ?? null))
         .catch((error: unknown) => {
-          if (!(error instanceof RequestError)) cluster.promises.failed(error);
+          if (!(error instanceof RequestError)) cluster.promises.fail(error);
         });
     });
   };

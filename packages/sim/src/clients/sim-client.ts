@@ -37,7 +37,7 @@ export class SimClient {
   readonly #stickiness: number;
   #isActive = true;
   #target: SimNode;
-  #operations = 0;
+  #writeCount = 0;
   /** A key that only this client writes, created in order to be deleted. */
   #ownKey: Uint8Array | null = null;
   #isOwnKeyDeleted = false;
@@ -53,7 +53,7 @@ export class SimClient {
   }
 
   start(): void {
-    this.#scheduleNext(this.#plan.thinkMeanUs);
+    this.#scheduleNext(this.#plan.thinkTimeMeanUs);
   }
 
   stop(): void {
@@ -68,7 +68,7 @@ export class SimClient {
   #scheduleNext(meanUs: number): void {
     this.#after(meanUs, () => {
       if (!this.#isActive) return;
-      if (this.#random.chance(this.#plan.nonsenseChance)) this.#proposeInvalid();
+      if (this.#random.chance(this.#plan.invalidCommandChance)) this.#proposeInvalid();
       if (this.#random.chance(this.#plan.readChance)) this.#read();
       else this.#writeSome();
     });
@@ -82,7 +82,7 @@ export class SimClient {
   }
 
   #write({ waits }: { readonly waits: boolean }): void {
-    this.#operations++;
+    this.#writeCount++;
     const [key, command] = this.#drawCommand();
     const node = this.#target;
     const call = this.#call(key, command);
@@ -116,7 +116,7 @@ export class SimClient {
         coverage.add("writesAcknowledged");
         history.writeAcknowledged(call.operation, outcome.index);
         this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, call.sentUs);
-        this.#finish(call, node.id, this.#plan.thinkMeanUs);
+        this.#finish(call, node.id, this.#plan.thinkTimeMeanUs);
         break;
       case "notApplied":
         coverage.add("writesRefused");
@@ -152,7 +152,7 @@ export class SimClient {
     coverage.add("readsAnswered");
     if (!isLeader) coverage.add("readsByFollowers");
     checker.history.readAnswered(call.operation, answer.appliedIndex, answer.value);
-    this.#finish(call, this.#target.id, this.#plan.thinkMeanUs);
+    this.#finish(call, this.#target.id, this.#plan.thinkTimeMeanUs);
   }
 
   #call(key: Uint8Array, command: Uint8Array | null): Call {
@@ -167,7 +167,7 @@ export class SimClient {
     return call;
   }
 
-  /** Continues with the next request, unless this call is already over. */
+  /** Continues with the next request, unless the client has already stopped waiting for this call. */
   #finish(call: Call, hintedId: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
     if (call.isOver) return;
     call.isOver = true;
@@ -179,7 +179,7 @@ export class SimClient {
 
   /** A unique command, so that its outcome can be identified in the log. */
   #drawCommand(): readonly [key: Uint8Array, command: Uint8Array] {
-    const name = Buffer.from(`${this.#name}-${this.#operations}`, "latin1");
+    const name = Buffer.from(`${this.#name}-${this.#writeCount}`, "latin1");
     if (this.#random.chance(0.9)) {
       const key = this.#drawSharedKey();
       const value = Buffer.concat([name, Buffer.alloc(this.#plan.valueBytes, "-")]);

@@ -17,7 +17,7 @@ import type { CreateClient } from "./create-client.ts";
 
 const BURST_MAX_WRITES = 12;
 /** The share of clients that reach the cluster only through a load balancer. */
-const BALANCED_CHANCE = 0.25;
+const LOAD_BALANCER_CHANCE = 0.25;
 
 /**
  * A process that uses the client library over simulated connections. It puts unique values, deletes
@@ -32,9 +32,9 @@ export class SimLibraryClient {
   readonly #client: ReturnType<CreateClient>;
   readonly hasSessions: boolean;
   readonly #timeoutMs: number;
-  readonly #isBalanced: boolean;
+  readonly #usesLoadBalancer: boolean;
   #isActive = true;
-  #operations = 0;
+  #writeCount = 0;
   /** A key that only this client writes, and that it will delete next. */
   #ownKey: Uint8Array | null = null;
   #highestSeenRevision = 0;
@@ -48,7 +48,7 @@ export class SimLibraryClient {
   constructor(
     name: string,
     hasSessions: boolean,
-    { cluster, streams, plan, random, create, nodes }: SimLibraryClientOptions,
+    { cluster, streams, plan, random, createClient, nodes }: SimLibraryClientOptions,
   ) {
     this.name = name;
     this.#cluster = cluster;
@@ -64,17 +64,19 @@ export class SimLibraryClient {
     this.#timeoutMs = hasSessions ? random.pick([requestTimeoutMs, 1500, 5000]) : requestTimeoutMs;
     const stack = new SimStack(streams, name, this.process);
     const balancer = random.fork("balancer");
-    const isBalanced = nodes === undefined && balancer.chance(BALANCED_CHANCE);
-    this.#isBalanced = isBalanced;
-    this.#client = (create ?? ((...args) => new QuorateClient(...args)))(
+    const usesLoadBalancer = nodes === undefined && balancer.chance(LOAD_BALANCER_CHANCE);
+    this.#usesLoadBalancer = usesLoadBalancer;
+    this.#client = (createClient ?? ((...args) => new QuorateClient(...args)))(
       {
-        endpoints: (isBalanced ? [BALANCER_HOST] : endpointIds).map(simAddress),
+        endpoints: (usesLoadBalancer ? [BALANCER_HOST] : endpointIds).map(simAddress),
         timeoutMs: this.#timeoutMs,
         clientName: name,
         sessions: hasSessions,
       },
       {
-        stack: isBalanced ? behindBalancer(stack, () => balancer.pick(cluster.nodes).id) : stack,
+        stack: usesLoadBalancer
+          ? behindBalancer(stack, () => balancer.pick(cluster.nodes).id)
+          : stack,
         random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => `${name}-${boots++}`,
       },
@@ -88,7 +90,7 @@ export class SimLibraryClient {
 
   start(): void {
     this.process.deliver(() => {
-      this.#work().catch((error: unknown) => this.#cluster.promises.failed(error));
+      this.#work().catch((error: unknown) => this.#cluster.promises.fail(error));
     });
   }
 
@@ -175,7 +177,7 @@ export class SimLibraryClient {
         this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       }
       coverage.add("writesAcknowledged");
-      if (this.#isBalanced) coverage.add("writesThroughBalancer");
+      if (this.#usesLoadBalancer) coverage.add("writesThroughBalancer");
       if (this.hasSessions) coverage.add("sessionsByClientLibrary");
       this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, sentUs);
     } catch (error) {
@@ -274,8 +276,8 @@ export class SimLibraryClient {
   }
 
   #nextName(): string {
-    this.#operations++;
-    return `${this.name}-${this.#operations}`;
+    this.#writeCount++;
+    return `${this.name}-${this.#writeCount}`;
   }
 
   #drawReadKey(): Uint8Array {
@@ -288,7 +290,7 @@ export class SimLibraryClient {
   }
 
   #sleep(): Promise<void> {
-    const pauseMs = (1 + this.#random.exponential(this.#plan.thinkMeanUs)) / 1000;
+    const pauseMs = (1 + this.#random.exponential(this.#plan.thinkTimeMeanUs)) / 1000;
     return new Promise((resolve) => this.process.after(pauseMs, resolve));
   }
 }
@@ -298,7 +300,7 @@ export interface SimLibraryClientOptions {
   readonly streams: SimStreams;
   readonly plan: SimulationPlan;
   readonly random: SeededRandom;
-  readonly create: CreateClient | undefined;
+  readonly createClient: CreateClient | undefined;
   /** The client's endpoints. Default: some of the cluster's initial nodes. */
   readonly nodes?: readonly NodeId[];
 }

@@ -63,7 +63,7 @@ export class SimLibraryWatcher {
 
   get isCaughtUp(): boolean {
     const { revision } = this.#cluster.checker.history.store.model;
-    return this.#checkers.every((checker) => checker.hasAll(revision));
+    return this.#checkers.every((checker) => checker.hasDeliveredUpTo(revision));
   }
 
   #begin(nodes: readonly string[]): void {
@@ -82,14 +82,14 @@ export class SimLibraryWatcher {
     const client = this.#client;
     process.deliver(() => {
       for (const checker of this.#checkers) {
-        this.#follow(client, checker).catch((error: unknown) =>
-          this.#cluster.promises.failed(error),
+        this.#runWatch(client, checker).catch((error: unknown) =>
+          this.#cluster.promises.fail(error),
         );
       }
     });
   }
 
-  async #follow(client: QuorateClient, checker: WatchedChanges): Promise<void> {
+  async #runWatch(client: QuorateClient, checker: WatchedChanges): Promise<void> {
     const { coverage, trace } = this.#cluster;
     const startRevision = checker.nextRevision;
     const watch = client.watch({ prefix: WATCHED.key }, { startRevision });
@@ -107,7 +107,7 @@ export class SimLibraryWatcher {
       trace.record("unwatched", this.#name, error.code);
       if (error.code !== "compacted") return;
       checker.compacted(error.compactRevision ?? 0);
-      await this.#follow(client, checker);
+      await this.#runWatch(client, checker);
     }
   }
 }

@@ -53,7 +53,7 @@ export class SimLockUser {
     this.turns += 1;
     world.trace.record("locked", holder, `${name} ${held.token}`);
     world.coverage.add("locksTaken");
-    if (ledger === this.#ledger()) ledger?.acquired(holder, name, held);
+    if (ledger === this.#ledger()) ledger?.onAcquired(holder, name, held);
     if (!this.releasesAtOnce) {
       await resultOrError(client.put(`${name}/2026-data`, holder, { signal: held.signal }));
       await this.program.sleep(random.exponential(random.pick(MEAN_HOLD_TIMES_MS)));

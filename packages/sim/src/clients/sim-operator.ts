@@ -89,7 +89,7 @@ export class SimOperator {
   /** Whether a member has lost its data, or may have. If so, the operator changes nothing else. */
   #hasLostMember(): boolean {
     const members = this.#cluster.checker.possibleConfigurations().flatMap(allMembers);
-    return members.some((id) => this.#cluster.node(id)?.mayBeLost === true);
+    return members.some((id) => this.#cluster.node(id)?.isDataLostOrCorrupted === true);
   }
 
   #drawAttempt(leader: SimNode, configuration: Configuration): Attempt {
@@ -190,7 +190,7 @@ export function replaceLostMembers(cluster: SimCluster): boolean {
   const leader = cluster.leader();
   const configuration = leader?.view()?.configuration;
   if (leader === null || configuration === undefined) return false;
-  const lost = allMembers(configuration).filter((id) => cluster.node(id)?.isLost === true);
+  const lost = allMembers(configuration).filter((id) => cluster.node(id)?.isDataLost === true);
   const isJoint = configuration.votersOutgoing.length > 0;
   if (lost.length === 0) return !isJoint;
   const { voters, learners, staging } = configuration;

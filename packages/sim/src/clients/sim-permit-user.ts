@@ -75,7 +75,7 @@ export class SimPermitUser {
     this.turns += 1;
     world.trace.record("permit", name, holding.token);
     world.coverage.add("permitsTaken");
-    if (ledger === this.#ledger()) ledger.acquired(name, holding);
+    if (ledger === this.#ledger()) ledger.onAcquired(name, holding);
     await this.program.sleep(random.exponential(random.pick(MEAN_HOLD_TIMES_MS)));
   }
 
@@ -85,7 +85,7 @@ export class SimPermitUser {
     const ledger = this.#ledger();
     if (ledger.keys.length === 0) return;
     const key = random.pick(ledger.keys);
-    ledger.evicting(key);
+    ledger.beforeEviction(key);
     await resultOrError(client.delete(key));
   }
 }

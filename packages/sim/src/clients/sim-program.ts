@@ -52,7 +52,7 @@ export class SimProgram {
 
   /** Runs `work` in this process. If it rejects, the simulation fails. */
   run(work: () => Promise<unknown>): void {
-    const failed = (error: unknown): void => this.world.promises.failed(error);
+    const failed = (error: unknown): void => this.world.promises.fail(error);
     this.process.deliver(() => void work().catch(failed));
   }
 

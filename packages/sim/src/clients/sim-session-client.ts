@@ -64,7 +64,7 @@ export class SimSessionClient {
   }
 
   start(): void {
-    this.#openLater(this.#plan.thinkMeanUs);
+    this.#openLater(this.#plan.thinkTimeMeanUs);
   }
 
   stop(): void {
@@ -79,7 +79,7 @@ export class SimSessionClient {
 
   /** Sends one change after another, for as long as the session lasts. */
   #scheduleChange(sessionId: number): void {
-    this.#after(this.#plan.thinkMeanUs, () => {
+    this.#after(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive || this.#sessionId !== sessionId) return;
       const isIdle = this.#cluster.scheduler.nowUs < this.#idleUntilUs;
       const isTooFarAhead = this.#serial - Math.min(...this.#unanswered) >= SERIAL_GAP_MAX;
@@ -161,11 +161,15 @@ export class SimSessionClient {
       coverage.add("sessionsExpired");
       this.#expired(change);
     } else if ("at" in result || result.kind === "refusal") {
-      if (indexAt(checker.history.sessions.firstOf(sessionId, serial) ?? 0) !== index) {
+      if (indexAt(checker.history.sessions.effectIndexOf(sessionId, serial) ?? 0) !== index) {
         coverage.add("duplicatesAnswered");
         if (result.kind === "txnAnswer") coverage.add("transactionsRepeated");
       }
-      checker.history.changeAcknowledged({ sessionId, serial, floor: change.floor }, index, result);
+      checker.history.changeAcknowledged(
+        { sessionId, serial, highestSeenIndex: change.floor },
+        index,
+        result,
+      );
       if (serial < Math.max(...this.#unanswered)) coverage.add("answersOutOfTurn");
       this.#finish(change);
     }
@@ -176,7 +180,7 @@ export class SimSessionClient {
     change.isOver = true;
     if (this.#sessionId !== change.session.sessionId) return;
     this.#sessionId = null;
-    this.#openLater(this.#plan.thinkMeanUs);
+    this.#openLater(this.#plan.thinkTimeMeanUs);
   }
 
   #sendAgain(change: Change): void {

@@ -31,7 +31,7 @@ export class SimStoreUser {
   }
 
   start(): void {
-    this.#after(this.#plan.thinkMeanUs, () => {
+    this.#after(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive) return;
       // Usually pick the leader, which writes need. Any node can serve range reads.
       const leader = this.#cluster.leader();
@@ -61,7 +61,7 @@ export class SimStoreUser {
         if (result.kind === "refusal") coverage.add("storeChangesRefused");
         const hasFailedCompare = result.kind === "txnAnswer" && !result.answer.succeeded;
         if (hasFailedCompare) coverage.add("transactionsUnmet");
-        checker.history.reached(this.#name, floor, index);
+        checker.history.replyReceived(this.#name, floor, index);
       });
     });
   }
@@ -75,8 +75,8 @@ export class SimStoreUser {
     trace.record("range", this.#target.id, this.#name);
     this.#after(LATENCY_MEAN_US, () => {
       this.#target.readRange(selection, (answer, appliedIndex) => {
-        checker.history.reached(this.#name, floor, appliedIndex);
-        const { revision, compactRevision } = store.model.pointAt(appliedIndex);
+        checker.history.replyReceived(this.#name, floor, appliedIndex);
+        const { revision, compactRevision } = store.model.stateAt(appliedIndex);
         const readRevision = selection.revision === 0 ? revision : selection.revision;
         store.checkRangeRefusal(this.#name, readRevision, { revision, compactRevision }, answer);
         if ("code" in answer) {

@@ -64,7 +64,7 @@ export class SimWatcher {
 
   /** Whether it has received every matching change. */
   get isCaughtUp(): boolean {
-    return this.#changes.hasAll(this.#cluster.checker.history.store.model.revision);
+    return this.#changes.hasDeliveredUpTo(this.#cluster.checker.history.store.model.revision);
   }
 
   #open(target: SimNode): void {

@@ -44,7 +44,7 @@ export async function clone(site: CopySite): Promise<void> {
 
   // One peer may be disconnected from the original, and so has no reason to refuse the clone.
   const disconnectedPeers = random.chance(0.4) ? [random.pick(peers)] : [];
-  const heal = site.cut(original, disconnectedPeers);
+  const heal = site.partition(original, disconnectedPeers);
   for (const peer of disconnectedPeers) await site.restart(peer);
   const copy = site.addMachineLike(original);
   installImage(copy, image);
@@ -76,8 +76,8 @@ export async function revert(site: CopySite): Promise<void> {
   const witnesses = peers.filter((peer) => peer !== lagging);
   const image = victim.data.copy();
   if (random.chance(0.2)) await restartAll(site, [victim]);
-  const healVictim = site.cut(lagging, [victim]);
-  const healOthers = site.cut(lagging, witnesses);
+  const healVictim = site.partition(lagging, [victim]);
+  const healOthers = site.partition(lagging, witnesses);
   await site.write(random.between(1, 12));
 
   victim.crash(random.chance(0.7));
@@ -86,7 +86,7 @@ export async function revert(site: CopySite): Promise<void> {
   await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
   const allowParticipation = site.forbidParticipation(victim, image);
   // The peers that saw the victim's newer state reply late, but within the timeout of a dial.
-  testbed.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
+  testbed.after(random.pick([0, 550, 550, 550]), site.partition(victim, witnesses));
   victim.start();
   await site.untilRefused(victim);
   healOthers();
@@ -117,9 +117,9 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   const image = victim.data.copy();
   // Hide the victim's restart from the other follower, so that only the leader knows that the
   // reverted disk's boot number is stale.
-  const healVictim = site.cut(victim, lagging);
+  const healVictim = site.partition(victim, lagging);
   if (random.chance(0.25)) await restartAll(site, [victim], [victim, leader]);
-  const heals = [site.cut(leader, lagging)];
+  const heals = [site.partition(leader, lagging)];
   await site.write(random.between(1, 6));
   const { disk } = leader.data;
   await site.until(
@@ -128,7 +128,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   );
   const isDown = random.chance(0.25);
   if (isDown) leader.crash();
-  heals.push(site.cut(leader, [victim]));
+  heals.push(site.partition(leader, [victim]));
   const logEnd = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
   installImage(victim, image);
   forkLineage(followers.map(({ data }) => data));
@@ -139,7 +139,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   // longer, or compacted past the old log's end.
   await site.write(random.pick([0, 7, 40]));
   for (const heal of heals) heal();
-  leader.mayBeContradicted = true;
+  leader.expectsLogDivergence = true;
   leader.start();
   await site.until("the returning member stops", () => !leader.isRunning);
   requireInvariant(
@@ -178,11 +178,11 @@ export async function drill(site: CopySite): Promise<void> {
   const undo = [...swapped].map((host) => {
     const original = host.swapDisk(copies.get(host));
     const allowParticipation = site.forbidParticipation(host, host.data.copy());
-    host.mayBeContradicted = true;
+    host.expectsLogDivergence = true;
     host.start();
     return (): void => {
       allowParticipation();
-      host.mayBeContradicted = false;
+      host.expectsLogDivergence = false;
       host.swapDisk(original);
       host.start();
     };
@@ -203,7 +203,7 @@ export async function drill(site: CopySite): Promise<void> {
 async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
   const { random, members } = site;
   // Cut the client off: if it had seen the copies' history, it would refuse the originals.
-  const heals = members.map(({ settings }) => site.testbed.cut(settings.machine, ["writer"]));
+  const heals = members.map(({ settings }) => site.testbed.partition(settings.machine, ["writer"]));
   for (const host of members) host.crash();
   const originals = new Map(members.map((host) => [host, host.volume]));
   for (const host of members) installImage(host, host.data);

@@ -43,7 +43,7 @@ export async function simulateCopies(
   if (faults.includes("revert") && seed % 4 !== 2) faults.push("drill");
   return await runExclusively(testbed.promises, async () => {
     site.startAll();
-    await site.initialize();
+    await site.initAndWait();
     for (const fault of faults) {
       await site.write(random.between(1, 8));
       await site.untilHealthy();

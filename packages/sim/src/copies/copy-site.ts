@@ -40,9 +40,9 @@ export class CopySite extends SimSite {
   /** Writes `count` new keys, and lets the followers learn that they are committed. */
   async write(count: number): Promise<void> {
     for (let left = count; left > 0; left--) {
-      const key = `key/${this.acknowledged.length}`;
+      const key = `key/${this.acknowledgedKeys.length}`;
       await this.request((client) => client.put(key, "x".repeat(400)));
-      this.acknowledged.push(key);
+      this.acknowledgedKeys.push(key);
     }
     await this.testbed.runFor(300);
   }

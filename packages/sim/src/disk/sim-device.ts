@@ -16,7 +16,7 @@ import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 export class SimDevice {
   capacityBytes: number = 2 ** 40;
   /** Disk space used by other programs. */
-  foreignBytes = 0;
+  otherProgramsBytes = 0;
   /**
    * Write speeds. The snapshot speed is separate, so that a run can slow it down to imitate a large
    * store.
@@ -39,7 +39,7 @@ export class SimDevice {
   freeBytes({ disk, snapshots }: MemberData): number {
     const ownBytes =
       disk.sizeBytes() + SimSnapshotFiles.bytesFrom(snapshots, disk.snapshot.lastIncludedIndex);
-    const otherBytes = this.foreignBytes + (this.hasReserve ? RESERVE_BYTES : 0);
+    const otherBytes = this.otherProgramsBytes + (this.hasReserve ? RESERVE_BYTES : 0);
     return Math.max(0, this.capacityBytes - ownBytes - otherBytes);
   }
 }
@@ -109,7 +109,7 @@ function createVolume({ device, data, process }: DeviceContext): Volume {
     },
     // The model's log has no unused pages.
     reclaim: () => undefined,
-    setReserve: (isHeld) => void (device.hasReserve = isHeld),
+    setReserve: (shouldExist) => void (device.hasReserve = shouldExist),
   };
 }
 

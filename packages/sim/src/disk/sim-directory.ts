@@ -5,7 +5,7 @@ import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/i
 import type { NodeDirectory } from "@quorate/node/internal/membership/replica";
 import { shortageOf } from "@quorate/node/internal/storage/index";
 import type { Shortage } from "@quorate/node/internal/storage/index";
-import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import type { PeerBoot } from "@quorate/node/internal/transport/peer-admission";
 import type { SimIdentity } from "./sim-identity.ts";
 
 export interface SimDirectoryOptions {
@@ -50,11 +50,11 @@ export class SimDirectory implements NodeDirectory {
     return this.#options.storage.close();
   }
 
-  peerIdentity(id: NodeId): PeerStart | null {
+  peerIdentity(id: NodeId): PeerBoot | null {
     return this.#options.identity.peer(id);
   }
 
-  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void {
+  rememberPeer(id: NodeId, start: PeerBoot, done: () => void): void {
     const requestNumber = ++this.#requestCount;
     this.#options.afterSync(() => {
       // Simulated syncs can complete out of order. The real storage thread writes in request order,

@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import type { PeerBoot } from "@quorate/node/internal/transport/peer-admission";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /** The incarnation (unique directory id) for a node that only ever has one data directory. */
@@ -17,7 +17,7 @@ export class SimIdentity {
   requiredLevel = 1;
   readonly #node: NodeId;
   #bootNumber = 0;
-  #peers = new Map<NodeId, PeerStart>();
+  #peers = new Map<NodeId, PeerBoot>();
 
   constructor(node: NodeId, incarnation: string = incarnationOf(node)) {
     this.#node = node;
@@ -53,12 +53,12 @@ export class SimIdentity {
     this.#bootNumber = bootNumber;
   }
 
-  peer(id: NodeId): PeerStart | null {
+  peer(id: NodeId): PeerBoot | null {
     return this.#peers.get(id) ?? null;
   }
 
   /** Records the identity of a peer's process. The record is durable immediately. */
-  remember(id: NodeId, start: PeerStart): void {
+  remember(id: NodeId, start: PeerBoot): void {
     this.#peers.set(id, start);
   }
 }

@@ -18,9 +18,9 @@ interface Contents {
 }
 
 /** The contents of the disk's current snapshot, in chunks. */
-export function snapshotPieces({ disk, snapshots }: Contents): readonly Uint8Array[] {
+export function snapshotChunks({ disk, snapshots }: Contents): readonly Uint8Array[] {
   const { lastIncludedIndex, lastIncludedTerm } = disk.snapshot;
-  return snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
+  return snapshots.completeFileAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
 }
 
 /**
@@ -55,12 +55,12 @@ export class SimSealedData<Data extends Contents> implements SealedData {
 
   async read(listener: DirectoryListener): Promise<RecoveredState> {
     await this.afterSync();
-    for (const piece of snapshotPieces(this.data)) listener.onSnapshotRead(piece);
+    for (const piece of snapshotChunks(this.data)) listener.onSnapshotRead(piece);
     return this.data.disk.recover();
   }
 
   readSnapshot(): Iterable<Uint8Array> {
-    return snapshotPieces(this.data);
+    return snapshotChunks(this.data);
   }
 
   /**

@@ -26,7 +26,7 @@ interface SimFile {
 }
 
 /** What a crash does to the bytes received since the last sync. */
-export interface Tear {
+export interface TornWrite {
   /** The number of bytes left in the file. */
   readonly kept: number;
   /** How many of those are intact. The rest are zeros. */
@@ -64,7 +64,7 @@ export class SimSnapshotFiles {
   }
 
   /** The partly received file of this snapshot, or null. */
-  findReceived(name: SnapshotName): SimFile | null {
+  findPartlyReceived(name: SnapshotName): SimFile | null {
     for (const file of this.#files) {
       const isReceived = file.totalBytes !== null && !file.isWhole;
       if (isReceived && keyOf(file.name) === keyOf(name)) return file;
@@ -73,7 +73,7 @@ export class SimSnapshotFiles {
   }
 
   /** The newest complete snapshot file with this last included index and term, or null. */
-  wholeAt(index: LogIndex, term: Term): SimFile | null {
+  completeFileAt(index: LogIndex, term: Term): SimFile | null {
     const files = [...this.#files].filter(
       ({ name, isWhole }) =>
         isWhole && name.lastIncludedIndex === index && name.lastIncludedTerm === term,
@@ -98,7 +98,7 @@ export class SimSnapshotFiles {
    * and `term`.
    */
   keepOnly(index: LogIndex, term: Term): void {
-    const current = this.wholeAt(index, term);
+    const current = this.completeFileAt(index, term);
     for (const file of this.#files) {
       if (file.isWhole && file !== current) this.remove(file);
     }
@@ -108,7 +108,7 @@ export class SimSnapshotFiles {
    * Simulates a power cut. Complete files survive. A partly received file keeps the bytes that were
    * reported as stored, unless `tear` says otherwise.
    */
-  crash(tear: (unstoredBytes: number) => Tear | null = () => null): void {
+  crash(tear: (unstoredBytes: number) => TornWrite | null = () => null): void {
     for (const file of this.#files) {
       if (file.isWhole) continue;
       if (file.totalBytes === null) this.remove(file);
@@ -121,8 +121,8 @@ export class SimSnapshotFiles {
    * Simulates bit rot: flips one byte of the complete file at `index`. Returns whether there is
    * such a file.
    */
-  rot(index: LogIndex, term: Term, pickOffset: (sizeBytes: number) => number): boolean {
-    const file = this.wholeAt(index, term);
+  corrupt(index: LogIndex, term: Term, pickOffset: (sizeBytes: number) => number): boolean {
+    const file = this.completeFileAt(index, term);
     if (file === null || file.sizeBytes === 0) return false;
     const bytes = bytesOf(file);
     const offset = pickOffset(bytes.length);
@@ -131,9 +131,9 @@ export class SimSnapshotFiles {
     return true;
   }
 
-  /** Like `rot`, but with valid checksums, as a bug or a deliberate edit would leave them. */
+  /** Like `corrupt`, but with valid checksums, as a bug or a deliberate edit would leave them. */
   forge(index: LogIndex, term: Term): boolean {
-    const file = this.wholeAt(index, term);
+    const file = this.completeFileAt(index, term);
     if (file === null) return false;
     const bytes = bytesOf(file);
     forge(bytes);
@@ -145,13 +145,13 @@ export class SimSnapshotFiles {
 
   /** The file of the snapshot at `index` if it was forged, or null. */
   forgedAt(index: LogIndex, term: Term): Uint8Array | null {
-    const file = this.wholeAt(index, term);
+    const file = this.completeFileAt(index, term);
     return file?.isForged === true ? bytesOf(file) : null;
   }
 
   /** Whether the file of the snapshot at `index` exists and is intact. */
-  isSoundAt(index: LogIndex, term: Term): boolean {
-    const file = this.wholeAt(index, term);
+  isIntactAt(index: LogIndex, term: Term): boolean {
+    const file = this.completeFileAt(index, term);
     return file !== null && matchesSnapshotId(file.name, bytesOf(file));
   }
 
@@ -177,7 +177,7 @@ export interface SimSnapshotStoreOptions {
   /** The index and term of the current snapshot, according to the durable log. */
   readonly current: () => { readonly lastIncludedIndex: LogIndex; readonly lastIncludedTerm: Term };
   readonly later: ScheduleCompletion;
-  /** Like `later`, for reads, which need no disk space. Default: `later`. */
+  /** Like `scheduleCompletion`, which is the default, but for reads. They need no disk space. */
   readonly readLater?: ScheduleCompletion;
   /** Called when a transfer resumes from a partly received file. */
   readonly onResumed?: (name: SnapshotName) => void;
@@ -223,7 +223,7 @@ export class SimSnapshotStore implements SnapshotStore {
   receive(name: SnapshotName, totalBytes: number): SnapshotReceiver {
     const { files, later, isSound, onResumed } = this.#options;
     files.removePartialExcept(name);
-    const file = files.findReceived(name) ?? files.create(name, totalBytes);
+    const file = files.findPartlyReceived(name) ?? files.create(name, totalBytes);
     if (file.storedBytes > 0) onResumed?.(name);
     const calls = new CallGuard(later);
     return {
@@ -261,7 +261,7 @@ export class SimSnapshotStore implements SnapshotStore {
   open(): SnapshotReader | null {
     const { files, current, later, readLater = later } = this.#options;
     const { lastIncludedIndex, lastIncludedTerm } = current();
-    const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
+    const file = files.completeFileAt(lastIncludedIndex, lastIncludedTerm);
     if (file === null) return null;
     const bytes = bytesOf(file);
     const calls = new CallGuard(readLater);
@@ -285,19 +285,19 @@ export class SimSnapshotStore implements SnapshotStore {
  * `abort` or `close`.
  */
 class CallGuard {
-  readonly #later: ScheduleCompletion;
+  readonly #scheduleCompletion: ScheduleCompletion;
   #isInFlight = false;
   #isEnded = false;
 
-  constructor(later: ScheduleCompletion) {
-    this.#later = later;
+  constructor(scheduleCompletion: ScheduleCompletion) {
+    this.#scheduleCompletion = scheduleCompletion;
   }
 
   begin(done: () => void): void {
     assert(!this.#isInFlight, "a call overlaps the previous one");
     assert(!this.#isEnded, "a call after the last");
     this.#isInFlight = true;
-    this.#later(() => {
+    this.#scheduleCompletion(() => {
       this.#isInFlight = false;
       done();
     });
@@ -328,7 +328,7 @@ function append(file: SimFile, chunk: Uint8Array): void {
  * Applies a crash to a partly received file. If `tear` is null, exactly the bytes reported as
  * stored survive.
  */
-function tearFile(file: SimFile, tear: Tear | null): void {
+function tearFile(file: SimFile, tear: TornWrite | null): void {
   const { kept, sound } = tear ?? { kept: file.storedBytes, sound: file.storedBytes };
   const bytes = bytesOf(file).subarray(0, kept);
   bytes.fill(0, sound);

@@ -30,13 +30,13 @@ export class MemberData {
    * True for a copied directory that still shares the original's `checker`, until
    * {@link forkLineage} gives it its own.
    */
-  needsFork: boolean;
+  sharesOriginalChecker: boolean;
 
   constructor(plan: DirectoryPlan, checker: ClusterChecker, original: MemberData | null = null) {
     this.id = plan.nodeId;
     this.plan = plan;
     this.checker = checker;
-    this.needsFork = original !== null;
+    this.sharesOriginalChecker = original !== null;
     const onDurable: OnDurable = (before, disk) => {
       this.#checkSnapshotFile();
       this.checker.becameDurable(this.id, before, disk);
@@ -65,7 +65,7 @@ export class MemberData {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     requireInvariant(
       lastIncludedIndex === 0 ||
-        this.snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm) !== null,
+        this.snapshots.completeFileAt(lastIncludedIndex, lastIncludedTerm) !== null,
       "Snapshot Durable",
       () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is incomplete`,
     );
@@ -80,7 +80,7 @@ export class MemberData {
 export function forkLineage(members: readonly MemberData[]): void {
   const checker = members[0]?.checker.fork(new Map(members.map(({ id, disk }) => [id, disk])));
   assert(checker !== undefined, "a lineage without members");
-  for (const data of members) [data.checker, data.needsFork] = [checker, false];
+  for (const data of members) [data.checker, data.sharesOriginalChecker] = [checker, false];
 }
 
 /** Hooks by which a run observes nodes that create their own data directory. */
@@ -146,13 +146,13 @@ export class SimVolume implements WaitingDirectory, SealStore {
   record: WaitingRecord | null = null;
   member: MemberData | null;
   /** The member's old data while `quorate recover` has set it aside, and otherwise null. */
-  kept: SimSealedData<MemberData> | null = null;
+  sealedData: SimSealedData<MemberData> | null = null;
   #recoveredBy: RecoveryPlan | null = null;
   /**
    * Set once a restored or recovered cluster is known to have superseded this volume's data. No
    * process starts on the volume after that.
    */
-  isReplaced = false;
+  isSuperseded = false;
   /** Whether another volume is mounted over this one. */
   isHidden = false;
   readonly stage: SimRestoreStaging = new SimRestoreStaging(() => this.#onWritten());
@@ -176,8 +176,8 @@ export class SimVolume implements WaitingDirectory, SealStore {
   seal(seal: Seal): void {
     const { member } = this;
     if (member === null) return;
-    const setSealedData = (sealedData: SimVolume["kept"]): void => {
-      [this.kept, this.member, this.record] = [
+    const setSealedData = (sealedData: SimVolume["sealedData"]): void => {
+      [this.sealedData, this.member, this.record] = [
         sealedData,
         sealedData === null ? member : null,
         null,
@@ -197,8 +197,8 @@ export class SimVolume implements WaitingDirectory, SealStore {
   }
 
   create(plan: DirectoryPlan): void {
-    this.#recoveredBy = this.kept?.seal.plan ?? null;
-    this.kept = null;
+    this.#recoveredBy = this.sealedData?.seal.plan ?? null;
+    this.sealedData = null;
     assert(this.#observer !== null, "only a node with auto-join creates its own data");
     this.member = new MemberData(plan, this.#observer.findChecker(plan));
     for (const [id, row] of plan.peers ?? []) this.member.identity.remember(id, row);

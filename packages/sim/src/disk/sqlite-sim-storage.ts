@@ -65,17 +65,17 @@ class FailingWal extends WalFile {
 }
 
 /** A write-ahead log that reports when it is prefilled, just before its first write. */
-class PreparedWal extends WalFile {
-  readonly #onPrepared: () => void;
+class PrefillReportingWal extends WalFile {
+  readonly #onPrefilled: () => void;
 
-  constructor(path: string, onPrepared: () => void) {
+  constructor(path: string, onPrefilled: () => void) {
     super(path, PREFILL_BYTES);
-    this.#onPrepared = onPrepared;
+    this.#onPrefilled = onPrefilled;
   }
 
   override prefill(mustFit?: boolean): void {
     super.prefill(mustFit);
-    this.#onPrepared();
+    this.#onPrefilled();
   }
 }
 
@@ -90,16 +90,16 @@ export class SqliteSimStorage implements CrashableStorage {
   readonly #context: SimStorageContext;
   readonly #directory: SqliteDirectory;
   readonly #loop: StorageLoop;
-  readonly #order: BatchOrder;
+  readonly #batchValidator: BatchOrder;
   readonly #waiting: WaitingBatch[] = [];
   /** The files' contents just before the sync that is planned to fail; null if none is. */
-  #beforeFailure: DirectoryImage | null = null;
+  #imageBeforeFailure: DirectoryImage | null = null;
   /** Which of the upcoming syncs fails. */
   #syncToFail: "none" | "first" | "second" = "none";
   /** The failing sync is a background one, which no write waits for. */
   #failsInBackground = false;
   #hasSyncFailed = false;
-  #ticket = 0;
+  #lastTicket = 0;
   #sizeBytes = 0;
   #lastSyncEndUs = 0;
   #isSizeLimited = false;
@@ -107,7 +107,7 @@ export class SqliteSimStorage implements CrashableStorage {
   #hasFailed = false;
   #hasCrashed = false;
   /** An exception thrown while a storage report was being handled. */
-  #thrown: { readonly error: unknown } | null = null;
+  #reportHandlerError: { readonly error: unknown } | null = null;
 
   /** @throws StorageError if the directory is refused. */
   constructor(context: SimStorageContext, directory: SqliteDirectory) {
@@ -134,7 +134,7 @@ export class SqliteSimStorage implements CrashableStorage {
       try {
         this.#onReport(report);
       } catch (error) {
-        this.#thrown ??= { error };
+        this.#reportHandlerError ??= { error };
       }
     };
     const { contents, recovered } = collector.result();
@@ -146,17 +146,17 @@ export class SqliteSimStorage implements CrashableStorage {
     }
     this.recovered = recovered;
     this.bootNumber = contents.identity.bootNumber;
-    this.#order = new BatchOrder(recovered);
+    this.#batchValidator = new BatchOrder(recovered);
   }
 
   persist(batch: PersistBatch, done: () => void): void {
     // After a failure, nothing is written or reported.
     if (this.#hasFailed) return;
-    this.#order.check(batch);
-    this.#ticket += 1;
+    this.#batchValidator.check(batch);
+    this.#lastTicket += 1;
     const { hardState, snapshot = null, clearsVoteFloor = false } = batch;
     const records = batch.entries.length > 0 ? encodeEntries(batch.entries) : null;
-    const ticket = this.#ticket;
+    const ticket = this.#lastTicket;
     const request = {
       kind: "persist",
       ticket,
@@ -191,9 +191,9 @@ export class SqliteSimStorage implements CrashableStorage {
     const { random } = this.#context;
     const directory = this.#directory;
     const image =
-      this.#beforeFailure === null
+      this.#imageBeforeFailure === null
         ? this.#imageAfterPowerCut(survivors)
-        : this.#imageAfterFailedSync(this.#beforeFailure, survivors);
+        : this.#imageAfterFailedSync(this.#imageBeforeFailure, survivors);
     directory.crash(image);
     this.#loop.onRequest({ kind: "close" });
     if (random.chance(0.2)) crashDuringStart(random, directory);
@@ -262,27 +262,27 @@ export class SqliteSimStorage implements CrashableStorage {
    * violation would be mistaken for a disk failure.
    */
   #rethrow(): void {
-    if (this.#thrown !== null) throw this.#thrown.error;
+    if (this.#reportHandlerError !== null) throw this.#reportHandlerError.error;
   }
 
   /** Chooses which sync fails: that of the write, or the background sync after it. */
   #chooseFailure(): void {
     const { random, disk } = this.#context;
     const { trouble } = disk;
-    if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextTidying = true;
+    if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextBackgroundSync = true;
     else if (trouble.failsNextSync) this.#syncToFail = "first";
     trouble.failsNextSync = false;
-    if (this.#syncToFail === "first") this.#beforeFailure = this.#directory.read();
-    else if (trouble.failsNextTidying) this.#syncToFail = "second";
+    if (this.#syncToFail === "first") this.#imageBeforeFailure = this.#directory.read();
+    else if (trouble.failsNextBackgroundSync) this.#syncToFail = "second";
   }
 
   /** Runs the loop's background work. */
   #runInBackground(work: () => void): void {
     if (this.#hasCrashed || this.#hasFailed) return;
-    if (this.#context.disk.trouble.failsNextTidying) {
+    if (this.#context.disk.trouble.failsNextBackgroundSync) {
       this.#syncToFail = "first";
       this.#failsInBackground = true;
-      this.#beforeFailure = this.#directory.read();
+      this.#imageBeforeFailure = this.#directory.read();
     }
     work();
     this.#rethrow();
@@ -293,13 +293,13 @@ export class SqliteSimStorage implements CrashableStorage {
   #clearPlannedFailure(): void {
     this.#syncToFail = "none";
     this.#failsInBackground = false;
-    this.#beforeFailure = null;
+    this.#imageBeforeFailure = null;
   }
 
   #failsThisSync(isRollingBack: boolean): boolean {
     if (this.#syncToFail === "second") {
       // This first sync belongs to the write, and succeeds. The background sync after it will fail.
-      this.#beforeFailure = this.#directory.read();
+      this.#imageBeforeFailure = this.#directory.read();
       this.#failsInBackground = true;
       this.#syncToFail = "first";
       return false;
@@ -307,7 +307,7 @@ export class SqliteSimStorage implements CrashableStorage {
     if (this.#syncToFail === "none") return false;
     // The system reports the error once. The next sync succeeds, but lost data stays lost.
     this.#syncToFail = "none";
-    this.#context.disk.trouble.failsNextTidying = false;
+    this.#context.disk.trouble.failsNextBackgroundSync = false;
     this.#hasSyncFailed = true;
     // A rollback erases a write that ran out of space. Treat its failed sync like a background one:
     // no pending write can survive.
@@ -473,13 +473,13 @@ function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): voi
     nowMs: () => 0,
     random: random.fork("checkpoints"),
   };
-  let prepared = before;
+  let afterPrefill = before;
   const loop = new StorageLoop(
     host,
     { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
     (path) =>
-      new PreparedWal(path, () => {
-        prepared = directory.read();
+      new PrefillReportingWal(path, () => {
+        afterPrefill = directory.read();
       }),
   );
   loop.open();
@@ -487,7 +487,7 @@ function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): voi
   if (random.chance(0.5)) {
     directory.crash({ ...before, database: tearDatabase(before.database, after.database, random) });
   } else {
-    directory.crash({ ...prepared, wal: tearWal(prepared.wal, after.wal, random) });
+    directory.crash({ ...afterPrefill, wal: tearWal(afterPrefill.wal, after.wal, random) });
   }
   loop.onRequest({ kind: "close" });
 }

@@ -17,7 +17,7 @@ export interface EtcdContext {
   readonly testbed: Testbed;
   readonly ledger: WriteLedger;
   /** The newest revision that any client has seen. A linearizable read must not return an older one. */
-  seenRevision: number;
+  maxSeenRevision: number;
   /**
    * Called when a write without a deadline, sent through `frontEnd`, is first applied on any node,
    * before that node replies.
@@ -49,7 +49,7 @@ export class CheckedCall {
 
   async write(change: StoreChange): Promise<EtcdError | null> {
     const { ledger, testbed } = this.#context;
-    const checkSlots = this.#frontEnd.expectWrite();
+    const checkSlots = this.#frontEnd.beginWrite();
     const write = ledger.begin(this.#client, change, (session) => {
       checkSlots(session);
       if (this.#call.deadlineMs === null) this.#context.onExecuted(this.#frontEnd);
@@ -60,7 +60,7 @@ export class CheckedCall {
     if (reply instanceof EtcdError) {
       const isInDoubt = reply.message === TIMED_OUT;
       if (!isInDoubt) testbed.coverage.add("etcdWritesRefused");
-      ledger.failed(write, isInDoubt ? "inDoubt" : "refused");
+      ledger.recordFailure(write, isInDoubt ? "inDoubt" : "refused");
       return this.#traceError(change.kind, reply);
     }
     const revision = this.#checkHeader(change.kind, reply.header, 0);
@@ -68,9 +68,9 @@ export class CheckedCall {
     // although the store rejects the command.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
-      ledger.failed(write, "refused");
-    } else ledger.acknowledged(write, revision, reply.answer);
-    this.#frontEnd.writtenRevision = Math.max(this.#frontEnd.writtenRevision, revision);
+      ledger.recordFailure(write, "refused");
+    } else ledger.recordAck(write, revision, reply.answer);
+    this.#frontEnd.lastAckedRevision = Math.max(this.#frontEnd.lastAckedRevision, revision);
     testbed.coverage.add("etcdWritesAcknowledged");
     const isLeader = this.#frontEnd.node.assembly.driver.live.role === "leader";
     if (!isLeader) testbed.coverage.add("etcdWritesForwarded");
@@ -78,7 +78,9 @@ export class CheckedCall {
   }
 
   async read(selection: RangeSelection, serializable: boolean): Promise<EtcdError | null> {
-    const minRevision = serializable ? this.#frontEnd.writtenRevision : this.#context.seenRevision;
+    const minRevision = serializable
+      ? this.#frontEnd.lastAckedRevision
+      : this.#context.maxSeenRevision;
     const reply = await this.#call.unary("Range", { ...toRangeRequest(selection), serializable });
     if (!(reply instanceof EtcdError)) {
       this.#checkRange(selection, this.#checkHeader("range", reply.header, minRevision), reply);
@@ -100,8 +102,8 @@ export class CheckedCall {
   }
 
   /** Runs and checks a read-only transaction, which does not pass through the log. */
-  async readAll(transaction: Transaction): Promise<EtcdError | null> {
-    const minRevision = this.#context.seenRevision;
+  async readOnlyTxn(transaction: Transaction): Promise<EtcdError | null> {
+    const minRevision = this.#context.maxSeenRevision;
     const reply = await this.#call.unary("Txn", toTxnRequest(transaction));
     if (reply instanceof EtcdError) return this.#traceError("ranges", reply);
     this.#checkBranch(transaction, this.#checkHeader("ranges", reply.header, minRevision), reply);
@@ -114,9 +116,9 @@ export class CheckedCall {
    */
   async keepAlive(ids: readonly LeaseId[]): Promise<null> {
     const { ledger, testbed } = this.#context;
-    const renewalsBefore = new Map(ledger.renewals);
+    const renewalsBefore = new Map(ledger.renewalCounts);
     for (const [at, { id, ttl }] of (await this.#call.keepAlive(ids)).entries()) {
-      const isRenewed = id !== null && ledger.renewals.get(id) !== renewalsBefore.get(id);
+      const isRenewed = id !== null && ledger.renewalCounts.get(id) !== renewalsBefore.get(id);
       requireInvariant(
         id === ids[at] && (ttl === 0 || isRenewed),
         "Leases Last",
@@ -128,7 +130,7 @@ export class CheckedCall {
   }
 
   async timeToLive(id: LeaseId): Promise<EtcdError | null> {
-    const minRevision = this.#context.seenRevision;
+    const minRevision = this.#context.maxSeenRevision;
     const reply = await this.#call.unary("LeaseTimeToLive", { id, keys: true });
     if (reply instanceof EtcdError) return this.#traceError("timeToLive", reply);
     this.#checkHeader("timeToLive", reply.header, minRevision);
@@ -227,7 +229,7 @@ export function checkRevision(
     "Fresh Reads",
     () => `${client} read at revision ${revision}, not between ${minRevision} and ${committed}`,
   );
-  context.seenRevision = Math.max(context.seenRevision, revision);
+  context.maxSeenRevision = Math.max(context.maxSeenRevision, revision);
 }
 
 function toReply<Response extends Pick<Reply, "header">>(

@@ -32,7 +32,7 @@ const PROBE_WRITES = 4;
 export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("etcdRuns");
   const ledger = new WriteLedger(testbed.coverage);
-  const context: EtcdContext = { testbed, ledger, seenRevision: 0, onExecuted: () => undefined };
+  const context: EtcdContext = { testbed, ledger, maxSeenRevision: 0, onExecuted: () => undefined };
   const byNode = new Map<string, FrontEnd>();
   const frontEnds = (): FrontEnd[] => [...byNode.values()];
   const cluster = deploy(context, byNode);
@@ -84,7 +84,7 @@ function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEn
     name: "main",
     hosts: HOSTS,
     storeLimits: random.chance(0.25) ? SMALL_QUOTA : STORE_LIMITS,
-    onApplied: (entry) => ledger.applied(entry),
+    onApplied: (entry) => ledger.recordApplied(entry),
     etcd: {
       sessionTtlMs: random.chance(0.6) ? SHORT_SESSION_MS : SESSION_TTL_DEFAULT_MS,
       onServing: (node) => frontEnds.set(node.id, new FrontEnd(node)),
@@ -105,7 +105,10 @@ function loseOneReply(context: EtcdContext): void {
   const isolateFollower = ({ node }: FrontEnd): void => {
     if (node.assembly.driver.live.role === "leader") return;
     context.onExecuted = () => undefined;
-    testbed.after(random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_MS, testbed.cut(node.id, HOSTS));
+    testbed.after(
+      random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_MS,
+      testbed.partition(node.id, HOSTS),
+    );
   };
   testbed.after(random.below(FAULT_TIME_MS / 2), () => (context.onExecuted = isolateFollower));
 }
@@ -124,13 +127,13 @@ async function runNativeClient(
     const write = ledger.begin(name, { kind: "put", key, value }, () => undefined);
     const put = await resultOrError(client.put(key, value));
     if (write !== null && put instanceof RequestError) {
-      ledger.failed(write, put.outcome === "notApplied" ? "refused" : "inDoubt");
+      ledger.recordFailure(write, put.outcome === "notApplied" ? "refused" : "inDoubt");
     } else if (write !== null && !(put instanceof RequestError)) {
-      ledger.acknowledged(write, put.revision, null);
+      ledger.recordAck(write, put.revision, null);
       checkRevision(context, name, put.revision, 0);
     }
     await program.sleep(random.exponential(50));
-    const minRevision = context.seenRevision;
+    const minRevision = context.maxSeenRevision;
     const read = await resultOrError(client.get(key));
     if (!(read instanceof RequestError)) checkRevision(context, name, read.revision, minRevision);
   }

@@ -16,7 +16,7 @@ export class FrontEnd {
    * The revision of the newest write that this front end has acknowledged. Its serializable reads
    * must include that write.
    */
-  writtenRevision = 0;
+  lastAckedRevision = 0;
   /** Calls whose handler has not returned yet. */
   openCalls = 0;
   readonly #handlers: Partial<Handlers>;
@@ -43,7 +43,7 @@ export class FrontEnd {
    * slot (serial number) of a deduplication session. An idle front end holds none, so the number of
    * unacknowledged serials cannot exceed the number of writes since it was last idle.
    */
-  expectWrite(): (session: SessionOperation | null) => void {
+  beginWrite(): (session: SessionOperation | null) => void {
     const period = this.#busyPeriod;
     period.writes += 1;
     return (session) => {

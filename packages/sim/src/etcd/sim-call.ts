@@ -62,7 +62,7 @@ export class SimCall extends EndSignal implements Call {
   readonly token = null;
   readonly requiresLeader = false;
   readonly deadlineMs: number | null;
-  halfClosedAfterMs: number | null = null;
+  halfClosedRequestAtMs: number | null = null;
   readonly requestBytes = 0;
   readonly encoding = "grpc";
   readonly #responseSlices: Buffer[] = [];

@@ -15,7 +15,7 @@ import { singleStepTxn } from "./write-ledger.ts";
 export const KEY_COUNT = 6;
 /** Size of a burst of concurrent writes. It exceeds what one session can have in flight. */
 const BURST_WRITES = 70;
-const TYPES = [
+const REQUEST_TYPES = [
   ...(["Put", "Delete", "Txn", "Compact", "Range"] as const),
   ...(["LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive"] as const),
 ];
@@ -33,9 +33,9 @@ export class SimEtcdClient {
   readonly #context: EtcdContext;
   readonly #random: SeededRandom;
   readonly #generator: RequestGenerator;
-  #link: { readonly frontEnd: FrontEnd; readonly connection: SimConnection } | null = null;
+  #target: { readonly frontEnd: FrontEnd; readonly connection: SimConnection } | null = null;
   #isActive = true;
-  #puts = 0;
+  #writeCount = 0;
 
   constructor(name: string, context: EtcdContext) {
     this.#name = name;
@@ -55,17 +55,19 @@ export class SimEtcdClient {
   start(frontEnds: () => readonly FrontEnd[]): void {
     const random = this.#random;
     const thinkMeanMs = random.pick([10, 30, 100]);
-    const moveChance = random.pick([0.001, 0.001, 0.03]);
+    const switchNodeChance = random.pick([0.001, 0.001, 0.03]);
     const next = (): void => {
       if (!this.#isActive) return;
-      if (this.#link === null || random.chance(moveChance)) this.connect(random.pick(frontEnds()));
+      if (this.#target === null || random.chance(switchNodeChance)) {
+        this.connect(random.pick(frontEnds()));
+      }
       if (random.chance(0.004)) {
         for (let left = BURST_WRITES; left > 0; left--) this.#send((call) => this.#put(call));
       } else {
         // A read right after a write is the one that a follower is most likely to serve from stale
         // state.
         const read = (): void => this.#send(this.#randomAction(["Range"]), true);
-        this.#send(this.#randomAction(TYPES), true, random.chance(0.3) ? read : undefined);
+        this.#send(this.#randomAction(REQUEST_TYPES), true, random.chance(0.3) ? read : undefined);
       }
       this.#context.testbed.after(random.exponential(thinkMeanMs), next);
     };
@@ -78,21 +80,22 @@ export class SimEtcdClient {
 
   /** Closes the current connection and its calls, and connects to `frontEnd` unless it is null. */
   connect(frontEnd: FrontEnd | null): void {
-    const old = this.#link?.connection;
+    const old = this.#target?.connection;
     old?.node.process.deliver(() => old.end());
-    this.#link = frontEnd === null ? null : { frontEnd, connection: frontEnd.connect(this.#name) };
+    this.#target =
+      frontEnd === null ? null : { frontEnd, connection: frontEnd.connect(this.#name) };
   }
 
   /** Sends a delete, which even a full store accepts. Calls `done` with its error, or null. */
   probe(done: (error: EtcdError | null) => void): void {
-    const key = Buffer.from(`${this.#name}-${++this.#puts}`);
+    const key = Buffer.from(`${this.#name}-${++this.#writeCount}`);
     const change = singleStepTxn({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });
     this.#send((call) => call.write(change), false, done);
   }
 
   #send(action: CallAction, mayGiveUp = false, done?: (error: EtcdError | null) => void): void {
-    if (this.#link === null) return;
-    const { frontEnd, connection } = this.#link;
+    if (this.#target === null) return;
+    const { frontEnd, connection } = this.#target;
     const { process } = frontEnd.node;
     const { promises } = this.#context.testbed;
     const random = this.#random;
@@ -106,17 +109,17 @@ export class SimEtcdClient {
         const error = await action(checked);
         done?.(error);
       });
-      served.catch((error: unknown) => promises.failed(error));
+      served.catch((error: unknown) => promises.fail(error));
     });
   }
 
   #put(call: CheckedCall): ReturnType<CallAction> {
     const key = Buffer.from(`key-${this.#random.below(KEY_COUNT)}`);
-    const value = Buffer.from(`${this.#name}-${++this.#puts}`);
+    const value = Buffer.from(`${this.#name}-${++this.#writeCount}`);
     return call.write(singleStepTxn({ kind: "put", key, value, ...PLAIN_PUT }));
   }
 
-  #randomAction(types: typeof TYPES): CallAction {
+  #randomAction(types: typeof REQUEST_TYPES): CallAction {
     const request = this.#generator.oneOf(types);
     switch (request.type) {
       case "Put":
@@ -171,7 +174,8 @@ function singleStepAction(step: Operation): CallAction {
 
 function transactionAction(transaction: Transaction): CallAction {
   const isRead = onlyReads(transaction) && findReadRange(transaction) !== null;
-  return (call) => (isRead ? call.readAll(transaction) : call.write({ kind: "txn", transaction }));
+  return (call) =>
+    isRead ? call.readOnlyTxn(transaction) : call.write({ kind: "txn", transaction });
 }
 
 function withoutWrites({ compare, success, failure }: Transaction): Transaction {

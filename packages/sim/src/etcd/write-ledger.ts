@@ -14,7 +14,7 @@ import { toPlain, StoreChecker } from "@quorate/node/internal/model/checkers/sto
 import { NO_BYTES } from "../requests/request-parts.ts";
 import type { ModelOutcome } from "@quorate/node/internal/model/store/store-model";
 
-const WRITES = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseRevoke"]);
+const WRITE_KINDS = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseRevoke"]);
 
 /** One client's write, from its call to its execution. */
 export interface Write {
@@ -24,7 +24,7 @@ export interface Write {
   readonly onLogged: (session: SessionOperation | null) => void;
   state: "open" | "acknowledged" | "refused" | "inDoubt";
   /** Its position in the log, once it has been executed. */
-  position: number | null;
+  logPosition: number | null;
 }
 
 /**
@@ -35,7 +35,7 @@ export interface Write {
 export class WriteLedger {
   readonly store: StoreChecker = new StoreChecker();
   /** How often each lease was named in a keep-alive. */
-  readonly renewals: Map<LeaseId, number> = new Map();
+  readonly renewalCounts: Map<LeaseId, number> = new Map();
   sessionsOpened = 0;
   readonly #coverage: Coverage;
   readonly #sessions = new SessionLedger();
@@ -63,7 +63,7 @@ export class WriteLedger {
       name: `${client}'s ${content}`,
       onLogged,
       state: "open",
-      position: null,
+      logPosition: null,
     };
     this.#writes.set(content, write);
     return write;
@@ -73,9 +73,9 @@ export class WriteLedger {
    * Checks that the write was executed, and that its reply matches the model's result. `answer` is
    * in the format of a transaction result, even for a plain put or delete; null skips comparing it.
    */
-  acknowledged(write: Write, revision: number, answer: object | null): void {
+  recordAck(write: Write, revision: number, answer: object | null): void {
     write.state = "acknowledged";
-    const point = write.position === null ? null : this.store.model.pointAt(write.position);
+    const point = write.logPosition === null ? null : this.store.model.stateAt(write.logPosition);
     const expected = expectedAnswer(point?.outcome ?? null);
     requireInvariant(
       point?.outcome?.kind === "done" &&
@@ -89,67 +89,71 @@ export class WriteLedger {
     );
   }
 
-  failed(write: Write, state: "refused" | "inDoubt"): void {
+  recordFailure(write: Write, state: "refused" | "inDoubt"): void {
     write.state = state;
     this.#checkFailure(write);
   }
 
   /** Call with every entry that any node applies. */
-  applied(entry: LogEntry): void {
+  recordApplied(entry: LogEntry): void {
     if (entry.index <= this.#lastIndex) return;
     this.#lastIndex = entry.index;
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
     if (command?.kind === "changes" || command?.kind === "mixedChanges") {
       this.#sessions.committed(entry, command);
       for (const [at, change] of command.changes.entries()) {
-        this.#committed(
+        this.#applyCommand(
           { ...entry, index: changePosition(entry.index, at) },
           withTimesOf(command, change),
         );
       }
     }
-    this.#committed(entry, command);
+    this.#applyCommand(entry, command);
   }
 
-  #committed(entry: LogEntry, command: DecodedCommand | null): void {
+  #applyCommand(entry: LogEntry, command: DecodedCommand | null): void {
     const isExecuted = command !== null && this.#sessions.committed(entry, command);
     this.store.committed(entry, command, isExecuted);
     if (command?.kind === "openSession") this.sessionsOpened += 1;
     if (command?.kind === "leaseKeepAlive") {
-      for (const id of command.leaseIds) this.renewals.set(id, (this.renewals.get(id) ?? 0) + 1);
+      for (const id of command.leaseIds) {
+        this.renewalCounts.set(id, (this.renewalCounts.get(id) ?? 0) + 1);
+      }
     }
     if (command === null || !isWrite(command)) return;
     if (!isExecuted) {
-      const isLate = this.#sessions.isLate(entry.index);
-      this.#coverage.add(isLate ? "etcdSessionsExpired" : "etcdRetriesDeduplicated");
+      const isSessionExpired = this.#sessions.isAfterSessionEnd(entry.index);
+      this.#coverage.add(isSessionExpired ? "etcdSessionsExpired" : "etcdRetriesDeduplicated");
       return;
     }
     const content = contentKey(command);
     const write = this.#writes.get(content);
     requireInvariant(write !== undefined, "Exactly Once", () => `no client has sent ${content}`);
     requireInvariant(
-      write.position === null,
+      write.logPosition === null,
       "Exactly Once",
-      () => `${write.name} was executed at ${write.position ?? 0} and again at ${entry.index}`,
+      () => `${write.name} was executed at ${write.logPosition ?? 0} and again at ${entry.index}`,
     );
-    write.position = entry.index;
+    write.logPosition = entry.index;
     write.onLogged(command.session);
     this.#checkFailure(write);
   }
 
-  #checkFailure({ name, state, position }: Write): void {
-    if (position === null || this.store.model.pointAt(position).outcome?.kind !== "done") return;
+  #checkFailure({ name, state, logPosition }: Write): void {
+    if (logPosition === null || this.store.model.stateAt(logPosition).outcome?.kind !== "done") {
+      return;
+    }
     if (state === "inDoubt") this.#coverage.add("etcdTimeoutsApplied");
     requireInvariant(
       state !== "refused",
       "Honest Outcomes",
-      () => `${name} failed with an error other than a timeout, but took effect at ${position}`,
+      () => `${name} failed with an error other than a timeout, but took effect at ${logPosition}`,
     );
   }
 }
 
 function isWrite<T extends DecodedCommand>(command: T): command is T & (KeyChange | StoreChange) {
-  return WRITES.has(command.kind);
+  return WRITE_KINDS.has(command.kind);
 }
 
 /** Wraps a single operation in a transaction. */

@@ -5,7 +5,7 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { CompetingRestores } from "./competing-restores.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import { SIM_REPLACE_MS } from "./host-group.ts";
+import { SIM_AUTO_REPLACE_MS } from "./host-group.ts";
 import { SimSite } from "./sim-site.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
@@ -29,21 +29,21 @@ export interface FoundingReport {
  * One seeded run of cluster creation, with racing and interrupted `init` commands, crashes, disk
  * wipes and partitions. Most runs keep a majority of the disks, and must end with every host a
  * voter. The others may keep only one disk, and are only required never to create a second,
- * independent cluster. With `restores`, each `init` restores one of two different backups or none,
- * and the cluster must end with the data of one backup.
+ * independent cluster. With `restoresBackups`, each `init` restores one of two different backups or
+ * none, and the cluster must end with the data of one backup.
  *
  * @throws InvariantViolation
  */
 export async function simulateFounding(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
-  restores = false,
+  restoresBackups = false,
   parts: NodeParts = {},
 ): Promise<FoundingReport> {
   const site = new SimSite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
   const faults = new FoundingFaults(site, seed % 4 !== 3);
   const { testbed } = site;
-  const competingRestores = restores ? new CompetingRestores(site, faults.survivor) : null;
+  const competingRestores = restoresBackups ? new CompetingRestores(site, faults.survivor) : null;
   return await runExclusively(testbed.promises, async () => {
     site.startAll();
     site.keepWriting();
@@ -51,14 +51,14 @@ export async function simulateFounding(
     await testbed.runFor(FAULTS_MS);
     faults.stop();
     await competingRestores?.settle();
-    const outcome = await site.initialize();
+    const outcome = await site.initAndWait();
     const hasInitFailed = outcome instanceof InitError;
     requireInvariant(!hasInitFailed || !faults.hasKeptMajority, "Liveness", () =>
       hasInitFailed ? [`init fails: ${outcome.message}`, ...outcome.why].join("\n") : "",
     );
-    site.keepConfirming();
+    site.keepApprovingJoins();
     if (faults.hasKeptMajority) await site.untilVoters();
-    await testbed.runFor(2 * SIM_REPLACE_MS);
+    await testbed.runFor(2 * SIM_AUTO_REPLACE_MS);
     if (site.leader() !== null) await site.checkWrites();
     if (site.leader() !== null) await competingRestores?.check();
     return {
@@ -118,7 +118,7 @@ class FoundingFaults {
         maybeScheduleFault(host);
       }
     };
-    site.onChange = maybeScheduleFault;
+    site.onConfigurationAppended = maybeScheduleFault;
     this.#phase.repeat(
       [random.pick([1500, 5000]), () => this.#injectFault(random.pick(site.hosts))],
       [random.pick([300, 2000]), () => this.#runInit()],
@@ -159,7 +159,7 @@ class FoundingFaults {
     const random = this.#random;
     const kind = random.pick(["crash", "wipe", "wipe", "cut"]);
     if (kind === "cut") {
-      testbed.after(random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
+      testbed.after(random.below(2 * SIM_AUTO_REPLACE_MS), this.#site.partition(host));
       return;
     }
     if (kind === "wipe" && this.#mayWipe(host)) this.#wipe(host);

@@ -19,7 +19,7 @@ import { nodeNames } from "../campaign/simulation-plan.ts";
 import type { NodeSettings } from "../machine/node-settings.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
-export const SIM_REPLACE_MS = 3000;
+export const SIM_AUTO_REPLACE_MS = 3000;
 const RETRY_MS = 400;
 /**
  * How often `until` polls. Each poll reads every node's status, which costs more than simulating
@@ -32,7 +32,7 @@ const START_WALL_MS = 1.9e12;
 
 const HOST_DEFAULTS = {
   ...NODE_DEFAULTS,
-  autoReplaceMs: SIM_REPLACE_MS,
+  autoReplaceMs: SIM_AUTO_REPLACE_MS,
   // Coarser than the daemon's, because these runs last for simulated minutes.
   tickIntervalMs: 50,
   raft: { ...NODE_DEFAULTS.raft, heartbeatTicks: 2, electionTicks: 10, trailingEntries: 5 },
@@ -104,9 +104,9 @@ export abstract class HostGroup {
   }
 
   /** Blocks the traffic between `host` and `others` until the returned function is called. */
-  cut(host: SimNode, others: readonly SimNode[] = this.hosts): () => void {
+  partition(host: SimNode, others: readonly SimNode[] = this.hosts): () => void {
     const machines = others.filter((other) => other !== host).map((other) => other.host);
-    return this.testbed.cut(host.host, machines);
+    return this.testbed.partition(host.host, machines);
   }
 
   /**
@@ -133,7 +133,7 @@ export abstract class HostGroup {
         trace.record("command ends", machine, "ok");
       } catch (error) {
         if (ExpectedError !== undefined && error instanceof ExpectedError) command.outcome = error;
-        else promises.failed(error);
+        else promises.fail(error);
         trace.record("command ends", machine, String(error));
       }
     };
@@ -225,7 +225,7 @@ export abstract class HostGroup {
 
 function describe(host: SimNode): string {
   const status = host.status();
-  if (status === null) return host.waiting()?.text ?? "is down";
+  if (status === null) return host.waitingStatus()?.text ?? "is down";
   const members = status.members.map(({ id, role }) => `${id} (${role})`).join(", ");
   return `is ${status.nodeId}, ${status.role} in term ${status.currentTerm} with ${members}`;
 }

@@ -2,7 +2,7 @@ import { InitError } from "@quorate/wire/founding";
 import type { SeededRandom } from "@quorate/wire/random";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
-import { SIM_REPLACE_MS } from "./host-group.ts";
+import { SIM_AUTO_REPLACE_MS } from "./host-group.ts";
 import { SimSite } from "./sim-site.ts";
 import type { SimVolume } from "../disk/sim-volume.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
@@ -42,7 +42,7 @@ export async function simulateLateVolumes(
   const { testbed } = site;
   return await runExclusively(testbed.promises, async () => {
     site.startAll();
-    const outcome = await site.initialize();
+    const outcome = await site.initAndWait();
     requireInvariant(!(outcome instanceof InitError), "Liveness", () => "init fails");
     await site.untilVoters();
     site.keepWriting();
@@ -51,7 +51,7 @@ export async function simulateLateVolumes(
     faults.stop();
     await site.until("the cluster has a leader on its volumes", () => site.leader() !== null);
     await site.request((client) => client.put("after", "the volumes are back"));
-    site.keepConfirming();
+    site.keepApprovingJoins();
     await site.until("every host votes with its volume", () => {
       for (const host of site.hosts) faults.wipeIfReplaced(host);
       return site.committedMembers()?.length === site.hosts.length && faults.isWhole();
@@ -88,7 +88,7 @@ class VolumeFaults {
     const anyHost = (): SimNode => random.pick(site.hosts);
     const returnChance = random.pick([0, 0.15, 0.4]);
     // Mount the volume, or crash the leader, just as the replacement member is added or promoted.
-    site.onChange = (leader) => {
+    site.onConfigurationAppended = (leader) => {
       const hostsWithoutVolume = [...this.#unmounted.keys()];
       if (hostsWithoutVolume.length > 0 && random.chance(returnChance)) {
         this.#phase.after(random.pick([0, 1, 20]), () =>
@@ -136,14 +136,14 @@ class VolumeFaults {
     const root = random.chance(0.5) ? this.#rootDisks.get(host) : undefined;
     this.#unmounted.set(host, host.swapDisk(root));
     host.start();
-    const lateMs = random.pick([2, 6, 15, 30]) * SIM_REPLACE_MS * random.unit();
+    const lateMs = random.pick([2, 6, 15, 30]) * SIM_AUTO_REPLACE_MS * random.unit();
     this.#phase.after(lateMs, () => this.#mount(host));
   }
 
   #mount(host: SimNode): void {
     const volume = this.#unmounted.get(host);
     if (volume === undefined) return;
-    const waiting = host.waiting();
+    const waiting = host.waitingStatus();
     if (waiting !== null) this.counts.mountsWhileWaiting += 1;
     if (waiting?.text.includes("an operator") === true) this.counts.returnsWhileHeld += 1;
     if (this.#site.isVoter(host)) this.counts.returnsAfterReplacement += 1;
@@ -155,7 +155,10 @@ class VolumeFaults {
   #injectFault(host: SimNode): void {
     const kind = this.#random.pick(["crash", "crash", "cut", "loss"]);
     if (kind === "cut") {
-      this.#site.testbed.after(this.#random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
+      this.#site.testbed.after(
+        this.#random.below(2 * SIM_AUTO_REPLACE_MS),
+        this.#site.partition(host),
+      );
       return;
     }
     // Wipe a disk only if no voter is missing. Otherwise the quorum could be lost whatever the
@@ -173,7 +176,7 @@ class VolumeFaults {
     this.wipeIfReplaced(host);
     const id = host.volume.member?.id;
     const member = this.#site.committedMembers()?.find((one) => one.id === id);
-    if (member?.provisional === true) this.#site.change({ kind: "promote", id: member.id });
+    if (member?.provisional === true) this.#site.changeMembers({ kind: "promote", id: member.id });
   }
 
   #restart(host: SimNode): void {

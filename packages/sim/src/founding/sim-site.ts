@@ -10,7 +10,7 @@ import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimCommand } from "./host-group.ts";
-import { HostGroup, SIM_REPLACE_MS } from "./host-group.ts";
+import { HostGroup, SIM_AUTO_REPLACE_MS } from "./host-group.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 
 const WRITE_INTERVAL_MS = 400;
@@ -25,16 +25,16 @@ export type SimInit = SimCommand<InitResult | InitError>;
 export class SimSite extends HostGroup {
   readonly program: SimProgram;
   /** Called when a leader appends a configuration. */
-  onChange: (leader: SimNode) => void = () => undefined;
+  onConfigurationAppended: (leader: SimNode) => void = () => undefined;
   /** The backup that the next `init` restores, or null for an empty cluster. */
   chooseBackup: () => UploadSource | null = () => null;
-  protected readonly acknowledged: string[] = [];
+  protected readonly acknowledgedKeys: string[] = [];
   /**
    * The origin id (unique to each init, restore or recovery) of the cluster that has elected a
    * leader.
    */
-  #origin: string | null = null;
-  #inits = 0;
+  #originId: string | null = null;
+  #initCount = 0;
 
   constructor(
     seed: number,
@@ -49,14 +49,14 @@ export class SimSite extends HostGroup {
   }
 
   get acknowledgedCount(): number {
-    return this.acknowledged.length;
+    return this.acknowledgedKeys.length;
   }
 
   /** Runs the real `init` on a machine of its own, with one listed node as its endpoint. */
   init(timeoutMs: number, endpoint: string = simAddress("n1")): SimInit {
     const [backup, wallMs] = [this.chooseBackup(), this.wallMs];
     return this.launch(
-      `init${++this.#inits}`,
+      `init${++this.#initCount}`,
       (caller) => {
         const options = { ...caller, endpoints: [endpoint], timeoutMs };
         return backup === null
@@ -68,7 +68,7 @@ export class SimSite extends HostGroup {
   }
 
   /** Runs `init` to its end. */
-  initialize(timeoutMs = 30_000): Promise<InitResult | InitError> {
+  initAndWait(timeoutMs = 30_000): Promise<InitResult | InitError> {
     return this.waitForOutcome(this.init(timeoutMs));
   }
 
@@ -79,31 +79,31 @@ export class SimSite extends HostGroup {
       for (let count = 0; ; count++) {
         const key = `key/${count}`;
         const result = await resultOrError(program.client.put(key, "x".repeat(400)));
-        if (!(result instanceof RequestError)) this.acknowledged.push(key);
+        if (!(result instanceof RequestError)) this.acknowledgedKeys.push(key);
         await program.sleep(WRITE_INTERVAL_MS);
       }
     });
   }
 
   /** Requests a membership change once, and ignores the result. */
-  change(change: MembersChange): void {
+  changeMembers(changeMembers: MembersChange): void {
     const { program } = this;
-    program.run(() => resultOrError(program.client.changeMembers(change)));
+    program.run(() => resultOrError(program.client.changeMembers(changeMembers)));
   }
 
   /**
    * From now on, periodically runs the `quorate member` command that each joining node's log asks
    * the operator to run.
    */
-  keepConfirming(): void {
+  keepApprovingJoins(): void {
     for (const { lastJoinLog } of this.hosts) {
       const [kind, id = "", second = "", third = ""] =
         /quorate member (.+)$/u.exec(lastJoinLog)?.[1]?.split(" ") ?? [];
-      if (kind === "replace") this.change({ kind, id, withId: second, address: third });
-      if (kind === "add") this.change({ kind, id, address: second, asLearner: false });
-      if (kind === "promote") this.change({ kind, id });
+      if (kind === "replace") this.changeMembers({ kind, id, withId: second, address: third });
+      if (kind === "add") this.changeMembers({ kind, id, address: second, asLearner: false });
+      if (kind === "promote") this.changeMembers({ kind, id });
     }
-    this.testbed.after(SIM_REPLACE_MS, () => this.keepConfirming());
+    this.testbed.after(SIM_AUTO_REPLACE_MS, () => this.keepApprovingJoins());
   }
 
   /**
@@ -111,7 +111,7 @@ export class SimSite extends HostGroup {
    * cluster.
    */
   forgetOrigin(): void {
-    this.#origin = null;
+    this.#originId = null;
   }
 
   /** The status of the leader with the highest term. */
@@ -156,7 +156,7 @@ export class SimSite extends HostGroup {
 
   /** Checks that the cluster has every write that it has acknowledged. */
   checkWrites(): Promise<void> {
-    return this.requireKeys(this.program, [...this.acknowledged]);
+    return this.requireKeys(this.program, [...this.acknowledgedKeys]);
   }
 
   /**
@@ -179,12 +179,12 @@ export class SimSite extends HostGroup {
     if (after.role !== "leader") return;
     // A cluster that was made with --bootstrap has no origin at first.
     const origin = after.origin?.id ?? null;
-    this.#origin ??= origin;
+    this.#originId ??= origin;
     requireInvariant(
-      origin === null || this.#origin === origin,
+      origin === null || this.#originId === origin,
       "One History",
       () => `${host.id} leads a second lineage`,
     );
-    if (before.configuration !== after.configuration) this.onChange(host);
+    if (before.configuration !== after.configuration) this.onConfigurationAppended(host);
   }
 }

@@ -23,14 +23,14 @@ export interface SuccessionReport {
    * Split-brain writes: those that the old cluster acknowledged after a restore or recovery had
    * begun to replace it.
    */
-  splitWrites: number;
+  splitBrainWrites: number;
   recoveries: number;
   /** Times that the old cluster's disks were put back in place of the restored cluster's. */
   rollbacks: number;
   /** Old members that stopped on contact with the cluster that replaced theirs. */
-  stopped: number;
+  oldMembersStopped: number;
   /** Times that a client switched to a newer cluster. */
-  moves: number;
+  clientSwitches: number;
 }
 
 export interface SuccessionOptions {
@@ -38,7 +38,7 @@ export interface SuccessionOptions {
    * A deliberate bug, to prove that the checks detect it: the restored cluster does not record
    * which cluster it replaces.
    */
-  readonly forgetsOrigin?: boolean;
+  readonly omitsReplacedOrigin?: boolean;
   readonly parts?: NodeParts;
   readonly onEvent?: (line: string) => void;
 }
@@ -67,16 +67,16 @@ interface Client {
    * Which lineage last replied: 0 for the original cluster, 1 for its successor, and so on; -1
    * before any reply.
    */
-  generation: number;
+  lineageIndex: number;
 }
 
 class SuccessionRun extends HostGroup {
   readonly report: SuccessionReport = {
-    splitWrites: 0,
+    splitBrainWrites: 0,
     recoveries: 0,
     rollbacks: 0,
-    stopped: 0,
-    moves: 0,
+    oldMembersStopped: 0,
+    clientSwitches: 0,
   };
   readonly #options: SuccessionOptions;
   readonly #random: SeededRandom;
@@ -105,7 +105,7 @@ class SuccessionRun extends HostGroup {
     if (this.#removedDisks.length === 0) return;
     const [host, volume] = this.#random.pick(this.#removedDisks);
     host.swapDisk(volume);
-    await this.#retire([host]);
+    await this.#awaitStopAndRejoin([host]);
   }
 
   async #runDisaster(): Promise<void> {
@@ -119,10 +119,12 @@ class SuccessionRun extends HostGroup {
     const lostHosts = hosts.splice(random.between(1, hosts.length - 1));
     const sides = [hosts, lostHosts].map((side) => side.map(({ settings }) => settings.machine));
     const operator = `operator${this.#firstRevisions.length}`;
-    testbed.cut(operator, sides[1] ?? []);
+    testbed.partition(operator, sides[1] ?? []);
     const heals = [
-      ...lostHosts.map(({ settings }) => testbed.cut(settings.machine, sides[0] ?? [])),
-      ...this.#clients.map(({ program }) => testbed.cut(program.name, random.pick([...sides, []]))),
+      ...lostHosts.map(({ settings }) => testbed.partition(settings.machine, sides[0] ?? [])),
+      ...this.#clients.map(({ program }) =>
+        testbed.partition(program.name, random.pick([...sides, []])),
+      ),
     ];
     for (const host of lostHosts) if (random.chance(0.3)) host.crash(random.chance(0.5));
     const usesRecovery =
@@ -146,7 +148,7 @@ class SuccessionRun extends HostGroup {
       await testbed.runFor(random.below(800));
     }
     this.#removedDisks.push(...oldDisks);
-    await this.#retire(lostHosts);
+    await this.#awaitStopAndRejoin(lostHosts);
   }
 
   /**
@@ -164,14 +166,14 @@ class SuccessionRun extends HostGroup {
   }
 
   /** These hosts have old data: they must stop by themselves, and join once they are wiped. */
-  async #retire(hosts: readonly SimNode[]): Promise<void> {
+  async #awaitStopAndRejoin(hosts: readonly SimNode[]): Promise<void> {
     for (const host of hosts) host.start();
     await this.until("every old member stops", () =>
-      hosts.every(({ volume, isRunning }) => volume.isReplaced && !isRunning),
+      hosts.every(({ volume, isRunning }) => volume.isSuperseded && !isRunning),
     );
-    this.report.stopped += hosts.length;
+    this.report.oldMembersStopped += hosts.length;
     await this.until("every client moves, however few members the successor has", () =>
-      this.#clients.every(({ generation }) => generation === this.#firstRevisions.length),
+      this.#clients.every(({ lineageIndex }) => lineageIndex === this.#firstRevisions.length),
     );
     for (const host of hosts) {
       host.swapDisk();
@@ -193,8 +195,8 @@ class SuccessionRun extends HostGroup {
       const isSettled = voters.length === hosts.length && members.length === hosts.length;
       return isSettled && leaderId !== null && origin !== null;
     };
-    const isCurrent = ({ generation }: Client): boolean =>
-      generation === this.#firstRevisions.length;
+    const isCurrent = ({ lineageIndex }: Client): boolean =>
+      lineageIndex === this.#firstRevisions.length;
     return this.until(
       "every host votes in the last lineage, and every client uses it",
       () => hosts.every(isRecovered) && this.#clients.every(isCurrent),
@@ -203,7 +205,8 @@ class SuccessionRun extends HostGroup {
 
   #backUp(): UploadSource {
     const { origin = null, replaces = [] } = this.hosts[0]?.status() ?? {};
-    const lineage = this.#options.forgetsOrigin === true ? { origin: null } : { origin, replaces };
+    const lineage =
+      this.#options.omitsReplacedOrigin === true ? { origin: null } : { origin, replaces };
     return simBackup({ key: "saved" }, lineage);
   }
 
@@ -212,13 +215,13 @@ class SuccessionRun extends HostGroup {
     const addresses = random.shuffle(this.hosts).map(({ address }) => address);
     const endpoints = addresses.slice(0, random.between(1, addresses.length));
     const program = new SimProgram(name, this.testbed, random, { endpoints, timeoutMs: 2000 });
-    const state: Client = { program, generation: -1 };
+    const state: Client = { program, lineageIndex: -1 };
     this.#clients.push(state);
     program.run(async () => {
       let wasNotified = false;
       for (;;) {
         const { client } = program;
-        const isWrite = state.generation < 0 || random.chance(0.6);
+        const isWrite = state.lineageIndex < 0 || random.chance(0.6);
         const reply = await resultOrError<{ revision: number }>(
           isWrite ? client.put("key", name) : client.get("key", { consistency: "stale" }),
         );
@@ -226,7 +229,9 @@ class SuccessionRun extends HostGroup {
           wasNotified ||= reply.code === "historyChanged";
         } else {
           if (this.#checkReply(state, reply.revision, wasNotified)) wasNotified = false;
-          if (isWrite && state.generation < this.#firstRevisions.length) this.report.splitWrites++;
+          if (isWrite && state.lineageIndex < this.#firstRevisions.length) {
+            this.report.splitBrainWrites++;
+          }
         }
         await program.sleep(random.between(100, 600));
       }
@@ -235,14 +240,14 @@ class SuccessionRun extends HostGroup {
 
   /** Returns whether the client has moved to a later lineage. */
   #checkReply(client: Client, revision: number, wasNotified: boolean): boolean {
-    const { program, generation: previousGeneration } = client;
-    const currentGeneration = this.#firstRevisions.filter((first) => revision >= first).length;
-    client.generation = currentGeneration;
-    if (previousGeneration < 0 || currentGeneration === previousGeneration) return false;
-    const move = `${program.name} went from lineage ${previousGeneration} to ${currentGeneration}`;
-    requireInvariant(currentGeneration > previousGeneration, "One History", () => move);
+    const { program, lineageIndex: previousLineage } = client;
+    const currentLineage = this.#firstRevisions.filter((first) => revision >= first).length;
+    client.lineageIndex = currentLineage;
+    if (previousLineage < 0 || currentLineage === previousLineage) return false;
+    const move = `${program.name} went from lineage ${previousLineage} to ${currentLineage}`;
+    requireInvariant(currentLineage > previousLineage, "One History", () => move);
     requireInvariant(wasNotified, "One History", () => `${move} without historyChanged`);
-    this.report.moves += 1;
+    this.report.clientSwitches += 1;
     return true;
   }
 

@@ -31,7 +31,7 @@ const LOG_MAX_BYTES = 4.5 * SNAPSHOT_LOG_DEFAULT_BYTES;
  */
 const foreignFile: Scenario = async (site, random) => {
   const { testbed, client } = site;
-  const [leader, healthyFollower, lowOnSpace] = site.members;
+  const [leader, healthyFollower, lowOnSpace] = site.leaderAndFollowers;
   await site.requireSuccess("a load", site.write("data/", 8 * MIB));
   await site.requireSuccess("a load", site.write("spare/", 2 * MIB));
   const freeBytes = random.between(2, 7) * MIB;
@@ -49,28 +49,28 @@ const foreignFile: Scenario = async (site, random) => {
   await site.requireSuccess("a delete that a majority can store", client.delete("data/0"));
   await site.requireSuccess("a read", client.get("data/1"));
   failed.start();
-  deviceOf(lowOnSpace).foreignBytes = 0;
+  deviceOf(lowOnSpace).otherProgramsBytes = 0;
   await site.requireHealthy();
 };
 
 /** Keys or their old revisions outgrow some of the disks. */
 const smallDisks: Scenario = async (site, random) => {
-  const smallDiskNodes = site.members.slice(random.below(3));
+  const smallDiskNodes = site.leaderAndFollowers.slice(random.below(3));
   for (const node of smallDiskNodes) deviceOf(node).capacityBytes = random.between(20, 28) * MIB;
   await site.requireSuccess("a load", site.write("data/", 2 * MIB));
   await site.testbed.runFor(2000);
   const load = site.write("spare/", random.between(10, 30) * MIB, random.pick([4, Infinity]));
   if (smallDiskNodes.length === 1) {
     await site.requireSuccess("a load that a majority can store", load);
-  } else await site.finish("the load ends", resultOrError(load));
-  if (random.chance(0.5)) await restart(site, random.pick(site.members));
+  } else await site.awaitWithin("the load ends", resultOrError(load));
+  if (random.chance(0.5)) await restart(site, random.pick(site.leaderAndFollowers));
   await site.deleteAndCompact("spare/");
   await site.requireHealthy();
 };
 
 /** One member cannot write: its disk is full or stalled, or its data directory is deleted. */
 const stuckMember: Scenario = async (site, random) => {
-  const stuck = random.pick(site.members);
+  const stuck = random.pick(site.leaderAndFollowers);
   const cause = random.pick(["full", "stalled", "deleted"]);
   if (cause === "full") site.fillDisk(stuck, 0);
   else if (cause === "stalled") stuck.stallDisk(30_000);
@@ -80,7 +80,7 @@ const stuckMember: Scenario = async (site, random) => {
   await site.testbed.runFor(10_000);
   await site.requireReply(stuck);
   if (cause === "deleted") return;
-  deviceOf(stuck).foreignBytes = 0;
+  deviceOf(stuck).otherProgramsBytes = 0;
   await site.requireHealthy();
 };
 
@@ -88,10 +88,10 @@ const stuckMember: Scenario = async (site, random) => {
 const lostSnapshots: Scenario = async (site, random) => {
   await site.requireSuccess("a load", site.write("data/", MIB));
   await site.testbed.runFor(2000);
-  for (const node of site.members) node.serving?.assembly.driver.takeSnapshot();
+  for (const node of site.leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
   await site.testbed.runFor(500);
   if (random.chance(0.5)) await site.requireSuccess("a put", site.client.put("later", ""));
-  const devices = site.members.slice(random.below(3)).map(deviceOf);
+  const devices = site.leaderAndFollowers.slice(random.below(3)).map(deviceOf);
   for (const device of devices) device.setSnapshotLost(true);
   await site.requireWithin(
     "new snapshots",
@@ -103,11 +103,15 @@ const lostSnapshots: Scenario = async (site, random) => {
 
 /** A bulk load grows the log faster than some members can write snapshots to compact it. */
 const slowSnapshots: Scenario = async (site, random) => {
-  const { testbed, client, members } = site;
+  const { testbed, client, leaderAndFollowers } = site;
   await site.requireSuccess("a load", site.write("data/", 8 * MIB));
-  const slowNodes = random.pick([members, members.slice(0, 1), members.slice(1)]);
+  const slowNodes = random.pick([
+    leaderAndFollowers,
+    leaderAndFollowers.slice(0, 1),
+    leaderAndFollowers.slice(1),
+  ]);
   for (const node of slowNodes) deviceOf(node).bytesPerMs.snapshots = 600;
-  for (const node of members) node.serving?.assembly.driver.takeSnapshot();
+  for (const node of leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
   const endMs = testbed.nowMs + 9000;
   const value = new Uint8Array(random.pick([12_000, 100_000]));
   const bulk = site.program("bulk").client;
@@ -123,13 +127,13 @@ const slowSnapshots: Scenario = async (site, random) => {
   const load = Promise.all(writers);
   load.catch(() => undefined);
   while (testbed.nowMs < endMs) {
-    await site.finish("a small write", client.put("flag", ""), SMALL_WRITE_MS);
+    await site.awaitWithin("a small write", client.put("flag", ""), SMALL_WRITE_MS);
     await testbed.runFor(100);
-    const isBounded = members.every(({ disk }) => disk.sizeBytes() < LOG_MAX_BYTES);
+    const isBounded = leaderAndFollowers.every(({ disk }) => disk.sizeBytes() < LOG_MAX_BYTES);
     requireInvariant(isBounded, "Bounded Windows", () => "a log outgrows its allowance");
   }
   await site.requireSuccess("the bulk load", load);
-  for (const node of members) await site.requireReply(node);
+  for (const node of leaderAndFollowers) await site.requireReply(node);
 };
 
 const FAULTS: Record<DiskFault, Scenario> = {

@@ -54,7 +54,7 @@ export class GuardSite {
   }
 
   /** The leader, and then its followers. */
-  get members(): [SimNode, SimNode, SimNode] {
+  get leaderAndFollowers(): [SimNode, SimNode, SimNode] {
     const { leader, servers } = this.cluster;
     const [first, second] = servers.filter((node) => node !== leader);
     assert(leader !== null && first !== undefined && second !== undefined, "there is no leader");
@@ -64,7 +64,7 @@ export class GuardSite {
   /** Simulates another program that fills the node's disk until only `freeBytes` are left. */
   fillDisk(node: SimNode, freeBytes: number): void {
     const device = deviceOf(node);
-    device.foreignBytes += device.freeBytes(node.data) - freeBytes;
+    device.otherProgramsBytes += device.freeBytes(node.data) - freeBytes;
   }
 
   async requireWithin(what: string, isDone: () => boolean, limitMs: number): Promise<void> {
@@ -72,7 +72,7 @@ export class GuardSite {
     requireInvariant(holds, "Liveness", () => `not within ${limitMs} ms: ${what}`);
   }
 
-  async finish<T>(what: string, work: Promise<T>, limitMs: number = RECOVERY_MS): Promise<T> {
+  async awaitWithin<T>(what: string, work: Promise<T>, limitMs: number = RECOVERY_MS): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([work]).then(() => (isSettled = true));
     await this.requireWithin(what, () => isSettled, limitMs);
@@ -80,7 +80,7 @@ export class GuardSite {
   }
 
   async requireSuccess<T>(what: string, request: Promise<T>): Promise<T> {
-    const result = await this.finish(what, resultOrError(request));
+    const result = await this.awaitWithin(what, resultOrError(request));
     const hasFailed = result instanceof RequestError;
     requireInvariant(!hasFailed, "Liveness", () => `${what} fails: ${String(result)}`);
     return result;
@@ -125,6 +125,6 @@ export class GuardSite {
     assert(serving !== null, `${id} is down`);
     const call = new SimCall(new FrontEnd(serving).connect("reader"), null);
     const read = call.unary("Range", { key: Buffer.from("probe") });
-    await this.finish(`${id} replies to a read`, read, REPLY_TIMEOUT_MS);
+    await this.awaitWithin(`${id} replies to a read`, read, REPLY_TIMEOUT_MS);
   }
 }

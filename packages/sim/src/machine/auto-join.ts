@@ -18,7 +18,7 @@ interface Machine {
    * Whether the scenario expects this node to discover that its log has diverged from its peers'.
    * It then exits instead of failing the run.
    */
-  readonly mayBeContradicted: boolean;
+  readonly expectsLogDivergence: boolean;
   start(): void;
 }
 
@@ -27,7 +27,7 @@ interface Machine {
  * in a recovery.
  */
 export class AutoJoin {
-  waiting: WaitingNode | null = null;
+  waitingNode: WaitingNode | null = null;
   /** The process's latest log message about joining the cluster. */
   lastJoinLog = "";
   readonly #machine: Machine;
@@ -52,7 +52,7 @@ export class AutoJoin {
       volume.stage.afterSync = () => new Promise((resolve) => process.after(SYNC_MS, resolve));
       const sealed = this.#sealedNode(volume);
       const waiting = assembleWaiting({ ...context, sealed, security, directory: volume });
-      this.waiting = waiting.node;
+      this.waitingNode = waiting.node;
       if (!isAlive()) return;
       const listener = await waiting.listen(settings.machine, SIM_PORT);
       await waiting.node.run();
@@ -61,7 +61,7 @@ export class AutoJoin {
   }
 
   /** Creates the auto-join hooks for a process whose volume holds a member's data. */
-  partsOf({ plan }: MemberData): AutoJoinHooks {
+  createHooks({ plan }: MemberData): AutoJoinHooks {
     const { settings, exit } = this.#boot;
     const { volume } = this.#machine;
     const context = this.#createContext();
@@ -71,15 +71,15 @@ export class AutoJoin {
         port: context.port,
         sealing: { name: settings.name, store: volume, onSealed: () => this.#restart() },
         onReplaced: () => {
-          volume.isReplaced = true;
+          volume.isSuperseded = true;
           exit();
         },
         onContradicted: (evidence) => {
-          if (!this.#machine.mayBeContradicted) throw new ContradictionError(evidence);
+          if (!this.#machine.expectsLogDivergence) throw new ContradictionError(evidence);
           exit();
         },
       },
-      onBegun: (node) => {
+      onStarted: (node) => {
         const { security } = node;
         assembleJoiner({ ...context, ...plan, security, status: () => node.status() }).start();
       },
@@ -90,13 +90,13 @@ export class AutoJoin {
    * Creates the component that serves the data that `quorate recover` has sealed (set aside), if
    * there is any.
    */
-  #sealedNode({ kept, stage }: SimVolume): SealedNode | undefined {
-    if (kept === null) return undefined;
+  #sealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
+    if (sealedData === null) return undefined;
     const { clock, log } = this.#createContext();
-    kept.afterSync = stage.afterSync;
+    sealedData.afterSync = stage.afterSync;
     const wallMs = (): number => Math.round(clock.nowMs());
-    const copy = new CopyWriter({ kept, application: null, clock, log, wallMs });
-    return new SealedNode({ kept, copy, log, onUnsealed: () => this.#restart() });
+    const copyWriter = new CopyWriter({ sealedData, application: null, clock, log, wallMs });
+    return new SealedNode({ sealedData, copyWriter, log, onUnsealed: () => this.#restart() });
   }
 
   /**

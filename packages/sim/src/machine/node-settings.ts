@@ -130,7 +130,7 @@ export interface NodeSettings extends NodeTuning {
   /** Distinguishes successive nodes at the same address. Default: `machine`. */
   readonly serial?: string;
   /** Default: the machine's address. */
-  readonly advertised?: string;
+  readonly advertisedAddress?: string;
   readonly clusterId?: string;
   readonly initialCluster: readonly MemberAddress[];
   /** If present, the node runs with `auto-join`, and may start on a blank volume. */

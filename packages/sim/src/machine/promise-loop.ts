@@ -12,7 +12,7 @@ const { queueMicrotask } = globalThis;
  */
 export class PromiseLoop {
   #rejection: { readonly reason: unknown } | null = null;
-  readonly #onRejection = (reason: unknown): void => this.failed(reason);
+  readonly #onRejection = (reason: unknown): void => this.fail(reason);
 
   /** From now on, an unhandled rejection fails this simulation. */
   start(): void {
@@ -25,13 +25,11 @@ export class PromiseLoop {
   }
 
   /** Fails the run with `reason`. */
-  failed(reason: unknown): void {
+  fail(reason: unknown): void {
     this.#rejection ??= { reason };
   }
 
-  /**
-   * Resolves once the microtask queue is empty. Rejects with the reason given to {@link failed}.
-   */
+  /** Resolves once the microtask queue is empty. Rejects with the reason given to {@link fail}. */
   settle(): Promise<void> {
     return new Promise((resolve, reject) => {
       process.nextTick(() => {

@@ -29,15 +29,15 @@ export class RunningMember {
   readonly data: MemberData;
   readonly storage: CrashableStorage;
   readonly driver: RaftDriver<KvResult>;
-  readonly machine: KvStateMachine;
+  readonly stateMachine: KvStateMachine;
   readonly fabric: NodeFabric;
-  readonly leases: LeaseMonitor;
+  readonly leaseMonitor: LeaseMonitor;
   /** Whether the member has restored its state and is listening. */
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
   pendingChanges = 0;
   readonly #boot: Boot;
-  readonly #fullDisk: FullDiskChecker;
+  readonly #fullDiskChecker: FullDiskChecker;
   #core: RaftCore | null = null;
 
   /** Starts from the disk's contents. Throws `StorageError` if they are damaged. */
@@ -46,15 +46,15 @@ export class RunningMember {
     this.#boot = boot;
     this.data = data;
     this.process = process;
-    this.#fullDisk = new FullDiskChecker(data.id);
+    this.#fullDiskChecker = new FullDiskChecker(data.id);
     const stallMs = (settings.raft.heartbeatTicks + 1) * settings.tickIntervalMs;
-    this.leases = new LeaseMonitor(data.id, stallMs, process);
-    if (data.needsFork) forkLineage([data]);
+    this.leaseMonitor = new LeaseMonitor(data.id, stallMs, process);
+    if (data.sharesOriginalChecker) forkLineage([data]);
     const { lastIncludedIndex, lastIncludedTerm } = data.disk.snapshot;
     data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
     this.storage = this.#createStorage(random.fork("disk"));
     data.identity.recordBoot(this.storage.bootNumber);
-    this.machine =
+    this.stateMachine =
       world.parts.createStateMachine?.() ?? new KvStateMachine(settings.applicationOf?.(boot));
     const components = this.#createComponents();
     this.fabric =
@@ -65,12 +65,12 @@ export class RunningMember {
   /** Restores the state, and then listens. */
   begin(): void {
     const { lastIncludedIndex } = this.data.disk.snapshot;
-    const { fabric, machine } = this;
+    const { fabric, stateMachine } = this;
     this.driver.restore(() => {
       this.#checkRestored(lastIncludedIndex);
       this.isReady = true;
       fabric.begin();
-      if (fabric.serving !== null) this.#boot.settings.onServing?.(fabric.serving, machine);
+      if (fabric.serving !== null) this.#boot.settings.onServing?.(fabric.serving, stateMachine);
     });
   }
 
@@ -92,7 +92,7 @@ export class RunningMember {
     // Only byte-stream runs check that a leader with a full disk rejects writes. Other runs bypass
     // the server's request router, which does the rejecting.
     if (this.#core === null || this.fabric.serving === null) return;
-    this.#fullDisk.checkAfterTurn(disk.trouble.isFull, this.#core);
+    this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
   }
 
   /** Checks the node's leader lease, if it holds one, even if no client is reading. */
@@ -101,7 +101,7 @@ export class RunningMember {
     const readIndex = this.driver.leaseRead();
     if (readIndex === null) return;
     const view = this.driver.view();
-    this.leases.check(view);
+    this.leaseMonitor.check(view);
     const { lastApplied } = this.driver;
     this.data.checker.leaseHeld(this.data.id, view, { readIndex, lastApplied });
   }
@@ -133,12 +133,12 @@ export class RunningMember {
     const { id, disk, identity } = this.data;
     const { settings, random } = this.#boot;
     const { raft, diskSpeed, observerOf } = settings;
-    const { machine, storage } = this;
+    const { stateMachine, storage } = this;
     const checks = this.#createObserver();
     return {
       ...this.#boot,
       config: { ...raft, nodeId: id },
-      machine,
+      stateMachine,
       data: this.data,
       directory: {
         storage,
@@ -149,7 +149,7 @@ export class RunningMember {
           this.#whenWritten(1 + random.exponential(diskSpeed().syncMeanUs), done);
         },
       },
-      observers: observerOf === undefined ? [checks] : [checks, observerOf(machine)],
+      observers: observerOf === undefined ? [checks] : [checks, observerOf(stateMachine)],
       createCore: this.#createCore,
     };
   }
@@ -169,18 +169,18 @@ export class RunningMember {
 
   #createObserver(): DriverObserver<KvResult> {
     const { coverage, trace, streams } = this.#boot.world;
-    const { data, machine, leases } = this;
+    const { data, stateMachine, leaseMonitor } = this;
     const { id } = data;
     return {
       onMessageSent: (to, message) => {
         data.checker.messageSent(id, to, message);
-        leases.messageSent(message);
+        leaseMonitor.messageSent(message);
         if (streams !== null) trace.record("send", id, to, message);
       },
       onApplied: (entry, result) => {
         const { checker } = data;
-        checker.applied(id, entry, result, machine.stateHash());
-        if (checker.checksStore) checker.history.store.checkStore(id, entry.index, machine);
+        checker.applied(id, entry, result, stateMachine.stateHash());
+        if (checker.checksStore) checker.history.store.checkStore(id, entry.index, stateMachine);
       },
       onSnapshotTaken: ({ lastIncludedIndex }) => {
         coverage.add("snapshotsTaken");
@@ -202,8 +202,8 @@ export class RunningMember {
   #checkRestored(index: number): void {
     if (index === 0) return;
     const { id, checker } = this.data;
-    checker.restored(id, index, this.machine.stateHash());
-    if (checker.checksStore) checker.history.store.checkStore(id, index, this.machine, true);
+    checker.restored(id, index, this.stateMachine.stateHash());
+    if (checker.checksStore) checker.history.store.checkStore(id, index, this.stateMachine, true);
   }
 
   #createSnapshots(random: SeededRandom): SnapshotStore {

@@ -16,7 +16,7 @@ import { SimScheduler } from "./sim-scheduler.ts";
 import { CALM_DISK } from "../disk/sim-storage.ts";
 import { makeSimulationFolder } from "../disk/simulation-folder.ts";
 import { SqliteDirectory } from "../disk/sqlite-directory.ts";
-import type { Tear } from "../disk/sim-snapshot-store.ts";
+import type { TornWrite } from "../disk/sim-snapshot-store.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { Trace } from "./trace.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
@@ -148,7 +148,7 @@ export class SimCluster implements SimWorld {
 
   /** If the disk is not writable, the start is refused and retried later. */
   start(node: SimNode): void {
-    if (node.isRunning || node.isLost) return;
+    if (node.isRunning || node.isDataLost) return;
     const { isReadOnly, isFull } = node.disk.trouble;
     if (isReadOnly || (isFull && this.#crashRandom.chance(0.5))) {
       this.trace.record("refused", node.id, isReadOnly ? "read-only" : "full");
@@ -176,12 +176,12 @@ export class SimCluster implements SimWorld {
   /** Ends a node's process, for any reason. Returns the number of unsynced batches lost. */
   #killProcess(node: SimNode): number {
     if (!node.isRunning) return 0;
-    const survivors = this.#crashRandom.below(node.disk.unsyncedBatches + 1);
+    const survivingBatches = this.#crashRandom.below(node.disk.unsyncedBatches + 1);
     const isTorn = this.#plan.faults.has("tornWrite");
-    if (isTorn && survivors < node.disk.unsyncedBatches) this.coverage.add("tornWrites");
+    if (isTorn && survivingBatches < node.disk.unsyncedBatches) this.coverage.add("tornWrites");
     const hasPower = this.#powerRandom.chance(0.5);
-    const lostBatches = node.crash(hasPower, survivors, (unsyncedBytes) =>
-      isTorn ? this.#tear(unsyncedBytes) : null,
+    const lostBatches = node.crash(hasPower, survivingBatches, (unsyncedBytes) =>
+      isTorn ? this.#randomTornWrite(unsyncedBytes) : null,
     );
     if (this.#plan.faults.has("damage") && this.#crashRandom.chance(0.3)) this.#damage(node);
     if (!this.#plan.faults.has("peerDown") || this.streams !== null) return lostBatches;
@@ -197,7 +197,7 @@ export class SimCluster implements SimWorld {
 
   /** Deletes a server's data directory, if the others can continue without it. */
   wipe(node: SimNode): void {
-    if (!this.#canSpare(node)) return;
+    if (!this.#canAffordToLose(node)) return;
     this.#killProcess(node);
     this.coverage.add("wipes");
     node.wipe();
@@ -231,7 +231,7 @@ export class SimCluster implements SimWorld {
     this.streams?.endFaults();
     for (const node of this.nodes) {
       if (node.isPaused) node.resume();
-      node.disk.trouble.end();
+      node.disk.trouble.clear();
     }
   }
 
@@ -239,7 +239,7 @@ export class SimCluster implements SimWorld {
   formsQuorum(isUp: (node: SimNode) => boolean): boolean {
     const isAvailable = (id: NodeId): boolean => {
       const node = this.node(id);
-      return node !== null && node.isSound && isUp(node);
+      return node !== null && node.hasAllAckedEntries && isUp(node);
     };
     // Staging members (learners awaiting automatic promotion) must be available too: one may become
     // a voter at any moment, even just after it went down.
@@ -249,8 +249,13 @@ export class SimCluster implements SimWorld {
   }
 
   /** Whether the others can permanently continue without `node`. */
-  #canSpare(node: SimNode): boolean {
-    if (node.isLost || this.#nodes.some(({ isPausedOnChange }) => isPausedOnChange)) return false;
+  #canAffordToLose(node: SimNode): boolean {
+    if (
+      node.isDataLost ||
+      this.#nodes.some(({ isPausedWithPendingChange }) => isPausedWithPendingChange)
+    ) {
+      return false;
+    }
     return this.formsQuorum((other) => other !== node);
   }
 
@@ -311,7 +316,7 @@ export class SimCluster implements SimWorld {
       tickIntervalMs: plan.tickIntervalMs,
       clockRate: this.#randomClockRate(),
       diskSpeed: () => (this.#haveFaultsEnded ? CALM_DISK : plan.disk),
-      turnMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.turnMeanUs),
+      turnMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.loopIterationMeanUs),
       onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
       directory:
         this.#folder === null ? null : new SqliteDirectory(this.#folder, nodeId, configuration),
@@ -348,7 +353,7 @@ export class SimCluster implements SimWorld {
   }
 
   /** Simulates a torn write: after a crash, a file may have its new length without its new contents. */
-  #tear(unsyncedBytes: number): Tear | null {
+  #randomTornWrite(unsyncedBytes: number): TornWrite | null {
     if (unsyncedBytes === 0) return null;
     const keptBytes = this.#crashRandom.below(unsyncedBytes + 1);
     const intactBytes = this.#crashRandom.below(keptBytes + 1);
@@ -362,13 +367,15 @@ export class SimCluster implements SimWorld {
    */
   #damage(node: SimNode): void {
     const { disk } = node;
-    if (!this.#canSpare(node)) return;
+    if (!this.#canAffordToLose(node)) return;
     if (this.#crashRandom.chance(0.15)) {
-      const isForged = this.#crashRandom.chance(0.4);
-      const isCorrupted = isForged
+      const keepsChecksumsValid = this.#crashRandom.chance(0.4);
+      const isCorrupted = keepsChecksumsValid
         ? node.forgeSnapshot()
         : node.corruptSnapshot((sizeBytes) => this.#crashRandom.below(sizeBytes));
-      if (isCorrupted) this.coverage.add(isForged ? "snapshotsForged" : "snapshotsRotten");
+      if (isCorrupted) {
+        this.coverage.add(keepsChecksumsValid ? "snapshotsForged" : "snapshotsRotten");
+      }
       return;
     }
     if (this.#folder !== null) {

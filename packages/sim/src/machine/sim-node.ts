@@ -30,9 +30,9 @@ import { checkTimestamp } from "../checkers/cluster-time.ts";
 import { canRestore } from "../disk/forged-snapshot.ts";
 import { SimWatch } from "../clients/sim-watch.ts";
 import { RunningMember } from "./running-member.ts";
-import type { Tear } from "../disk/sim-snapshot-store.ts";
+import type { TornWrite } from "../disk/sim-snapshot-store.ts";
 import type { SimWorld, Boot, NodeSettings, ServingNode } from "./node-settings.ts";
-import { SimWrites } from "./sim-writes.ts";
+import { SimProposer } from "./sim-proposer.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
 import { SimVolume } from "../disk/sim-volume.ts";
@@ -56,15 +56,15 @@ export class SimNode {
    * If true, the node stops when a leader's log conflicts with its committed entries. Otherwise
    * such a conflict fails the run.
    */
-  mayBeContradicted = false;
+  expectsLogDivergence = false;
   readonly #world: SimWorld;
-  readonly #writes = new WeakMap<RunningMember, SimWrites>();
+  readonly #proposers = new WeakMap<RunningMember, SimProposer>();
   #boot: Boot | null = null;
   #autoJoin: AutoJoin | null = null;
   /** Null while the node is down, or has no data and is waiting to join a cluster. */
   #running: RunningMember | null = null;
-  #starts = 0;
-  #isLost = false;
+  #startCount = 0;
+  #isDataLost = false;
   #isCorrupted = false;
 
   /** The node is down until {@link SimNode.start}. Without `data`, its volume is blank. */
@@ -83,7 +83,7 @@ export class SimNode {
   }
 
   get address(): string {
-    return this.settings.advertised ?? simAddress(this.host);
+    return this.settings.advertisedAddress ?? simAddress(this.host);
   }
 
   get data(): MemberData {
@@ -128,37 +128,37 @@ export class SimNode {
   }
 
   /** The status of a running node that has no data and is waiting to join. Otherwise null. */
-  waiting(): WaitingStatus | null {
-    return this.volume.member === null ? (this.#autoJoin?.waiting?.status ?? null) : null;
+  waitingStatus(): WaitingStatus | null {
+    return this.volume.member === null ? (this.#autoJoin?.waitingNode?.status ?? null) : null;
   }
 
   /**
    * Whether the node's data is gone or untrustworthy, so that it never starts again under this
    * name.
    */
-  get isLost(): boolean {
-    return this.#isLost;
+  get isDataLost(): boolean {
+    return this.#isDataLost;
   }
 
   /**
    * Whether its data is lost or corrupted. Only the next start shows whether corruption can be
    * repaired.
    */
-  get mayBeLost(): boolean {
-    return this.#isLost || this.#isCorrupted;
+  get isDataLostOrCorrupted(): boolean {
+    return this.#isDataLost || this.#isCorrupted;
   }
 
   /**
    * Whether the node is paused with a membership change queued. If so, no server can safely be
    * wiped or damaged: the queued configuration may need it for a quorum.
    */
-  get isPausedOnChange(): boolean {
+  get isPausedWithPendingChange(): boolean {
     return this.isPaused && (this.#running?.pendingChanges ?? 0) > 0;
   }
 
   /** Whether the node still has every entry that it acknowledged, and so counts in an election. */
-  get isSound(): boolean {
-    return !this.#isLost && !this.#isCorrupted && this.disk.voteFloor === null;
+  get hasAllAckedEntries(): boolean {
+    return !this.#isDataLost && !this.#isCorrupted && this.disk.voteFloor === null;
   }
 
   /**
@@ -179,7 +179,11 @@ export class SimNode {
   /** Corrupts one byte of the stopped node's snapshot. Returns whether it has a snapshot. */
   corruptSnapshot(pickOffset: (sizeBytes: number) => number): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    const isCorrupted = this.data.snapshots.rot(lastIncludedIndex, lastIncludedTerm, pickOffset);
+    const isCorrupted = this.data.snapshots.corrupt(
+      lastIncludedIndex,
+      lastIncludedTerm,
+      pickOffset,
+    );
     this.#isCorrupted ||= isCorrupted;
     return isCorrupted;
   }
@@ -195,7 +199,7 @@ export class SimNode {
   /** Corrupts one byte of the stopped node's real database. Returns whether it has one. */
   corruptDatabase(random: SeededRandom): boolean {
     const { directory } = this.settings;
-    if (directory === null || this.#starts === 0) return false;
+    if (directory === null || this.#startCount === 0) return false;
     this.#world.trace.record("rot", this.id, 0);
     directory.corrupt(random);
     this.#isCorrupted = true;
@@ -210,20 +214,20 @@ export class SimNode {
   /** What the state machine has applied, and its hash; null while the node is down. */
   appliedState(): { readonly lastApplied: number; readonly stateHash: string } | null {
     if (this.#running === null) return null;
-    const { driver, machine } = this.#running;
-    return { lastApplied: driver.lastApplied, stateHash: machine.stateHash() };
+    const { driver, stateMachine } = this.#running;
+    return { lastApplied: driver.lastApplied, stateHash: stateMachine.stateHash() };
   }
 
   /** Starts a process. If the volume is blank, the node first waits to create or join a cluster. */
   start(): void {
-    if (this.isRunning || this.#isLost || this.volume.isReplaced) return;
+    if (this.isRunning || this.#isDataLost || this.volume.isSuperseded) return;
     const { trace, streams, promises } = this.#world;
     if (this.volume.member !== null && !this.#hasValidSnapshot()) {
       trace.record("refused", this.host, "its snapshot is damaged");
       this.#markLost();
       return;
     }
-    trace.record("start", this.host, ++this.#starts);
+    trace.record("start", this.host, ++this.#startCount);
     streams?.up(this.host);
     const boot = this.#createBoot();
     this.#boot = boot;
@@ -237,7 +241,7 @@ export class SimNode {
       await autoJoin.wait();
       if (boot.isAlive()) this.#serve(boot);
     };
-    boot.process.after(0, () => void run().catch((error) => promises.failed(error)));
+    boot.process.after(0, () => void run().catch((error) => promises.fail(error)));
   }
 
   /**
@@ -250,7 +254,7 @@ export class SimNode {
   crash(
     hasPower = true,
     survivors?: number,
-    tear?: (unsyncedBytes: number) => Tear | null,
+    tear?: (unsyncedBytes: number) => TornWrite | null,
   ): number {
     const [boot, running] = [this.#boot, this.#running];
     if (boot === null) return 0;
@@ -259,7 +263,7 @@ export class SimNode {
     const lost = unsynced - survivingBatches;
     this.#world.trace.record("crash", this.host, lost, `loses ${lost} unsynced batches`);
     boot.process.kill();
-    this.#autoJoin?.waiting?.stop();
+    this.#autoJoin?.waitingNode?.stop();
     running?.storage.cut(survivingBatches);
     this.#world.network?.attach(this.id, null);
     this.#world.streams?.down(this.host, hasPower);
@@ -287,7 +291,7 @@ export class SimNode {
    * Otherwise the host reboots.
    */
   mount(volume: SimVolume): void {
-    if (this.waiting() === null) {
+    if (this.waitingStatus() === null) {
       this.swapDisk(volume);
       this.start();
       return;
@@ -309,7 +313,7 @@ export class SimNode {
    */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
-    this.#running?.leases.paused();
+    this.#running?.leaseMonitor.paused();
     this.process?.pause(stopsClock);
   }
 
@@ -320,7 +324,7 @@ export class SimNode {
 
   resume(): void {
     this.#world.trace.record("resume", this.id, 0);
-    this.#running?.leases.resumed();
+    this.#running?.leaseMonitor.resumed();
     this.process?.resume();
   }
 
@@ -333,7 +337,7 @@ export class SimNode {
    * A client's write. Returns false if the node is not listening. After a crash, no reply comes.
    */
   propose(command: Uint8Array, answer: (outcome: ProposalOutcome<KvResult>) => void): boolean {
-    const running = this.#listening;
+    const running = this.#listeningMember;
     if (running === null) return false;
     running.process.deliver(() => {
       if (running.refusesWrites()) {
@@ -354,23 +358,23 @@ export class SimNode {
     session: SessionOperation | null,
     answer: (outcome: ProposalOutcome<KvResult>) => void,
   ): boolean {
-    const running = this.#listening;
+    const running = this.#listeningMember;
     if (running === null) return false;
     running.process.deliver(() =>
-      this.#getOrCreateWrites(running).propose(command, session, answer),
+      this.#getOrCreateProposer(running).propose(command, session, answer),
     );
     return true;
   }
 
-  #getOrCreateWrites(running: RunningMember): SimWrites {
-    const writes =
-      this.#writes.get(running) ??
-      new SimWrites(running, (clusterTimeMs) => {
-        checkTimestamp(this.id, clusterTimeMs, running.machine.clusterTimeMs);
+  #getOrCreateProposer(running: RunningMember): SimProposer {
+    const proposer =
+      this.#proposers.get(running) ??
+      new SimProposer(running, (clusterTimeMs) => {
+        checkTimestamp(this.id, clusterTimeMs, running.stateMachine.clusterTimeMs);
         this.#world.leaseTimes?.recordStamp(clusterTimeMs, running.driver.view().currentTerm);
       });
-    this.#writes.set(running, writes);
-    return writes;
+    this.#proposers.set(running, proposer);
+    return proposer;
   }
 
   /** An operator's membership change. Does nothing if the node is not listening. */
@@ -379,7 +383,7 @@ export class SimNode {
     options: ChangeOptions,
     answer: (outcome: ChangeOutcome) => void,
   ): void {
-    const running = this.#listening;
+    const running = this.#listeningMember;
     if (running === null) return;
     running.pendingChanges++;
     running.process.deliver(() => {
@@ -409,13 +413,13 @@ export class SimNode {
    * {@link SimNode.propose}.
    */
   read(key: Uint8Array, answer: (answer: ReadAnswer) => void): boolean {
-    return this.#afterReadBarrier(({ machine }, outcome) => {
+    return this.#afterReadBarrier(({ stateMachine }, outcome) => {
       if (outcome.kind === "failed") {
         answer({ kind: "failed", leaderId: outcome.leaderId });
         return;
       }
       const { appliedIndex } = outcome;
-      answer({ kind: "value", value: machine.get(key)?.value ?? null, appliedIndex });
+      answer({ kind: "value", value: stateMachine.get(key)?.value ?? null, appliedIndex });
     });
   }
 
@@ -424,23 +428,23 @@ export class SimNode {
     selection: RangeSelection,
     answer: (answer: SelectedPart | StoreRefusal, appliedIndex: number) => void,
   ): void {
-    this.#afterReadBarrier(({ machine }, outcome) => {
-      if (outcome.kind === "ready") answer(machine.readRange(selection), outcome.appliedIndex);
+    this.#afterReadBarrier(({ stateMachine }, outcome) => {
+      if (outcome.kind === "ready") answer(stateMachine.readRange(selection), outcome.appliedIndex);
     });
   }
 
   /** Opens a watch, as a connection would. Null if the node is not listening. */
   watch(request: WatchRequest, readUs: () => number): SimWatch | null {
-    const running = this.#listening;
+    const running = this.#listeningMember;
     const hub = running?.fabric.watches ?? null;
     if (running === null || hub === null) return null;
-    const { machine, process } = running;
+    const { stateMachine, process } = running;
     const { scheduler } = this.#world;
-    return new SimWatch({ hub, machine, process, scheduler }, request, readUs);
+    return new SimWatch({ hub, machine: stateMachine, process, scheduler }, request, readUs);
   }
 
   #afterReadBarrier(done: (running: RunningMember, outcome: ReadOutcome) => void): boolean {
-    const running = this.#listening;
+    const running = this.#listeningMember;
     if (running === null) return false;
     running.process.deliver(() => {
       const readIndex = running.driver.leaseRead();
@@ -465,25 +469,25 @@ export class SimNode {
   }
 
   transferLeadership(target: NodeId | null, answer: (outcome: TransferOutcome) => void): void {
-    const running = this.#listening;
+    const running = this.#listeningMember;
     running?.process.deliver(() => running.driver.transferLeadership(target, answer));
   }
 
-  expireTimer(): void {
-    const running = this.#listening;
+  forceTimeout(): void {
+    const running = this.#listeningMember;
     running?.process.deliver(() => {
       if (running.driver.expireTimer() === "expired") this.#world.coverage.add("earlyTimeouts");
     });
   }
 
-  get #listening(): RunningMember | null {
+  get #listeningMember(): RunningMember | null {
     return this.#running?.isReady === true ? this.#running : null;
   }
 
   #createBoot(): Boot {
     const [world, settings] = [this.#world, this.settings];
     const { serial = this.host, clockRate, turnMeanUs } = settings;
-    const random = world.random.fork(`node ${serial}`).fork(`life ${this.#starts}`);
+    const random = world.random.fork(`node ${serial}`).fork(`life ${this.#startCount}`);
     const turns = random.fork("turns");
     const turnUs = (): number => turns.exponential(turnMeanUs());
     const process = new SimProcess(
@@ -495,7 +499,7 @@ export class SimNode {
     const clock =
       world.parts.createClock?.(process) ??
       new SuspendAwareClock(process, () => process.uptimeMs());
-    const bootId = `${incarnationOf(serial)}-${this.#starts}`;
+    const bootId = `${incarnationOf(serial)}-${this.#startCount}`;
     const isAlive = (): boolean => this.process === process;
     return { world, settings, bootId, process, clock, random, isAlive, exit: () => this.crash() };
   }
@@ -503,7 +507,7 @@ export class SimNode {
   /** Runs the member, unless its directory is damaged beyond what a start can repair. */
   #serve(boot: Boot): void {
     try {
-      this.#running = new RunningMember(boot, this.data, this.#autoJoin?.partsOf(this.data));
+      this.#running = new RunningMember(boot, this.data, this.#autoJoin?.createHooks(this.data));
     } catch (error) {
       this.#boot = null;
       const isRefused = error instanceof StorageError;
@@ -518,7 +522,7 @@ export class SimNode {
   }
 
   #markLost(): void {
-    this.#isLost = true;
+    this.#isDataLost = true;
     this.data.checker.diskLost(this.id);
   }
 
@@ -527,7 +531,7 @@ export class SimNode {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     if (lastIncludedIndex === 0) return true;
     const forged = this.data.snapshots.forgedAt(lastIncludedIndex, lastIncludedTerm);
-    if (forged === null) return this.data.snapshots.isSoundAt(lastIncludedIndex, lastIncludedTerm);
+    if (forged === null) return this.data.snapshots.isIntactAt(lastIncludedIndex, lastIncludedTerm);
     const isValid = canRestore(forged);
     if (!isValid) this.#world.coverage.add("forgedSnapshotsRefused");
     return isValid;

@@ -23,7 +23,7 @@ type LoopPhase = "timers" | "io" | "check";
  */
 export class SimProcess implements Clock {
   readonly #scheduler: SimScheduler;
-  readonly #rate: number;
+  readonly #clockRate: number;
   readonly #afterTurn: () => void;
   readonly #turnUs: () => number;
   readonly #deferred: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
@@ -49,7 +49,7 @@ export class SimProcess implements Clock {
   ) {
     assert(rate > 0, `a clock that runs at ${rate}`);
     this.#scheduler = scheduler;
-    this.#rate = rate;
+    this.#clockRate = rate;
     this.#afterTurn = afterTurn;
     this.#turnUs = turnUs;
   }
@@ -60,7 +60,7 @@ export class SimProcess implements Clock {
 
   nowMs(): number {
     const atUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
-    return (atUs * this.#rate) / 1000 + this.#offsetMs;
+    return (atUs * this.#clockRate) / 1000 + this.#offsetMs;
   }
 
   /** Time since the machine booted, at the same clock rate, including time spent suspended. */
@@ -83,7 +83,7 @@ export class SimProcess implements Clock {
 
   after(delayMs: number, fn: () => void): Timer {
     let cancelled = false;
-    const event = this.#scheduler.schedule(Math.ceil((delayMs * 1000) / this.#rate), () => {
+    const event = this.#scheduler.schedule(Math.ceil((delayMs * 1000) / this.#clockRate), () => {
       this.#dispatch("timers", () => {
         if (!cancelled) fn();
       });
@@ -136,7 +136,7 @@ export class SimProcess implements Clock {
   }
 
   #toClockMs(durationUs: number): number {
-    return (durationUs * this.#rate) / 1000;
+    return (durationUs * this.#clockRate) / 1000;
   }
 
   #dispatch(phase: LoopPhase, fn: () => void): void {

@@ -72,7 +72,7 @@ export class Testbed implements SimWorld {
   }
 
   /** Blocks traffic between `host` and `others` until the returned function is called. */
-  cut(host: string, others: readonly string[]): () => void {
+  partition(host: string, others: readonly string[]): () => void {
     this.trace.record("cut", host, others.join(" "));
     const routes = others.flatMap((other) => [[host, other] as const, [other, host] as const]);
     for (const [from, to] of routes) this.streams.block(from, to);

@@ -27,7 +27,7 @@ export class EntryCorruptionChecker {
     this.#coverage = coverage;
   }
 
-  arrived(frame: Uint8Array, message: RaftMessage): void {
+  checkMessage(frame: Uint8Array, message: RaftMessage): void {
     if (message.type !== "AppendEntries" || message.entries.length === 0) return;
     if (this.#count++ % SAMPLE_INTERVAL !== 0) return;
     const records = encodeEntries(message.entries);

@@ -48,7 +48,7 @@ export const SIM_CLUSTER_ID = "simulated";
  */
 export interface NodeComponents extends Boot {
   readonly config: RaftConfig;
-  readonly machine: KvStateMachine;
+  readonly stateMachine: KvStateMachine;
   readonly data: MemberData;
   readonly directory: Omit<SimDirectoryOptions, "addresses">;
   readonly observers: readonly DriverObserver<KvResult>[];
@@ -91,23 +91,23 @@ function createOriginKeeper(
       capabilities: [ORIGIN_CAPABILITY],
     }),
     propose: (origin) => driver().mintOrigin(origin),
-    onKnown: () => undefined,
+    onOriginKnown: () => undefined,
   });
 }
 
 /** Whole messages over a network that drops, duplicates and reorders them: harsher than TCP. */
 export function messageFabric(components: NodeComponents): NodeFabric {
-  const { config, process, random, directory, machine, clock, world } = components;
+  const { config, process, random, directory, stateMachine, clock, world } = components;
   const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = components.settings;
   assert(world.network !== undefined, "the run has no network");
   const transport = new SimTransport(config.nodeId, world.network, process);
   const keeper = createOriginKeeper(() => driver, config.nodeId, random.fork("origin"));
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
-    machine,
+    stateMachine,
     () => newestStampMs(driver),
   );
-  const watches = new WatchHub(machine, clock);
+  const watches = new WatchHub(stateMachine, clock);
   const driver: RaftDriver<KvResult> = new RaftDriver<KvResult>({
     config,
     tickIntervalMs,
@@ -115,7 +115,7 @@ export function messageFabric(components: NodeComponents): NodeFabric {
     transport,
     clock,
     random: random.fork("core"),
-    stateMachine: components.machine,
+    stateMachine: components.stateMachine,
     snapshots: directory.snapshots,
     snapshotLogBytes: snapshots.logBytes,
     snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
@@ -131,11 +131,11 @@ export function messageFabric(components: NodeComponents): NodeFabric {
         onApplied: (entry, result) => {
           if (housekeeper === null) return;
           housekeeper.onApplied(entry, result);
-          watches.applied();
+          watches.onApplied();
         },
         onSnapshotInstalled: () => {
-          watches.restored();
-          watches.applied();
+          watches.onSnapshotLoaded();
+          watches.onApplied();
         },
       },
       ...components.observers,
@@ -145,8 +145,8 @@ export function messageFabric(components: NodeComponents): NodeFabric {
     storeLimits === null
       ? null
       : new Housekeeper({
-          proposer: new Proposer(driver, clusterClock, machine, () => clock.nowMs()),
-          store: machine,
+          proposer: new Proposer(driver, clusterClock, stateMachine, () => clock.nowMs()),
+          store: stateMachine,
           clock,
           clusterClock,
           config: { storeLimits },
@@ -196,7 +196,7 @@ export function createProcessContext({
     bootId,
     softwareVersion: "simulated",
     pid: 1,
-    address: settings.advertised ?? simAddress(machine),
+    address: settings.advertisedAddress ?? simAddress(machine),
     dataDirectory: `/${machine}`,
     electionTimeoutMs: raft.electionTicks * tickIntervalMs,
     heartbeatIntervalMs: raft.heartbeatTicks * tickIntervalMs,
@@ -207,7 +207,7 @@ export function createProcessContext({
 /** What `auto-join` adds to a member. */
 export interface AutoJoinHooks {
   readonly options: Partial<NodeAssemblyOptions>;
-  readonly onBegun: (assembly: NodeAssembly) => void;
+  readonly onStarted: (assembly: NodeAssembly) => void;
 }
 
 /** The daemon's real components, including its connections, over byte streams. */
@@ -229,7 +229,7 @@ export function streamFabric(
       name: nodeId,
       serial: "1",
     } as const;
-    world.streams?.certify(machine, simCertificate(holder));
+    world.streams?.setCertificate(machine, simCertificate(holder));
   }
   const storeLimits = settings.storeLimits ?? STORE_LIMITS;
   const totalBytes = settings.budgetBytes ?? clientBudgetFor(Infinity, storeLimits.maxBytes);
@@ -237,7 +237,7 @@ export function streamFabric(
   const assembly = new NodeAssembly({
     identity: { ...identity, nodeId, incarnation, pid: bootNumber },
     directory: openDirectory(components, addresses),
-    store: components.machine,
+    store: components.stateMachine,
     raft: config,
     config: withDefaults({
       tickIntervalMs: settings.tickIntervalMs,
@@ -273,7 +273,7 @@ export function streamFabric(
     begin: () => {
       void assembly.listen(machine, SIM_PORT).then(() => {
         assembly.begin();
-        autoJoinHooks?.onBegun(assembly);
+        autoJoinHooks?.onStarted(assembly);
       });
     },
     // The node's real connections detect a lost peer themselves.

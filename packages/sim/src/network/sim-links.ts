@@ -47,12 +47,12 @@ export class SimLinks {
    * Calls `arrive` once a segment has crossed the sender's uplink and the receiver's downlink. That
    * is immediate if neither is limited.
    */
-  carry(from: string, to: string, bytes: number, arrive: () => void): void {
+  transmit(from: string, to: string, bytes: number, arrive: () => void): void {
     this.#sentBytes.set(from, this.sentBytes(from) + bytes);
-    this.#cross(from, "up", bytes, () => this.#cross(to, "down", bytes, arrive));
+    this.#sendOverLink(from, "up", bytes, () => this.#sendOverLink(to, "down", bytes, arrive));
   }
 
-  #cross(host: string, direction: keyof HostLimits, bytes: number, then: () => void): void {
+  #sendOverLink(host: string, direction: keyof HostLimits, bytes: number, then: () => void): void {
     const limit = this.#limits.get(host)?.[direction];
     if (limit === undefined) {
       then();

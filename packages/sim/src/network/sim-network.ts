@@ -45,11 +45,11 @@ interface Link {
   readonly to: NodeId;
   lastArrivalUs: number;
   /** Recently sent frames, for replays. */
-  readonly recorded: Uint8Array[];
-  nextRecorded: number;
+  readonly recentFrames: Uint8Array[];
+  nextFrameSlot: number;
 }
 
-const RECORDED_FRAMES = 16;
+const RECENT_FRAMES_MAX = 16;
 
 /** Carries frames between nodes, with the configured faults. */
 export class SimNetwork {
@@ -113,13 +113,13 @@ export class SimNetwork {
       this.#coverage.add("duplicates");
       this.#scheduleArrival(link, frame);
     }
-    if (this.#random.chance(faults.replayChance) && link.recorded.length > 0) {
+    if (this.#random.chance(faults.replayChance) && link.recentFrames.length > 0) {
       this.#coverage.add("replays");
-      this.#scheduleArrival(link, this.#random.pick(link.recorded));
+      this.#scheduleArrival(link, this.#random.pick(link.recentFrames));
     }
     if (faults.replayChance > 0) {
-      link.recorded[link.nextRecorded] = frame;
-      link.nextRecorded = (link.nextRecorded + 1) % RECORDED_FRAMES;
+      link.recentFrames[link.nextFrameSlot] = frame;
+      link.nextFrameSlot = (link.nextFrameSlot + 1) % RECENT_FRAMES_MAX;
     }
   }
 
@@ -145,9 +145,9 @@ export class SimNetwork {
 
   #arrive(link: Link, frame: Uint8Array): void {
     const receive = this.#receivers.get(link.to);
-    const isCut = this.#blocked.has(linkName(link.from, link.to));
-    if (isCut) this.#coverage.add("messagesCut");
-    if (receive === undefined || isCut) {
+    const isPartitioned = this.#blocked.has(linkName(link.from, link.to));
+    if (isPartitioned) this.#coverage.add("messagesCut");
+    if (receive === undefined || isPartitioned) {
       this.#trace.record("lost", link.to, link.from);
       return;
     }
@@ -159,7 +159,7 @@ export class SimNetwork {
     const name = linkName(from, to);
     const known = this.#links.get(name);
     if (known !== undefined) return known;
-    const link: Link = { from, to, lastArrivalUs: 0, recorded: [], nextRecorded: 0 };
+    const link: Link = { from, to, lastArrivalUs: 0, recentFrames: [], nextFrameSlot: 0 };
     this.#links.set(name, link);
     return link;
   }

@@ -16,18 +16,18 @@ export interface SocketNetwork {
   readonly windowBytes: number;
   readonly segmentMaxBytes: number;
   /** Carries bytes, or the end of the stream (null), to the peer. */
-  carry(from: SimSocket, bytes: Uint8Array | null): void;
+  transmit(from: SimSocket, bytes: Uint8Array | null): void;
   /** Reports that `reader` has read `count` bytes, which opens its peer's send window. */
-  wasRead(reader: SimSocket, count: number): void;
+  onBytesRead(reader: SimSocket, count: number): void;
   /** Reports that a sender is blocked until its peer reads. */
-  backedUp(): void;
+  onBackPressure(): void;
   /** `socket` was closed locally. `isAbrupt`: the peer receives a reset. */
-  closed(socket: SimSocket, isAbrupt: boolean): void;
+  onClosed(socket: SimSocket, isAbrupt: boolean): void;
   /** The delay before the next read, and its maximum size. */
   readDelayUs(socket: SimSocket): number;
   readMaxBytes(socket: SimSocket): number;
   /** How many of `count` available bytes are delivered as one chunk. */
-  chunkSizeOf(count: number): number;
+  pickChunkSize(count: number): number;
   /** Calls `fn` in the socket's process. */
   schedule(socket: SimSocket, delayUs: number, fn: () => void): void;
 }
@@ -43,7 +43,7 @@ export class SimSocket implements ByteStream {
   /** Bytes in flight, or not yet read by the peer. */
   unreadByPeer = 0;
   /** Whether this socket simulates a slow reader, which reads small chunks infrequently. */
-  isSlow = false;
+  isSlowReader = false;
   encrypted = false;
   remoteCertificate: ByteStream["remoteCertificate"];
   readonly #network: SocketNetwork;
@@ -56,15 +56,15 @@ export class SimSocket implements ByteStream {
     close: [],
   };
   #state: "connecting" | "open" | "closed" = "connecting";
-  readonly #pending = new ByteQueue();
+  readonly #sendQueue = new ByteQueue();
   #needsDrain = false;
   readonly #onSent: (() => void)[] = [];
   #corks = 0;
-  #hasEnded = false;
+  #isEndRequested = false;
   #isEndSent = false;
-  readonly #received = new ByteQueue();
+  readonly #receiveQueue = new ByteQueue();
   #isPaused = false;
-  #isReading = false;
+  #hasDataListener = false;
   #isReadScheduled = false;
   #isEndReceived = false;
   #isEndEmitted = false;
@@ -90,7 +90,7 @@ export class SimSocket implements ByteStream {
   }
 
   get writableLength(): number {
-    return this.#pending.length;
+    return this.#sendQueue.length;
   }
 
   setNoDelay(): void {}
@@ -98,7 +98,7 @@ export class SimSocket implements ByteStream {
   on<Name extends keyof StreamEvents>(event: Name, listener: StreamEvents[Name]): void {
     this.#listeners[event].push(listener);
     if (event === "data") {
-      this.#isReading = true;
+      this.#hasDataListener = true;
       this.#readSoon();
     }
   }
@@ -108,11 +108,11 @@ export class SimSocket implements ByteStream {
   }
 
   write(chunk: Uint8Array, onSent?: () => void): boolean {
-    if (this.#state === "closed" || this.#hasEnded || chunk.length === 0) return false;
-    this.#pending.push(chunk);
+    if (this.#state === "closed" || this.#isEndRequested || chunk.length === 0) return false;
+    this.#sendQueue.push(chunk);
     if (onSent !== undefined) this.#onSent.push(onSent);
     this.#transmit();
-    this.#needsDrain ||= this.#pending.length >= HIGH_WATER_BYTES;
+    this.#needsDrain ||= this.#sendQueue.length >= HIGH_WATER_BYTES;
     return !this.#needsDrain;
   }
 
@@ -135,22 +135,22 @@ export class SimSocket implements ByteStream {
   }
 
   end(): void {
-    if (this.#state === "closed" || this.#hasEnded) return;
-    this.#hasEnded = true;
+    if (this.#state === "closed" || this.#isEndRequested) return;
+    this.#isEndRequested = true;
     this.#transmit();
   }
 
   destroy(): void {
     if (this.#state === "closed") return;
     const wasOpen = this.#state === "open";
-    const isAbrupt = this.#received.length > 0;
+    const isAbrupt = this.#receiveQueue.length > 0;
     this.#close();
-    if (wasOpen) this.#network.closed(this, isAbrupt);
+    if (wasOpen) this.#network.onClosed(this, isAbrupt);
     this.#network.schedule(this, 0, () => this.#emit("close"));
   }
 
   /** Called by the network when the peer has accepted the connection. */
-  connected(): void {
+  onConnected(): void {
     if (this.#state !== "connecting") return;
     this.#state = "open";
     this.#emit("connect");
@@ -159,25 +159,25 @@ export class SimSocket implements ByteStream {
   }
 
   /** Called by the network for a server's socket, which starts out open. */
-  accepted(): void {
+  onAccepted(): void {
     this.#state = "open";
   }
 
   /** Called by the network when bytes, or the end of the stream (null), have arrived. */
-  arrived(bytes: Uint8Array | null): void {
+  onSegment(bytes: Uint8Array | null): void {
     if (bytes === null) this.#isEndReceived = true;
-    else this.#received.push(bytes);
+    else this.#receiveQueue.push(bytes);
     this.#readSoon();
   }
 
   /** Called by the network when the peer has read `count` bytes. */
-  windowOpened(count: number): void {
+  onWindowOpened(count: number): void {
     this.unreadByPeer -= count;
     this.#transmit();
   }
 
   /** Called by the network when the connection fails. Unread data is lost. */
-  broken(code: string): void {
+  fail(code: string): void {
     if (this.#state === "closed") return;
     this.#close();
     this.#network.schedule(this, 0, () => {
@@ -188,28 +188,28 @@ export class SimSocket implements ByteStream {
   }
 
   /** Called by the network when the machine loses power. No event is emitted. */
-  vanished(): void {
+  closeSilently(): void {
     this.#close();
   }
 
   #close(): void {
     this.#state = "closed";
-    this.#pending.clear();
-    this.#received.clear();
+    this.#sendQueue.clear();
+    this.#receiveQueue.clear();
   }
 
   #transmit(): void {
     if (this.#state !== "open" || this.#corks > 0) return;
     const { windowBytes, segmentMaxBytes } = this.#network;
-    while (this.#pending.length > 0) {
+    while (this.#sendQueue.length > 0) {
       const freeBytes = windowBytes - this.unreadByPeer;
       if (freeBytes <= 0) {
-        this.#network.backedUp();
+        this.#network.onBackPressure();
         return;
       }
-      const bytes = this.#pending.take(Math.min(freeBytes, segmentMaxBytes));
+      const bytes = this.#sendQueue.take(Math.min(freeBytes, segmentMaxBytes));
       this.unreadByPeer += bytes.length;
-      this.#network.carry(this, bytes);
+      this.#network.transmit(this, bytes);
     }
     for (const onSent of this.#onSent.splice(0)) this.#network.schedule(this, 0, onSent);
     if (this.#needsDrain) {
@@ -218,9 +218,9 @@ export class SimSocket implements ByteStream {
         if (this.#state === "open") this.#emit("drain");
       });
     }
-    if (this.#hasEnded && !this.#isEndSent) {
+    if (this.#isEndRequested && !this.#isEndSent) {
       this.#isEndSent = true;
-      this.#network.carry(this, null);
+      this.#network.transmit(this, null);
       this.#closeWhenBothEnded();
     }
   }
@@ -235,14 +235,14 @@ export class SimSocket implements ByteStream {
   }
 
   #canRead(): boolean {
-    if (this.#state !== "open" || !this.#isReading || this.#isPaused) return false;
-    return this.#received.length > 0 || (this.#isEndReceived && !this.#isEndEmitted);
+    if (this.#state !== "open" || !this.#hasDataListener || this.#isPaused) return false;
+    return this.#receiveQueue.length > 0 || (this.#isEndReceived && !this.#isEndEmitted);
   }
 
   #read(): void {
-    if (this.#received.length > 0) {
+    if (this.#receiveQueue.length > 0) {
       const maxBytes = this.#network.readMaxBytes(this);
-      this.#readChunks(Math.min(READ_MAX_BYTES, maxBytes, this.#received.length));
+      this.#readChunks(Math.min(READ_MAX_BYTES, maxBytes, this.#receiveQueue.length));
     } else {
       this.#isEndEmitted = true;
       this.#emit("end");
@@ -254,10 +254,10 @@ export class SimSocket implements ByteStream {
 
   /** Emits `count` bytes within one event loop turn, as Node.js does while more data is available. */
   #readChunks(count: number): void {
-    for (let left = count; left > 0 && this.#canRead();) {
-      const chunk = this.#received.take(this.#network.chunkSizeOf(left));
-      left -= chunk.length;
-      this.#network.wasRead(this, chunk.length);
+    for (let remainingBytes = count; remainingBytes > 0 && this.#canRead();) {
+      const chunk = this.#receiveQueue.take(this.#network.pickChunkSize(remainingBytes));
+      remainingBytes -= chunk.length;
+      this.#network.onBytesRead(this, chunk.length);
       for (const listener of this.#listeners.data) listener(chunk);
     }
   }

@@ -51,11 +51,11 @@ interface Pipe {
    * The number of segments that are due for delivery but were blocked by a partition. They are
    * delivered when it heals.
    */
-  overdue: number;
+  overdueSegments: number;
   /** Bytes that the peer has read, but whose acknowledgement was blocked. */
-  readUnacked: number;
+  unackedReadBytes: number;
   /** Nothing will ever get through again, and no error is reported. */
-  isDead: boolean;
+  isBlackholed: boolean;
   /** Simulates a stalled proxy, which buffers the data and does not pass on a close or reset. */
   isHeld: boolean;
 }
@@ -115,7 +115,7 @@ export class SimStreams implements SocketNetwork {
   get halfOpenCount(): number {
     let count = 0;
     for (const [socket, pipe] of this.#pipes) {
-      if (!socket.destroyed && (pipe.isDead || pipe.peer.destroyed)) count++;
+      if (!socket.destroyed && (pipe.isBlackholed || pipe.peer.destroyed)) count++;
     }
     return count;
   }
@@ -131,7 +131,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   /** From now on, connections between this machine and another certified one count as TLS. */
-  certify(name: string, certificate: ByteStream["remoteCertificate"]): void {
+  setCertificate(name: string, certificate: ByteStream["remoteCertificate"]): void {
     this.#host(name).certificate = certificate;
   }
 
@@ -161,7 +161,7 @@ export class SimStreams implements SocketNetwork {
         socket.destroy();
       } else {
         if (this.#pipes.has(socket)) this.#coverage.add("halfOpenLinks");
-        socket.vanished();
+        socket.closeSilently();
       }
     }
     host.sockets.clear();
@@ -174,7 +174,9 @@ export class SimStreams implements SocketNetwork {
     for (const [socket, pipe] of this.#pipes) {
       if (pipe.to !== host || pipe.isHeld) continue;
       if (!pipe.peer.destroyed || socket.unreadByPeer === 0) continue;
-      this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#break(socket));
+      this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () =>
+        this.#resetBothEnds(socket),
+      );
     }
   }
 
@@ -187,8 +189,8 @@ export class SimStreams implements SocketNetwork {
     if (!this.#blocked.delete(routeName(from, to))) return;
     const stalledPipes = [...this.#pipes].filter(
       ([, pipe]) =>
-        (pipe.from.name === from && pipe.to.name === to && pipe.overdue > 0) ||
-        (pipe.from.name === to && pipe.to.name === from && pipe.readUnacked > 0),
+        (pipe.from.name === from && pipe.to.name === to && pipe.overdueSegments > 0) ||
+        (pipe.from.name === to && pipe.to.name === from && pipe.unackedReadBytes > 0),
     );
     for (const [socket, pipe] of stalledPipes) {
       this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#resume(socket, pipe));
@@ -222,7 +224,7 @@ export class SimStreams implements SocketNetwork {
           this.#resume(socket, outgoing);
         });
       };
-      return [{ release, reset: () => this.#break(socket) }];
+      return [{ release, reset: () => this.#resetBothEnds(socket) }];
     });
   }
 
@@ -233,80 +235,82 @@ export class SimStreams implements SocketNetwork {
   }
 
   /** Makes a random connection go silent. Returns false if there is none. */
-  blackholeOne(): boolean {
-    const open = [...this.#pipes].filter(([socket, pipe]) => !socket.destroyed && !pipe.isDead);
+  blackholeRandomConnection(): boolean {
+    const open = [...this.#pipes].filter(
+      ([socket, pipe]) => !socket.destroyed && !pipe.isBlackholed,
+    );
     if (open.length === 0) return false;
     const [socket, pipe] = this.#random.pick(open);
     this.#trace.record("half open", socket.name, pipe.to.name);
     this.#coverage.add("halfOpenLinks");
-    pipe.isDead = true;
+    pipe.isBlackholed = true;
     const reverse = this.#pipes.get(pipe.peer);
-    if (reverse !== undefined) reverse.isDead = true;
+    if (reverse !== undefined) reverse.isBlackholed = true;
     // One side may get a reset. The other never does.
-    if (this.#random.chance(0.5)) socket.broken("ECONNRESET");
+    if (this.#random.chance(0.5)) socket.fail("ECONNRESET");
     return true;
   }
 
   /** Resets a random connection. */
-  breakOne(): void {
+  resetRandomConnection(): void {
     const open = [...this.#pipes.keys()].filter((socket) => !socket.destroyed);
-    if (open.length > 0) this.#break(this.#random.pick(open));
+    if (open.length > 0) this.#resetBothEnds(this.#random.pick(open));
   }
 
-  carry(from: SimSocket, bytes: Uint8Array | null): void {
+  transmit(from: SimSocket, bytes: Uint8Array | null): void {
     const pipe = this.#pipes.get(from);
     if (pipe === undefined) return;
     const length = bytes?.length ?? 0;
     this.#trace.record("bytes", from.name, bytes ?? 0, `${length} to ${pipe.to.name}`);
-    const breaksAt = this.#random.chance(this.faults.resetChance)
+    const resetOffset = this.#random.chance(this.faults.resetChance)
       ? this.#random.below(length + 1)
       : -1;
-    const segment = breaksAt === -1 || bytes === null ? bytes : bytes.subarray(0, breaksAt);
+    const segment = resetOffset === -1 || bytes === null ? bytes : bytes.subarray(0, resetOffset);
     pipe.inFlight.push(segment);
     const atUs = Math.max(pipe.lastArrivalUs, this.#scheduler.nowUs + this.#latencyUs());
     pipe.lastArrivalUs = atUs + Math.ceil((length * 1000) / this.faults.bytesPerMs);
     this.#scheduler.schedule(pipe.lastArrivalUs - this.#scheduler.nowUs, () => {
-      this.links.carry(pipe.from.name, pipe.to.name, length, () => this.#arrive(from, pipe));
+      this.links.transmit(pipe.from.name, pipe.to.name, length, () => this.#arrive(from, pipe));
     });
-    if (breaksAt === -1) return;
-    if (breaksAt > 0 && breaksAt < length) this.#coverage.add("streamResets");
-    this.#trace.record("break", from.name, breaksAt);
+    if (resetOffset === -1) return;
+    if (resetOffset > 0 && resetOffset < length) this.#coverage.add("streamResets");
+    this.#trace.record("break", from.name, resetOffset);
     this.#scheduler.schedule(pipe.lastArrivalUs - this.#scheduler.nowUs + 1, () => {
-      this.#break(from);
+      this.#resetBothEnds(from);
     });
   }
 
-  wasRead(reader: SimSocket, count: number): void {
+  onBytesRead(reader: SimSocket, count: number): void {
     const readerPipe = this.#pipes.get(reader);
     const pipe = readerPipe === undefined ? undefined : this.#pipes.get(readerPipe.peer);
-    if (readerPipe === undefined || pipe === undefined || readerPipe.isDead) return;
-    if (this.#isBlocked(readerPipe)) pipe.readUnacked += count;
-    else readerPipe.peer.windowOpened(count);
+    if (readerPipe === undefined || pipe === undefined || readerPipe.isBlackholed) return;
+    if (this.#isBlocked(readerPipe)) pipe.unackedReadBytes += count;
+    else readerPipe.peer.onWindowOpened(count);
   }
 
-  backedUp(): void {
+  onBackPressure(): void {
     this.#coverage.add("backPressure");
   }
 
-  closed(socket: SimSocket, isAbrupt: boolean): void {
+  onClosed(socket: SimSocket, isAbrupt: boolean): void {
     const pipe = this.#pipes.get(socket);
     this.#host(socket.name).sockets.delete(socket);
     if (pipe === undefined) return;
-    if (isAbrupt) this.#reset(socket, pipe);
-    else this.carry(socket, null);
+    if (isAbrupt) this.#sendReset(socket, pipe);
+    else this.transmit(socket, null);
   }
 
   readDelayUs(socket: SimSocket): number {
-    const isSlow = socket.isSlow && this.faults.slowReaderChance > 0;
+    const isSlow = socket.isSlowReader && this.faults.slowReaderChance > 0;
     return isSlow ? this.#random.exponential(SLOW_READ_MEAN_US) : 0;
   }
 
   readMaxBytes(socket: SimSocket): number {
-    const isSlow = socket.isSlow && this.faults.slowReaderChance > 0;
+    const isSlow = socket.isSlowReader && this.faults.slowReaderChance > 0;
     return isSlow ? 1 + this.#random.below(SLOW_READ_BYTES) : Infinity;
   }
 
-  chunkSizeOf(count: number): number {
+  pickChunkSize(count: number): number {
     if (count === 1 || !this.#random.chance(this.faults.oddReadChance)) return count;
     if (this.#random.chance(0.5)) {
       this.#coverage.add("oneByteReads");
@@ -323,8 +327,9 @@ export class SimStreams implements SocketNetwork {
   #tryConnect(socket: SimSocket, local: Host, remote: Host, port: number): void {
     this.#scheduler.schedule(this.#latencyUs(), () => {
       if (socket.destroyed) return;
-      const isCut = this.#isCut(local, remote) || this.#isCut(remote, local);
-      if (isCut || !remote.isPowered) {
+      const isPartitioned =
+        this.#isPartitioned(local, remote) || this.#isPartitioned(remote, local);
+      if (isPartitioned || !remote.isPowered) {
         this.#coverage.add("connectionsDropped");
         this.#scheduler.schedule(100_000 + this.#random.below(200_000), () => {
           this.#tryConnect(socket, local, remote, port);
@@ -338,7 +343,7 @@ export class SimStreams implements SocketNetwork {
       }
       this.#coverage.add("connectionsRefused");
       this.#trace.record("refused", remote.name, local.name);
-      this.#scheduler.schedule(this.#latencyUs(), () => socket.broken("ECONNREFUSED"));
+      this.#scheduler.schedule(this.#latencyUs(), () => socket.fail("ECONNREFUSED"));
     });
   }
 
@@ -349,24 +354,24 @@ export class SimStreams implements SocketNetwork {
       { name: remote.name, process },
       { host: local.name, port: 1 },
     );
-    accepted.accepted();
+    accepted.onAccepted();
     for (const [endpoint, peerEndpoint, from, to] of [
       [socket, accepted, local, remote],
       [accepted, socket, remote, local],
     ] as const) {
       endpoint.encrypted = from.certificate !== undefined && to.certificate !== undefined;
       if (endpoint.encrypted) endpoint.remoteCertificate = to.certificate;
-      endpoint.isSlow = this.#random.chance(this.faults.slowReaderChance);
-      if (endpoint.isSlow) this.#coverage.add("slowReaders");
+      endpoint.isSlowReader = this.#random.chance(this.faults.slowReaderChance);
+      if (endpoint.isSlowReader) this.#coverage.add("slowReaders");
       this.#pipes.set(endpoint, {
         from,
         to,
         peer: peerEndpoint,
         lastArrivalUs: 0,
         inFlight: [],
-        overdue: 0,
-        readUnacked: 0,
-        isDead: false,
+        overdueSegments: 0,
+        unackedReadBytes: 0,
+        isBlackholed: false,
         isHeld: false,
       });
     }
@@ -382,23 +387,23 @@ export class SimStreams implements SocketNetwork {
       events.onSocket(accepted);
       events.onStream(accepted);
     });
-    this.schedule(socket, this.#latencyUs(), () => socket.connected());
+    this.schedule(socket, this.#latencyUs(), () => socket.onConnected());
   }
 
   #arrive(from: SimSocket, pipe: Pipe): void {
-    pipe.overdue++;
-    if (pipe.isDead || this.#isBlocked(pipe)) return;
+    pipe.overdueSegments++;
+    if (pipe.isBlackholed || this.#isBlocked(pipe)) return;
     this.#deliver(from, pipe);
   }
 
   #deliver(from: SimSocket, pipe: Pipe): void {
-    for (; pipe.overdue > 0; pipe.overdue--) {
+    for (; pipe.overdueSegments > 0; pipe.overdueSegments--) {
       const bytes = pipe.inFlight.shift() ?? null;
       if (!pipe.peer.destroyed) {
-        pipe.peer.arrived(bytes);
+        pipe.peer.onSegment(bytes);
       } else if (bytes !== null && pipe.to.isPowered) {
         // The remote host no longer knows this connection.
-        this.#break(from);
+        this.#resetBothEnds(from);
       }
     }
     if (from.destroyed && pipe.inFlight.length === 0 && pipe.peer.destroyed) {
@@ -408,36 +413,36 @@ export class SimStreams implements SocketNetwork {
 
   /** Resumes a connection after a partition. */
   #resume(socket: SimSocket, pipe: Pipe): void {
-    if (pipe.isDead) return;
+    if (pipe.isBlackholed) return;
     if (this.#random.chance(this.faults.resetAfterCutChance)) {
       this.#coverage.add("streamsResetAfterCut");
-      this.#break(socket);
+      this.#resetBothEnds(socket);
       return;
     }
-    if (pipe.readUnacked > 0 && !this.#isCut(pipe.to, pipe.from)) {
-      const count = pipe.readUnacked;
-      pipe.readUnacked = 0;
-      socket.windowOpened(count);
+    if (pipe.unackedReadBytes > 0 && !this.#isPartitioned(pipe.to, pipe.from)) {
+      const count = pipe.unackedReadBytes;
+      pipe.unackedReadBytes = 0;
+      socket.onWindowOpened(count);
     }
-    if (pipe.overdue === 0 || this.#isBlocked(pipe)) return;
+    if (pipe.overdueSegments === 0 || this.#isBlocked(pipe)) return;
     this.#coverage.add("streamsResumed");
     this.#deliver(socket, pipe);
   }
 
   /** Resets both sides at once, like a middlebox that has dropped the connection's state. */
-  #break(socket: SimSocket): void {
+  #resetBothEnds(socket: SimSocket): void {
     const pipe = this.#pipes.get(socket);
-    socket.broken("ECONNRESET");
+    socket.fail("ECONNRESET");
     if (pipe === undefined) return;
-    pipe.peer.broken("ECONNRESET");
+    pipe.peer.fail("ECONNRESET");
     this.#remove(socket, pipe);
   }
 
   /** Sends a reset to the peer. */
-  #reset(socket: SimSocket, pipe: Pipe): void {
+  #sendReset(socket: SimSocket, pipe: Pipe): void {
     this.#scheduler.schedule(this.#latencyUs(), () => {
-      if (pipe.isDead || this.#isBlocked(pipe)) return;
-      pipe.peer.broken("ECONNRESET");
+      if (pipe.isBlackholed || this.#isBlocked(pipe)) return;
+      pipe.peer.fail("ECONNRESET");
       this.#remove(socket, pipe);
     });
   }
@@ -450,10 +455,10 @@ export class SimStreams implements SocketNetwork {
   }
 
   #isBlocked({ from, to, isHeld }: Pipe): boolean {
-    return isHeld || this.#isCut(from, to);
+    return isHeld || this.#isPartitioned(from, to);
   }
 
-  #isCut(from: Host, to: Host): boolean {
+  #isPartitioned(from: Host, to: Host): boolean {
     return this.#blocked.has(routeName(from.name, to.name));
   }
 

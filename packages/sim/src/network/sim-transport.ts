@@ -27,7 +27,7 @@ export class SimTransport implements Transport {
       this.#process.deliver(() => {
         decoder.push(frame, (body) => {
           const message = decodeRaftMessage(body);
-          corruptionChecker.arrived(frame, message);
+          corruptionChecker.checkMessage(frame, message);
           handlers.onMessage(from, message);
         });
         handlers.onBatchEnd();

@@ -6,7 +6,7 @@ export const KEYS: readonly string[] = ["a", "b", "c", "d", "e"];
  * Each of `KEYS`, plus one key between it and the next. The model treats a range as permitted if
  * all of these keys that fall within it are permitted.
  */
-const PROBES = KEYS.flatMap((key) => [key, `${key}~`]);
+const PROBE_KEYS = KEYS.flatMap((key) => [key, `${key}~`]);
 
 /**
  * A key range. If `to` is empty, it is the single key `from`. If `to` is a zero byte, it has no
@@ -40,7 +40,7 @@ interface AccessState {
   grants: { user: string; role: string }[];
   permissions: (Span & { role: string; type: PermissionType })[];
   certificates: { user: string; serial: string }[];
-  revoked: { user: string; serial: string }[];
+  revokedCertificates: { user: string; serial: string }[];
 }
 
 /**
@@ -58,7 +58,7 @@ export class AccessModel {
       grants: [],
       permissions: [],
       certificates: [],
-      revoked: [],
+      revokedCertificates: [],
     },
   ) {
     this.#state = state;
@@ -69,7 +69,7 @@ export class AccessModel {
   }
 
   /** The model after a list of changes that the store has accepted. */
-  after(changes: readonly AccessChange[]): AccessModel {
+  withChanges(changes: readonly AccessChange[]): AccessModel {
     const state = structuredClone(this.#state);
     for (const change of changes) applyChange(state, change);
     return new AccessModel(state);
@@ -81,15 +81,15 @@ export class AccessModel {
    */
   identify(principal: Principal | null): string | null {
     if (principal?.kind !== "user") return principal?.kind ?? null;
-    const { users, generations, certificates, revoked } = this.#state;
+    const { users, generations, certificates, revokedCertificates } = this.#state;
     const { name, credential } = principal;
     if (!users.includes(name) || credential.kind === "password") return null;
-    const matchesCredential = (one: AccessState["revoked"][number]): boolean =>
+    const matchesCredential = (one: AccessState["revokedCertificates"][number]): boolean =>
       one.user === name && one.serial === credential.serial;
     const isValid =
       credential.kind === "certificate"
         ? certificates.some(matchesCredential)
-        : !revoked.some(matchesCredential);
+        : !revokedCertificates.some(matchesCredential);
     return isValid ? `${name} ${generations[name]}` : null;
   }
 
@@ -101,7 +101,7 @@ export class AccessModel {
     const roles = grants.filter(({ user }) => user === principal.name).map((one) => one.role);
     if (roles.includes("root")) return true;
     const hasPermission = (type: PermissionType, requested: Span): boolean =>
-      PROBES.filter((key) => contains(requested, key)).every((key) =>
+      PROBE_KEYS.filter((key) => contains(requested, key)).every((key) =>
         permissions.some(
           (one) => roles.includes(one.role) && one.type.includes(type) && contains(one, key),
         ),
@@ -158,7 +158,7 @@ function applyChange(state: AccessState, change: AccessChange): void {
     case "revokeCertificate": {
       const certificate = { user: change.user, serial: change.serial };
       state.certificates = without(state.certificates, certificate);
-      state.revoked.push(certificate);
+      state.revokedCertificates.push(certificate);
       break;
     }
     case "enableAuth":

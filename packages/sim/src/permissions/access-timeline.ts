@@ -8,8 +8,8 @@ export interface Attempt {
   readonly sender: string;
   readonly principal: Principal;
   readonly access: RequiredAccess;
-  /** The value of {@link AccessTimeline.now} when the request was sent. */
-  readonly sentAt: number;
+  /** The value of {@link AccessTimeline.currentPeriodIndex} when the request was sent. */
+  readonly sentInPeriod: number;
 }
 
 /**
@@ -35,13 +35,13 @@ export class AccessTimeline {
   }
 
   /** The index of the current period: the newest permission state that any node has applied. */
-  get now(): number {
+  get currentPeriodIndex(): number {
     return this.#periods.length - 1;
   }
 
-  changed(changes: readonly AccessChange[], revision: number): void {
+  recordChanges(changes: readonly AccessChange[], revision: number): void {
     this.#current.toRevision = revision;
-    const model = this.model.after(changes);
+    const model = this.model.withChanges(changes);
     this.#current = { model, fromRevision: revision, toRevision: Infinity };
     this.#periods.push(this.#current);
   }
@@ -50,9 +50,9 @@ export class AccessTimeline {
    * Checks that a linearizable read was permitted at the revision that it read. Permission states
    * that were superseded before the read was sent do not count.
    */
-  readServed(attempt: Attempt, revision: number): void {
+  checkRead(attempt: Attempt, revision: number): void {
     const periods = this.#periods
-      .slice(attempt.sentAt)
+      .slice(attempt.sentInPeriod)
       .filter(({ fromRevision, toRevision }) => fromRevision <= revision && revision <= toRevision);
     this.#requireAllowed(attempt, periods, `read at revision ${revision}`);
   }
@@ -61,15 +61,15 @@ export class AccessTimeline {
    * A watcher may receive a change from before its permission was granted, but none from after it
    * was revoked.
    */
-  eventDelivered(attempt: Attempt, revision: number): void {
+  checkWatchEvent(attempt: Attempt, revision: number): void {
     const periods = this.#periods.filter(({ toRevision }) => revision <= toRevision);
     this.#requireAllowed(attempt, periods, `got the change of revision ${revision}`);
   }
 
   /** A request may be denied only if it lacked its permission at some time since it was sent. */
-  denied({ sender, principal, access, sentAt }: Attempt, why: string): void {
+  checkDenial({ sender, principal, access, sentInPeriod }: Attempt, why: string): void {
     requireInvariant(
-      this.#periods.slice(sentAt).some(({ model }) => !model.allows(principal, access)),
+      this.#periods.slice(sentInPeriod).some(({ model }) => !model.allows(principal, access)),
       "Permitted Is Served",
       () => `${sender} was denied ${JSON.stringify(access)} although it was allowed: ${why}`,
     );

@@ -32,15 +32,15 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
     name: CLUSTER_ID,
     hosts: ["n1", "n2", "n3"],
     issuer,
-    onApplied: (...applied) => checker.applied(...applied),
+    onApplied: (...applied) => checker.checkEntry(...applied),
   });
-  cluster.onChange = (event) => checker.changed(event);
+  cluster.onChange = (event) => checker.recordKeyChange(event);
   cluster.start();
   const context = { checker, leases: [], notApplied: new Set<string>() };
   const clients = new AccessClients(testbed, cluster, issuer, context);
   await requireEventually(
     testbed,
-    () => checker.history.model.isEnabled,
+    () => checker.timeline.model.isEnabled,
     "authentication is not enabled",
   );
 
@@ -53,9 +53,9 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
   await requireEventually(testbed, () => admin.hasGrantedAll, "the admin cannot grant permissions");
   const users = clients.restartAll();
   const areServed = (): boolean =>
-    users.every(({ served }) => Object.values(served).every((count) => count > 0));
+    users.every(({ successCounts }) => Object.values(successCounts).every((count) => count > 0));
   await requireEventually(testbed, areServed, "a user with every permission is not served");
-  const misreported = [...context.notApplied].find((value) => checker.written.has(value));
+  const misreported = [...context.notApplied].find((value) => checker.writtenValues.has(value));
   requireInvariant(
     misreported === undefined,
     "Honest Outcomes",
@@ -121,12 +121,12 @@ class AccessClients {
     const testbed = this.#testbed;
     const host = `${holder.kind === "user" ? holder.name : holder.kind}${++this.#starts}`;
     const random = testbed.random.fork(host);
-    testbed.streams.certify(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
+    testbed.streams.setCertificate(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
     // Restrict some users to one node, so that a follower has to forward their writes to the
     // leader.
     const [entryHost, ...otherHosts] = random.shuffle(this.#cluster.hosts);
-    const isConfined = holder.kind === "user" && random.chance(0.3);
-    if (isConfined) testbed.cut(host, otherHosts);
+    const reachesOnlyOneNode = holder.kind === "user" && random.chance(0.3);
+    if (reachesOnlyOneNode) testbed.partition(host, otherHosts);
     const endpoints = this.#cluster.endpoints.filter((one) => one.startsWith(`${entryHost}:`));
     const program = new SimProgram(host, testbed, random, {
       endpoints,

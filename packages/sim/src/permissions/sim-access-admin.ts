@@ -8,7 +8,7 @@ import { randomSpan, toKeys } from "./spans.ts";
 
 export const USERS: readonly string[] = ["ann", "bob", "cy"];
 const ROLES = ["r1", "r2", "r3"];
-const TYPES = ["read", "write", "readwrite", "readwrite"] as const;
+const PERMISSION_TYPES = ["read", "write", "readwrite", "readwrite"] as const;
 const PAUSE_MEAN_MS = 90;
 
 /** A simulated administrator who keeps making random changes to users, roles and certificates. */
@@ -135,7 +135,12 @@ export class SimAccessAdmin {
     const { random } = this.program;
     const span = randomSpan(random);
     this.#granted.push({ role, span });
-    return { kind: "grantPermission", role, type: random.pick(TYPES), keys: toKeys(span) };
+    return {
+      kind: "grantPermission",
+      role,
+      type: random.pick(PERMISSION_TYPES),
+      keys: toKeys(span),
+    };
   }
 
   #revoke(): AuthChange[] {

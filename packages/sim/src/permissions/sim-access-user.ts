@@ -28,21 +28,21 @@ export class SimAccessUser {
   readonly program: SimProgram;
   readonly principal: Principal;
   /** How many writes were acknowledged, reads served and changes delivered. */
-  readonly served: Record<"writes" | "reads" | "events", number> = {
+  readonly successCounts: Record<"writes" | "reads" | "events", number> = {
     writes: 0,
     reads: 0,
     events: 0,
   };
   readonly #context: UserContext;
-  readonly #startedAt: number;
-  #count = 0;
+  readonly #startPeriod: number;
+  #valueCount = 0;
   #isActive = true;
 
   constructor(program: SimProgram, principal: Principal, context: UserContext) {
     this.program = program;
     this.principal = principal;
     this.#context = context;
-    this.#startedAt = context.checker.history.now;
+    this.#startPeriod = context.checker.timeline.currentPeriodIndex;
     program.run(() => this.#repeat(() => this.#write()));
     program.run(() => this.#repeat(() => this.#read()));
     program.run(() => this.#repeat(() => this.#watch()));
@@ -62,40 +62,40 @@ export class SimAccessUser {
   }
 
   #attempt(access: RequiredAccess): Attempt {
-    const { now: sentAt } = this.#context.checker.history;
-    return { sender: this.program.name, principal: this.principal, access, sentAt };
+    const { currentPeriodIndex: sentAt } = this.#context.checker.timeline;
+    return { sender: this.program.name, principal: this.principal, access, sentInPeriod: sentAt };
   }
 
   /** Returns null if the request failed. */
   async #send<Result>(attempt: Attempt, request: Promise<Result>): Promise<Result | null> {
     const result = await resultOrError(request);
     if (!(result instanceof RequestError)) return result;
-    this.#failed(attempt, result);
+    this.#checkFailure(attempt, result);
     return null;
   }
 
-  #failed(attempt: Attempt, { code, message }: RequestError): void {
+  #checkFailure(attempt: Attempt, { code, message }: RequestError): void {
     const { coverage, trace } = this.program.world;
     trace.record("failed", this.program.name, code);
-    const { history } = this.#context.checker;
+    const { timeline } = this.#context.checker;
     if (code === "permissionDenied") {
       coverage.add("permissionsDenied");
-      history.denied(attempt, message);
+      timeline.checkDenial(attempt, message);
     } else if (code === "unauthenticated") {
       coverage.add("credentialsDenied");
       // Accept the error if the credential was invalid at any time since this client started: a
       // request may inherit the failure of a connection attempt or session that an earlier request
       // began.
-      history.denied(
-        { ...attempt, access: { reads: [], writes: [] }, sentAt: this.#startedAt },
+      timeline.checkDenial(
+        { ...attempt, access: { reads: [], writes: [] }, sentInPeriod: this.#startPeriod },
         message,
       );
     }
   }
 
   #newValue(): string {
-    const value = `${this.program.name} ${++this.#count}`;
-    this.#context.checker.senders.set(value, this.principal);
+    const value = `${this.program.name} ${++this.#valueCount}`;
+    this.#context.checker.senderByValue.set(value, this.principal);
     return value;
   }
 
@@ -123,15 +123,15 @@ export class SimAccessUser {
     const result = await resultOrError(send());
     if (result instanceof RequestError) {
       if (result.outcome === "notApplied") this.#context.notApplied.add(value);
-      this.#failed(attempt, result);
+      this.#checkFailure(attempt, result);
       return;
     }
     requireInvariant(
-      this.#context.checker.written.has(value),
+      this.#context.checker.writtenValues.has(value),
       "Acknowledged Writes Survive",
       () => `the put of "${value}" was acknowledged, but never applied`,
     );
-    this.served.writes += 1;
+    this.successCounts.writes += 1;
   }
 
   async #read(): Promise<void> {
@@ -142,8 +142,8 @@ export class SimAccessUser {
       span.to === "" ? client.get(span.from) : client.list(toKeys(span));
     const result = await this.#send(attempt, request);
     if (result === null) return;
-    this.#context.checker.history.readServed(attempt, result.revision);
-    this.served.reads += 1;
+    this.#context.checker.timeline.checkRead(attempt, result.revision);
+    this.successCounts.reads += 1;
   }
 
   async #watch(): Promise<void> {
@@ -157,17 +157,17 @@ export class SimAccessUser {
     };
     const watch = client.watch(toKeys(span), { onDisconnect });
     const timer = process.after(random.exponential(WATCH_MEAN_MS), () => void watch.return?.());
-    const follow = async (): Promise<void> => {
+    const consumeEvents = async (): Promise<void> => {
       for await (const { revision } of watch) {
-        this.#context.checker.history.eventDelivered(attempt, revision);
-        this.served.events += 1;
+        this.#context.checker.timeline.checkWatchEvent(attempt, revision);
+        this.successCounts.events += 1;
       }
     };
-    const outcome = await resultOrError(follow());
+    const outcome = await resultOrError(consumeEvents());
     timer.cancel();
     if (!(outcome instanceof RequestError)) return;
     const wasOpen = !((await resultOrError(watch.opened)) instanceof RequestError);
-    if (!wasOpen) this.#failed(attempt, outcome);
+    if (!wasOpen) this.#checkFailure(attempt, outcome);
   }
 
   /**

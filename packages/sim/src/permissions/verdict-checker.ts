@@ -16,11 +16,11 @@ const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticat
 
 /** Checks that the store allows or denies each logged command exactly as the reference model does. */
 export class VerdictChecker {
-  readonly history: AccessTimeline = new AccessTimeline();
+  readonly timeline: AccessTimeline = new AccessTimeline();
   /** The sender of each value. Clients register a value here before they put it. */
-  readonly senders: Map<string, Principal> = new Map();
+  readonly senderByValue: Map<string, Principal> = new Map();
   /** The values that were written. */
-  readonly written: Set<string> = new Set();
+  readonly writtenValues: Set<string> = new Set();
   readonly #coverage: Coverage;
   #lastIndex: LogIndex = 0;
   readonly #sessionOwners = new Map<number, string | null>();
@@ -28,20 +28,20 @@ export class VerdictChecker {
   readonly #leaseOwners = new Map<LeaseId, string | null>();
   readonly #leaseOfKey = new Map<string, LeaseId | null>();
   /** The changes that the model has not applied yet. */
-  #events: WatchEvent[] = [];
+  #pendingEvents: WatchEvent[] = [];
   #revision = 0;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
   }
 
-  /** Call with each key change, before calling `applied` for the entry that caused it. */
-  changed(event: WatchEvent): void {
-    this.#events.push(event);
+  /** Call with each key change, before calling `checkEntry` for the entry that caused it. */
+  recordKeyChange(event: WatchEvent): void {
+    this.#pendingEvents.push(event);
   }
 
   /** Checks each entry when the first node applies it. */
-  applied({ index, data }: LogEntry, result: KvResult | null, machine: KvStateMachine): void {
+  checkEntry({ index, data }: LogEntry, result: KvResult | null, machine: KvStateMachine): void {
     if (index <= this.#lastIndex || result === null) return;
     this.#lastIndex = index;
     const command = decodeCommand(data);
@@ -75,10 +75,10 @@ export class VerdictChecker {
       `${command.kind} of ${JSON.stringify(principal)} in entry ${index}`;
     const isAllowed = this.#allows(command);
     const isDenied = result.kind === "refusal" && DENIALS.has(result.refusal.code);
-    const isServed = result.revision > this.#revision || result.kind === "txnAnswer";
+    const wasExecuted = result.revision > this.#revision || result.kind === "txnAnswer";
     const needsAuthorization = this.#needsAuthorization(command, result);
     requireInvariant(
-      isAllowed || !(isServed || (needsAuthorization && !isDenied)),
+      isAllowed || !(wasExecuted || (needsAuthorization && !isDenied)),
       "Permissions Hold",
       () => `the ${describe()} is not allowed, but its result is ${result.kind}`,
     );
@@ -110,13 +110,13 @@ export class VerdictChecker {
     const { principal = null } = command;
     const access = requiredAccess(command);
     return (
-      this.history.model.allows(principal, access) &&
+      this.timeline.model.allows(principal, access) &&
       access.leases.every((id) => this.#mayUseLease(principal, id))
     );
   }
 
   #mayUseLease(principal: Principal | null, id: LeaseId): boolean {
-    const { model } = this.history;
+    const { model } = this.timeline;
     const keys = [...this.#leaseOfKey].filter(([, lease]) => lease === id);
     const writes = keys.map(([from]) => ({ from, to: "" }));
     const owner = this.#leaseOwners.get(id) ?? null;
@@ -137,9 +137,9 @@ export class VerdictChecker {
     const { principal = null } = command;
     for (const value of requiredAccess(command).values) {
       requireInvariant(
-        principal === null || isDeepStrictEqual(principal, this.senders.get(value)),
+        principal === null || isDeepStrictEqual(principal, this.senderByValue.get(value)),
         "Permissions Hold",
-        () => `the ${describe()} was sent by ${JSON.stringify(this.senders.get(value))}`,
+        () => `the ${describe()} was sent by ${JSON.stringify(this.senderByValue.get(value))}`,
       );
     }
   }
@@ -154,7 +154,7 @@ export class VerdictChecker {
     describe: () => string,
   ): void {
     if (session === null) return;
-    const { model } = this.history;
+    const { model } = this.timeline;
     const owner = this.#sessionOwners.get(session.sessionId);
     const isOwner =
       owner !== undefined && (!model.isEnabled || owner === model.identify(principal));
@@ -171,7 +171,7 @@ export class VerdictChecker {
     describe: () => string,
   ): void {
     if (result.kind !== "leasesKept") return;
-    const senderId = this.history.model.identify(principal);
+    const senderId = this.timeline.model.identify(principal);
     for (const id of [...result.ttls.keys(), ...(result.refusals?.keys() ?? [])]) {
       const isOwner = senderId !== null && this.#leaseOwners.get(id) === senderId;
       const isAllowed = isOwner || this.#mayUseLease(principal, id);
@@ -184,7 +184,7 @@ export class VerdictChecker {
   }
 
   #updateModel(command: LoggedCommand, result: KvResult): void {
-    const senderId = this.history.model.identify(command.principal ?? null);
+    const senderId = this.timeline.model.identify(command.principal ?? null);
     if (result.kind === "sessionOpened") this.#sessionOwners.set(result.sessionId, senderId);
     if (result.kind === "sessionClosed" && result.existed) {
       this.#sessionOwners.delete(result.sessionId);
@@ -194,17 +194,17 @@ export class VerdictChecker {
     }
     if (command.kind === "changeAccess" && result.kind === "accessChanged") {
       this.#coverage.add("accessChanges");
-      this.history.changed(command.changes, this.#revision);
+      this.timeline.recordChanges(command.changes, this.#revision);
     }
   }
 
   #applyEvents(revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
-    for (const { kv } of this.#events.filter((event) => event.kv.modRevision <= revision)) {
+    for (const { kv } of this.#pendingEvents.filter((event) => event.kv.modRevision <= revision)) {
       this.#leaseOfKey.set(Buffer.from(kv.key).toString(), kv.lease);
-      this.written.add(Buffer.from(kv.value).toString());
+      this.writtenValues.add(Buffer.from(kv.value).toString());
     }
-    this.#events = this.#events.filter(({ kv }) => kv.modRevision > revision);
+    this.#pendingEvents = this.#pendingEvents.filter(({ kv }) => kv.modRevision > revision);
   }
 }
 
@@ -216,7 +216,7 @@ interface CommandAccess extends RequiredAccess {
   readonly values: string[];
 }
 
-const ROLES: Partial<Record<ClientCommand["kind"], string>> = {
+const REQUIRED_ROLES: Partial<Record<ClientCommand["kind"], string>> = {
   compact: "operator",
   changeAccess: "root",
 };
@@ -226,7 +226,7 @@ const ROLES: Partial<Record<ClientCommand["kind"], string>> = {
  * docs/reference/store.md#permissions.
  */
 function requiredAccess(command: ClientCommand): CommandAccess {
-  const role = ROLES[command.kind];
+  const role = REQUIRED_ROLES[command.kind];
   const lists = { reads: [], writes: [], leases: [], values: [] };
   const access: CommandAccess = role === undefined ? lists : { ...lists, role };
   if (command.kind === "txn") addStep(access, { kind: "txn", ...command.transaction });

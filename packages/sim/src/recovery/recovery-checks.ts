@@ -1,6 +1,6 @@
 import type { Incarnation, Origin, OriginId } from "@quorate/wire";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { snapshotPieces } from "../disk/sim-sealed-data.ts";
+import { snapshotChunks } from "../disk/sim-sealed-data.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 
 /**
@@ -14,7 +14,7 @@ const KEY = /key\/\d+\/\d+;/gu;
  * of the recovery code.
  */
 function keysOn(data: MemberData): Set<string> {
-  const bytes = [...snapshotPieces(data), ...data.disk.entries.map((entry) => entry.data)];
+  const bytes = [...snapshotChunks(data), ...data.disk.entries.map((entry) => entry.data)];
   return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
 }
 
@@ -30,7 +30,7 @@ export class RecoveryChecks {
   keptTails = 0;
   /** How often the survivors' logs differed. */
   unequalLogs = 0;
-  readonly #acknowledged = new Set<string>();
+  readonly #acknowledgedKeys = new Set<string>();
   /**
    * Each survivor's old data, keyed by the incarnation (data directory id) that it would have after
    * the recovery.
@@ -41,8 +41,8 @@ export class RecoveryChecks {
   readonly #originBySurvivor = new Map<MemberData, OriginId>();
   readonly #checked = new WeakSet<MemberData>();
 
-  acknowledged(key: string): void {
-    this.#acknowledged.add(key);
+  recordAck(key: string): void {
+    this.#acknowledgedKeys.add(key);
   }
 
   isRecovered(origin: OriginId): boolean {
@@ -54,12 +54,14 @@ export class RecoveryChecks {
    * every acknowledged write.
    */
   expectedKeys(origin: OriginId): ReadonlySet<string> {
-    return this.#initialKeysByOrigin.get(origin) ?? this.#acknowledged;
+    return this.#initialKeysByOrigin.get(origin) ?? this.#acknowledgedKeys;
   }
 
   /** Call after each durable write of a node that is not currently a member. */
-  onWritten({ kept, record, member }: SimVolume): void {
-    if (kept !== null && record !== null) this.#survivors.set(record.incarnation, kept.data);
+  onWritten({ sealedData, record, member }: SimVolume): void {
+    if (sealedData !== null && record !== null) {
+      this.#survivors.set(record.incarnation, sealedData.data);
+    }
     const origin = member?.plan.configuration.origin;
     if (member?.plan.restored === undefined || origin === undefined) return;
     if (this.#checked.has(member)) return;
@@ -92,7 +94,7 @@ export class RecoveryChecks {
       .filter(({ disk }) => disk.lastTerm === lastTerm)
       .reduce((a, b) => (b.disk.lastIndex > a.disk.lastIndex ? b : a));
     const acknowledged = survivors.flatMap((data) =>
-      [...keysOn(data)].filter((key) => this.#acknowledged.has(key)),
+      [...keysOn(data)].filter((key) => this.#acknowledgedKeys.has(key)),
     );
     const lost = [...keysOn(mostUpToDate), ...acknowledged].filter((key) => !initialKeys.has(key));
     requireInvariant(

@@ -63,7 +63,7 @@ export async function simulateRecovery(
     site.isWriting = false;
     const leader = await finishRecovery(site);
     const keys = [...checks.expectedKeys(originOf(leader))];
-    await site.requireKeys(site.program([leader]), keys);
+    await site.requireKeys(site.createProgram([leader]), keys);
     const isOldLineage = !checks.isRecovered(originOf(leader));
     await replaceStaleHosts(site, leader);
     const { keptTails, unequalLogs } = checks;
@@ -92,7 +92,7 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
   await testbed.runFor(random.between(300, 1500));
   const heals: (() => void)[] = [];
   for (const host of survivors.filter(() => random.chance(0.4))) {
-    heals.push(site.cut(host));
+    heals.push(site.partition(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
   // Usually kill only the processes. A machine without power makes each status poll wait for a
@@ -113,7 +113,7 @@ class RecoveryFaults {
   readonly #site: RecoverySite;
   readonly #survivors: readonly SimNode[];
   readonly #random: SeededRandom;
-  readonly #kills: (() => void)[] = [];
+  readonly #killCallbacks: (() => void)[] = [];
   readonly #phase: FaultPhase;
 
   constructor(
@@ -140,7 +140,7 @@ class RecoveryFaults {
   }
 
   stop(): void {
-    for (const kill of this.#kills) kill();
+    for (const kill of this.#killCallbacks) kill();
     this.#phase.end();
     for (const host of this.#survivors) host.start();
   }
@@ -154,10 +154,10 @@ class RecoveryFaults {
   #runCommand(): void {
     const [site, random] = [this.#site, this.#random];
     if (random.chance(0.25)) {
-      const cancel = site.command(async (target) => {
+      const cancel = site.launchCommand(async (target) => {
         this.counts.cancelled += (await cancelRecovery(target)).length;
       });
-      this.#kills.push(cancel.kill);
+      this.#killCallbacks.push(cancel.kill);
       return;
     }
     const command = site.recover(random.below(500), () => {
@@ -175,9 +175,9 @@ class RecoveryFaults {
       // Delay this command's messages to one survivor by seconds, so that other commands overtake
       // it.
       const { machine } = random.pick(this.#survivors).settings;
-      site.testbed.after(random.below(3000), site.testbed.cut(command.machine, [machine]));
+      site.testbed.after(random.below(3000), site.testbed.partition(command.machine, [machine]));
     };
-    this.#kills.push(command.kill);
+    this.#killCallbacks.push(command.kill);
   }
 }
 
@@ -186,7 +186,7 @@ async function finishRecovery(site: RecoverySite): Promise<SimNode> {
   await site.testbed.runFor(3000);
   const outcome = site.leaders().length > 0 ? "ok" : await site.waitForOutcome(site.recover());
   if (outcome !== "ok" && outcome.code === "sealedQuorum") {
-    await site.waitForOutcome(site.command(cancelRecovery));
+    await site.waitForOutcome(site.launchCommand(cancelRecovery));
   } else if (outcome !== "ok") {
     requireInvariant(outcome.code === "quorum", "Liveness", () =>
       [`recover fails: ${outcome.message}`, ...outcome.why].join("\n"),

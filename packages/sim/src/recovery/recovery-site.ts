@@ -24,7 +24,7 @@ type RecoveryCommand = SimCommand<"ok" | RecoveryError>;
 export class RecoverySite extends HostGroup {
   readonly checks: RecoveryChecks = new RecoveryChecks();
   isWriting = true;
-  #machines = 0;
+  #machineCount = 0;
 
   constructor(
     seed: number,
@@ -38,37 +38,37 @@ export class RecoverySite extends HostGroup {
   async initialize(): Promise<void> {
     this.startAll();
     await this.waitForOutcome(
-      this.command((target) => initCluster({ ...target, timeoutMs: 30_000 })),
+      this.launchCommand((target) => initCluster({ ...target, timeoutMs: 30_000 })),
     );
   }
 
   /** Starts a client that writes a new key every `intervalMs`. */
   addWriter(intervalMs: number): void {
-    const program = this.program(this.hosts);
-    const writer = this.#machines;
+    const program = this.createProgram(this.hosts);
+    const writerId = this.#machineCount;
     program.run(async () => {
       for (let count = 0; this.isWriting; count++) {
-        const key = `key/${writer}/${count};`;
+        const key = `key/${writerId}/${count};`;
         const result = await resultOrError(program.client.put(key, "x".repeat(100)));
-        if (!(result instanceof RequestError)) this.checks.acknowledged(key);
+        if (!(result instanceof RequestError)) this.checks.recordAck(key);
         await program.sleep(intervalMs);
       }
     });
   }
 
-  program(hosts: readonly SimNode[]): SimProgram {
-    const name = `client${(this.#machines += 1)}`;
+  createProgram(hosts: readonly SimNode[]): SimProgram {
+    const name = `client${(this.#machineCount += 1)}`;
     const options = { endpoints: hosts.map(({ address }) => address), timeoutMs: 2000 };
     return new SimProgram(name, this.testbed, this.testbed.random.fork(name), options);
   }
 
-  command(run: (target: RecoveryTarget) => Promise<unknown>): RecoveryCommand {
+  launchCommand(run: (target: RecoveryTarget) => Promise<unknown>): RecoveryCommand {
     const target = {
       endpoints: this.hosts.map(({ address }) => address),
       timeoutMs: COMMAND_TIMEOUT_MS,
     };
     return this.launch(
-      `operator${++this.#machines}`,
+      `operator${++this.#machineCount}`,
       (caller) => run({ ...caller, ...target }).then(() => "ok" as const),
       RecoveryError,
     );
@@ -76,7 +76,7 @@ export class RecoverySite extends HostGroup {
 
   /** An operator who applies whatever plan is printed, after thinking for `thinkMs`. */
   recover(thinkMs = 0, onApply: () => void = () => undefined): RecoveryCommand {
-    return this.command(async (target) => {
+    return this.launchCommand(async (target) => {
       const { plan } = await planRecovery(target);
       await new Promise<void>((resolve) => target.stack.after(thinkMs, resolve));
       onApply();

@@ -56,21 +56,21 @@ export class FieldGenerator {
   readonly limits: RequestLimits;
   readonly #keyCount: number;
   /** The share of keys and values that are empty, very long or otherwise unusual. */
-  readonly #edgeShare: number;
+  readonly #edgeCaseChance: number;
 
   constructor(random: SeededRandom, store: StoreView, keyCount: number, limits: RequestLimits) {
     this.random = random;
     this.store = store;
     this.limits = limits;
     this.#keyCount = keyCount;
-    this.#edgeShare = random.pick([0.02, 0.05, 0.2]);
+    this.#edgeCaseChance = random.pick([0.02, 0.05, 0.2]);
   }
 
   /** Usually `key-N`, which the simulator's other clients also use. Rarely an invalid key. */
   key(): Uint8Array {
     const { random, limits } = this;
     const ordinaryKey = `key-${random.below(this.#keyCount)}`;
-    if (!random.chance(this.#edgeShare)) return toBytes(ordinaryKey);
+    if (!random.chance(this.#edgeCaseChance)) return toBytes(ordinaryKey);
     if (random.chance(0.1)) return toBytes("k".repeat(random.pick([0, limits.keyBytes + 1])));
     const longest = [ordinaryKey.padEnd(limits.keyBytes, "\0"), "\u00FF".repeat(limits.keyBytes)];
     return toBytes(random.pick(["\0", "\u00FF", "key-", `${ordinaryKey}\0`, ...longest]));
@@ -78,7 +78,7 @@ export class FieldGenerator {
 
   value(): Uint8Array {
     const { random, limits } = this;
-    if (!random.chance(this.#edgeShare)) return toBytes(`v${random.below(1_000_000)}`);
+    if (!random.chance(this.#edgeCaseChance)) return toBytes(`v${random.below(1_000_000)}`);
     if (random.chance(0.5)) return NO_BYTES;
     const boundaries = VALUE_BOUNDARY_BYTES.filter((step) => step < limits.valueBytes);
     const sizeBytes = random.pick([...boundaries, limits.valueBytes]) + random.below(2);

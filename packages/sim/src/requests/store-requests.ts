@@ -68,27 +68,30 @@ export const STORE_REQUESTS: {
   Put: (fields, sessions) => ({
     ...conditionalKey(fields),
     value: fields.value(),
-    session: sessions.operation(),
+    session: sessions.nextOperation(),
   }),
-  Delete: (fields, sessions) => ({ ...conditionalKey(fields), session: sessions.operation() }),
+  Delete: (fields, sessions) => ({ ...conditionalKey(fields), session: sessions.nextOperation() }),
   Txn: (fields, sessions) => ({
     transaction: drawTransaction(fields),
-    session: sessions.operation(),
+    session: sessions.nextOperation(),
   }),
   Compact: (fields, sessions) => ({
     compactRevision: fields.revision(),
-    session: sessions.operation(),
+    session: sessions.nextOperation(),
   }),
   Apply: (fields, sessions) => ({
     command: fields.value(),
-    session: sessions.operation() ?? undefined,
+    session: sessions.nextOperation() ?? undefined,
   }),
   LeaseGrant: (fields, sessions) => ({
     leaseId: fields.lease(),
     ttlMs: fields.leaseTtlMs(),
-    session: sessions.operation(),
+    session: sessions.nextOperation(),
   }),
-  LeaseRevoke: (fields, sessions) => ({ leaseId: fields.lease(), session: sessions.operation() }),
+  LeaseRevoke: (fields, sessions) => ({
+    leaseId: fields.lease(),
+    session: sessions.nextOperation(),
+  }),
   LeaseKeepAlive: (fields) => ({ leaseId: fields.lease() }),
   LeaseTimeToLive: (fields) => ({
     leaseId: fields.lease(),

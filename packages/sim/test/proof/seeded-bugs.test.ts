@@ -214,7 +214,8 @@ test("seeded bug: a change of members without a joint configuration is caught (Â
     encode: (configuration) => codec.encode({ ...configuration, votersOutgoing: [] }),
     decode: (data) => codec.decode(data),
   }));
-  const changesOften = ({ changeGapMeanUs }: SimulationPlan): boolean => changeGapMeanUs === 60_000;
+  const changesOften = ({ membershipChangeGapMeanUs }: SimulationPlan): boolean =>
+    membershipChangeGapMeanUs === 60_000;
   const says = /their quorums do not overlap$/u;
   const failure = await firstFailure({ createCore }, changesOften, undefined, says);
   assertInvariantIn(failure, ["Configuration Safety"]);
@@ -386,11 +387,11 @@ test("seeded bug: the simulator catches a read lease whose clock stops while the
   };
   const failure = await firstFailure(
     { createClock },
-    ({ faults, raft, thinkMeanUs }) =>
+    ({ faults, raft, thinkTimeMeanUs }) =>
       raft.leaseReads &&
       faults.has("isolateLeader") &&
       faults.has("pause") &&
-      thinkMeanUs <= 10_000,
+      thinkTimeMeanUs <= 10_000,
     undefined,
     /but it stalled after round \d+$/u,
   );

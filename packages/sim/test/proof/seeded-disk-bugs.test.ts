@@ -53,13 +53,13 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
 test("seeded bug: a node that installs a partly written snapshot without verifying it is caught (§7)", async () => {
   const failure = await firstFailure(
     { createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }) },
-    ({ faults, snapshots, streams, changeGapMeanUs }) =>
+    ({ faults, snapshots, streams, membershipChangeGapMeanUs }) =>
       streams === null &&
       faults.has("tornWrite") &&
       (faults.has("crash") || faults.has("powerCut")) &&
       snapshots.pieceMaxBytes <= 300 &&
       snapshots.logBytes <= 2000 &&
-      changeGapMeanUs !== null,
+      membershipChangeGapMeanUs !== null,
   );
   assertInvariantIn(failure, ["Snapshot Equals Replay", "No Exception"]);
 });

@@ -121,6 +121,7 @@ export type ArchiveRefusal =
 
 export interface CheckedLineage {
   readonly folder: string;
+  /** Whether a later lineage has superseded this one. */
   readonly isReplaced: boolean;
   /** The restorable ranges, oldest first. Replay has verified every revision in them. */
   readonly spans: readonly ArchiveSpan[];

@@ -28,7 +28,7 @@ export class ClientCall<Request, Response> {
   readonly #method: Method<Request, Response, MethodKind>;
   readonly #responseMaxBytes: number;
   readonly #stream: ClientHttp2Stream;
-  readonly #reset = new AbortController();
+  readonly #abortController = new AbortController();
   readonly #input: AsyncIterator<Buffer, undefined>;
   readonly #onProgress: () => void;
   #unread: Buffer = Buffer.alloc(0);
@@ -53,7 +53,7 @@ export class ClientCall<Request, Response> {
       ...(limitMs === null || isIdleTimeout ? {} : { "grpc-timeout": `${limitMs}m` }),
       ...metadata,
     };
-    const stream = session.request(headers, { signal: this.#reset.signal });
+    const stream = session.request(headers, { signal: this.#abortController.signal });
     this.#stream = stream;
     this.#input = stream[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
     // Ignored here, because `next` reports stream errors.
@@ -163,7 +163,7 @@ export class ClientCall<Request, Response> {
     const ErrorClass = this.#stream.pending ? NotSentError : EtcdError;
     const error = new ErrorClass(code, text, { cause });
     if (!(this.#status instanceof EtcdError)) this.#status = error;
-    this.#reset.abort();
+    this.#abortController.abort();
     return error;
   }
 }

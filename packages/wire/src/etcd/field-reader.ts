@@ -32,7 +32,7 @@ export class FieldReader {
   wireType = 0;
   readonly #bytes: Buffer;
   /** The upper 32 bits of the last varint, signed. */
-  #high = 0;
+  #highBits = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.isBuffer(bytes)
@@ -47,7 +47,7 @@ export class FieldReader {
    */
   field<Field extends WireField>(type: WireMessage<Field>): Field | undefined {
     const tag = this.int32();
-    const id = (tag >>> 3) | (this.#high << 29);
+    const id = (tag >>> 3) | (this.#highBits << 29);
     const field = type.fieldsById[id];
     this.wireType = tag & 7;
     if (field?.wireType !== this.wireType) this.#checkUnexpectedTag(type.name, field, id, tag);
@@ -103,7 +103,7 @@ export class FieldReader {
     const first = this.#bytes[this.at] ?? 0;
     if (first >= 0x80 || this.at >= this.end) return this.#longVarint();
     this.at += 1;
-    this.#high = 0;
+    this.#highBits = 0;
     return first;
   }
 
@@ -117,7 +117,7 @@ export class FieldReader {
       if (shift < 32) low |= bits << shift;
       if (shift >= 28) high |= shift === 28 ? bits >>> 4 : bits << (shift - 32);
       if (byte < 0x80) {
-        this.#high = high;
+        this.#highBits = high;
         return low;
       }
     }
@@ -127,23 +127,23 @@ export class FieldReader {
   /** Clamped to the safe integers. */
   int64(): number {
     const low = this.int32() >>> 0;
-    if (this.#high === 0) return low;
-    const value = this.#high * 2 ** 32 + low;
+    if (this.#highBits === 0) return low;
+    const value = this.#highBits * 2 ** 32 + low;
     return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
   }
 
   /** A bigint if it is not a safe integer. */
   exactInt64(): number | bigint {
     const low = this.int32() >>> 0;
-    const value = this.#high * 2 ** 32 + low;
-    return Number.isSafeInteger(value) ? value : (BigInt(this.#high) << 32n) + BigInt(low);
+    const value = this.#highBits * 2 ** 32 + low;
+    return Number.isSafeInteger(value) ? value : (BigInt(this.#highBits) << 32n) + BigInt(low);
   }
 
   /** All 64 bits in hexadecimal, or null for 0. */
   hexId(): string | null {
     const low = this.int32() >>> 0;
-    if (this.#high === 0) return low === 0 ? null : low.toString(16);
-    return `${(this.#high >>> 0).toString(16)}${low.toString(16).padStart(8, "0")}`;
+    if (this.#highBits === 0) return low === 0 ? null : low.toString(16);
+    return `${(this.#highBits >>> 0).toString(16)}${low.toString(16).padStart(8, "0")}`;
   }
 
   /** Reads a length-delimited value. The result shares memory with the input. */

@@ -89,7 +89,7 @@ export type Init<T> = T extends Uint8Array | string | number | bigint | boolean 
 /** The flag for compression and the length that precede each message of a gRPC call. */
 export const GRPC_PREFIX_BYTES = 5;
 
-const NO_PREFIX = new Uint8Array(GRPC_PREFIX_BYTES);
+const BLANK_PREFIX = new Uint8Array(GRPC_PREFIX_BYTES);
 const NO_ITEMS: readonly never[] = Object.freeze([]);
 const ZERO: Readonly<Record<ScalarType, unknown>> = {
   bytes: Buffer.alloc(0),
@@ -176,7 +176,7 @@ export class Message<T> {
   /** Encodes `message` behind gRPC's prefix. */
   frame(message: Init<T>): Buffer {
     const writer = new Writer();
-    writer.raw(NO_PREFIX);
+    writer.raw(BLANK_PREFIX);
     const frame = this.#compiled()
       .encode(message as object, writer)
       .finish() as Buffer;
@@ -286,10 +286,11 @@ function readScalar(reader: FieldReader, type: ScalarType): unknown {
 
 function resolveField(
   name: string,
-  [id, declared, ownName]: Declaration,
+  [id, declared, explicitJsonName]: Declaration,
   isInOneOf: boolean,
 ): Field {
-  const jsonName = ownName ?? name.replaceAll(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
+  const jsonName =
+    explicitJsonName ?? name.replaceAll(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
   const resolved = typeof declared === "function" ? declared() : declared;
   const isRepeated = typeof resolved === "object" && "repeated" in resolved;
   const type = isRepeated ? resolved.repeated : resolved;

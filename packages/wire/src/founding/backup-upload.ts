@@ -7,7 +7,7 @@ import type { NodeCaller } from "./ask-node.ts";
 import { askNode } from "./ask-node.ts";
 import { InitError } from "./init-error.ts";
 import type { InitFailure } from "./init-plan.ts";
-import { describeFailure, pause } from "./init-steps.ts";
+import { describeFailure, pauseBeforeRetry } from "./init-steps.ts";
 
 /**
  * The upload's chunk size: large enough to amortize opening a new connection per chunk, and small
@@ -120,6 +120,6 @@ async function uploadTo(
     offset = receivedBytes;
     const length = Math.min(CHUNK_BYTES, backup.sizeBytes - offset);
     bytes = length > 0 ? await backup.read(offset, length) : NO_BYTES;
-    if (length <= 0) await pause(caller);
+    if (length <= 0) await pauseBeforeRetry(caller);
   }
 }

@@ -9,7 +9,7 @@ import {
   withRequestTimeout,
   checkAuthentication,
   timeoutFailure,
-  pause,
+  pauseBeforeRetry,
   sendStep,
   surveyAll,
 } from "./init-steps.ts";
@@ -43,7 +43,7 @@ export async function initCluster(options: InitOptions): Promise<InitResult> {
   const { stack, timeoutMs } = options;
   const deadlineMs = stack.nowMs() + timeoutMs;
   const caller = withRequestTimeout(options);
-  let isNew = false;
+  let hasBegunCreation = false;
   for (;;) {
     const survey = await surveyAll(caller, options);
     const step = nextStep(survey);
@@ -52,19 +52,19 @@ export async function initCluster(options: InitOptions): Promise<InitResult> {
     if (step.kind === "done") {
       failure = await checkAuthentication(caller, step.leader);
       const waiting = survey.nodes.flatMap((node) => waitingStatus(node)?.name ?? []);
-      if (failure === null) return { isNew, leader: step.leader.status, waiting };
+      if (failure === null) return { isNew: hasBegunCreation, leader: step.leader.status, waiting };
     } else if (step.kind === "found") {
       failure = await sendStep(caller, survey, "reserve", step.reservation);
       // Failures of the "create" step are ignored. It only needs to succeed on one node: the others
       // then see the new cluster's id on that node, and create their own data directories.
       if (failure === null) await sendStep(caller, survey, "create", step.reservation);
-      isNew = true;
+      hasBegunCreation = true;
     } else {
       failure = step;
     }
     if (stack.nowMs() >= deadlineMs + (options.extraMs?.() ?? 0)) {
-      throw new InitError(timeoutFailure(failure, isNew));
+      throw new InitError(timeoutFailure(failure, hasBegunCreation));
     }
-    await pause(caller);
+    await pauseBeforeRetry(caller);
   }
 }

@@ -34,7 +34,7 @@ export function withRequestTimeout({ dialer, stack, hello, timeoutMs }: NodeCall
   return { dialer, stack, hello, timeoutMs: requestTimeoutMs };
 }
 
-export function pause({ stack }: NodeCaller): Promise<void> {
+export function pauseBeforeRetry({ stack }: NodeCaller): Promise<void> {
   return new Promise((resolve) => stack.after(RETRY_MS, resolve));
 }
 

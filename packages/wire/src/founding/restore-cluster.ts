@@ -11,7 +11,7 @@ import {
   withRequestTimeout,
   checkAuthentication,
   timeoutFailure,
-  pause,
+  pauseBeforeRetry,
   sendStep,
   surveyAll,
 } from "./init-steps.ts";
@@ -63,7 +63,8 @@ class Restore {
   readonly #maxProgressBytes = new Map<NodeId, number>();
   #deadlineMs = 0;
   #hasReserved = false;
-  #created: (NonNullable<RestoreResult["first"]> & { readonly origin: OriginId }) | null = null;
+  #createdCluster: (NonNullable<RestoreResult["first"]> & { readonly origin: OriginId }) | null =
+    null;
 
   constructor(options: RestoreOptions) {
     this.#options = options;
@@ -96,9 +97,9 @@ class Restore {
           step.kind === "found" ? await this.#createCluster(survey, step.reservation) : step;
       }
       if (stack.nowMs() >= this.#deadlineMs) {
-        throw new InitError(timeoutFailure(failure, this.#created !== null));
+        throw new InitError(timeoutFailure(failure, this.#createdCluster !== null));
       }
-      await pause(this.#caller);
+      await pauseBeforeRetry(this.#caller);
     }
   }
 
@@ -119,8 +120,8 @@ class Restore {
     await sendStep(caller, survey, "create", reservation);
     // Nodes report no progress while they load the restored state. Allow as much extra time as
     // preparing it took, since loading is quicker.
-    if (this.#created === null) this.#extendDeadline(stack.nowMs() - beganMs);
-    this.#created = { origin: originOf(reservation), revision: restore.revision, stateHash };
+    if (this.#createdCluster === null) this.#extendDeadline(stack.nowMs() - beganMs);
+    this.#createdCluster = { origin: originOf(reservation), revision: restore.revision, stateHash };
     return null;
   }
 
@@ -153,7 +154,7 @@ class Restore {
 
   #buildResult({ hello, status }: SurveyedNode, { nodes }: Survey): RestoreResult {
     const { origin = "" } = hello;
-    const created = this.#created?.origin === origin ? this.#created : null;
+    const created = this.#createdCluster?.origin === origin ? this.#createdCluster : null;
     return {
       isNew: this.#hasReserved,
       leader: status,

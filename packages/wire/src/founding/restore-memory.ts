@@ -6,7 +6,7 @@ const MIB = 1024 * 1024;
  */
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
-const KEY_BYTES = 64;
+const BYTES_PER_KEY = 64;
 /**
  * Baseline memory of the node while an application loads its state, on top of the saved bytes and
  * the rebuilt state. The node is idle then, and needs under 96 MiB. A larger margin would reject
@@ -28,7 +28,7 @@ export function refuseForMemory(
   const loadingBytes =
     IDLE_BYTES + SIZE_FACTOR * (sizeBytes - applicationBytes) + 2 * applicationBytes;
   const neededBytes =
-    Math.max(BASE_BYTES + SIZE_FACTOR * sizeBytes, loadingBytes) + KEY_BYTES * keys;
+    Math.max(BASE_BYTES + SIZE_FACTOR * sizeBytes, loadingBytes) + BYTES_PER_KEY * keys;
   if (limitBytes === undefined || neededBytes <= limitBytes) return null;
   const [needed, limit] = [Math.ceil(neededBytes / MIB), Math.floor(limitBytes / MIB)];
   return (

@@ -54,8 +54,8 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   );
   if (nodesWithData.length > 0) {
     const names = [...new Set(nodesWithData.map(({ status }) => status.nodeId))].join(", ");
-    const isBackupsCluster = survey.nodes.every(({ hello }) => hello.origin === header.origin);
-    if (isNewest === true && isBackupsCluster) {
+    const runsBackupLineage = survey.nodes.every(({ hello }) => hello.origin === header.origin);
+    if (isNewest === true && runsBackupLineage) {
       const what = "the cluster already runs the archive's newest lineage, so nothing was changed";
       return { kind: "fail", code: "hasHistory", what, why: [`that lineage is on ${names}`] };
     }
@@ -72,22 +72,22 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
     return { kind: "fail", code: "unusable", what: "not every node can restore a backup", why };
   }
   const size = { sizeBytes: goal.backup.sizeBytes, keys: goal.backup.header.keys };
-  const tooSmall = step.nodes.flatMap((node) => {
+  const memoryShortages = step.nodes.flatMap((node) => {
     const refusal = refuseForMemory(size, waitingStatus(node)?.memoryLimitBytes);
     return refusal === null ? [] : [`${node.hello.from} ${refusal}`];
   });
-  if (tooSmall.length > 0) {
+  if (memoryShortages.length > 0) {
     const what = "the backup does not fit in every node's memory, so nothing was restored";
-    return { kind: "fail", code: "unusable", what, why: tooSmall };
+    return { kind: "fail", code: "unusable", what, why: memoryShortages };
   }
   // A new restore may preempt an abandoned one. A running restore that is preempted gives up, or
   // the two would preempt each other forever.
-  const takenOver = step.nodes.filter(
+  const nodesTakenOver = step.nodes.filter(
     (node) => (currentReservation(node)?.restore?.backupId ?? id) !== id,
   );
-  if (goal.hasReserved && takenOver.length > 0) {
+  if (goal.hasReserved && nodesTakenOver.length > 0) {
     const what = "a restore of another backup has taken over, so this one was not restored";
-    return { kind: "fail", code: "restoring", what, why: takenOver.flatMap(describeRestore) };
+    return { kind: "fail", code: "restoring", what, why: nodesTakenOver.flatMap(describeRestore) };
   }
   return { kind: "found", reservation: restoreReservation(step.nodes, goal) };
 }
@@ -106,7 +106,9 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
   // `unrecordedSinceMs` is the time after which changes to users and permissions may be missing
   // from the backup. Send it only if every founder supports it (0.2 does not), because all must
   // derive the same initial state.
-  const isSupported = nodes.every((node) => waitingStatus(node)?.acceptsUnrecorded === true);
+  const allAcceptUnrecorded = nodes.every(
+    (node) => waitingStatus(node)?.acceptsUnrecorded === true,
+  );
   const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
   const supersededOriginIds = new Set([
     ...(later?.origins ?? []),
@@ -118,7 +120,7 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
     revision: resumableRevisions.length === 0 ? goal.revision : Math.max(...resumableRevisions),
     replaces: isSuccessor ? [...supersededOriginIds].slice(0, REPLACES_MAX) : [],
     addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
-    ...(isSuccessor && isSupported && header.users > 0 ? { unrecordedSinceMs } : {}),
+    ...(isSuccessor && allAcceptUnrecorded && header.users > 0 ? { unrecordedSinceMs } : {}),
   });
 }
 

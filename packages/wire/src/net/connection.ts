@@ -72,7 +72,7 @@ export class Connection {
   readonly #settings: ConnectionSettings;
   /** Null if the other side cannot reassemble fragments. */
   readonly #pacer: Pacer | null;
-  #fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
+  #fragmentDecoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   #lastNonce = 0;
   readonly #pongWaiters: {
     readonly nonce: number;
@@ -81,7 +81,7 @@ export class Connection {
   #bulkProgress: BulkProgress = { atMs: -Infinity, roundTripMs: 0 };
   #handlers: ConnectionHandlers | null = null;
   #toleratedSilenceMs = 0;
-  #pausedByOwner = false;
+  #isPausedByOwner = false;
   #isPausedByQueue = false;
   /** Runs while the owner has paused reading. */
   #pongTimer: StackTimer | null = null;
@@ -107,7 +107,7 @@ export class Connection {
     socket.handlers = {
       onBody: (body) => this.#receive(body),
       onViolation: (error) => this.reject(error),
-      onBatchEnd: () => this.#readBatch(),
+      onBatchEnd: () => this.#onBatchEnd(),
       onDrain: () => this.#onDrain(),
       onClose: (error) => this.#onClose(error),
     };
@@ -158,7 +158,7 @@ export class Connection {
   }
 
   get isPaused(): boolean {
-    return this.#pausedByOwner || this.#isPausedByQueue || this.hasWaitingFrames;
+    return this.#isPausedByOwner || this.#isPausedByQueue || this.hasWaitingFrames;
   }
 
   /** The part of {@link queuedBytes} that pacing holds back: {@link sendUrgent} overtakes it. */
@@ -231,10 +231,13 @@ export class Connection {
   };
 
   #boundBacklog(): void {
-    if ((this.#pacer?.waitingBytes ?? 0) <= BACKLOG_MAX_FACTOR * this.#settings.readPauseBytes) {
+    if (
+      (this.#pacer?.bytesBehindCurrentFrame ?? 0) <=
+      BACKLOG_MAX_FACTOR * this.#settings.readPauseBytes
+    ) {
       return;
     }
-    this.#pacer?.suspend(true);
+    this.#pacer?.setSuspended(true);
     this.#applyPause();
     this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
@@ -250,11 +253,11 @@ export class Connection {
 
   /** Pacing is suspended while reading is paused, because it would wait forever for Pongs. */
   #applyPause(): void {
-    const isPaused = this.#pausedByOwner || this.#isPausedByQueue;
+    const isPaused = this.#isPausedByOwner || this.#isPausedByQueue;
     const hadBacklog = this.backlogBytes > 0;
     if (this.isPaused) this.#socket.pause();
     else if (this.#handlers !== null) this.#socket.resume();
-    this.#pacer?.suspend(isPaused);
+    this.#pacer?.setSuspended(isPaused);
     if (hadBacklog && isPaused) this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
 
@@ -273,13 +276,13 @@ export class Connection {
    * send only as much as the socket buffers hold.
    */
   pauseReading(): void {
-    this.#pausedByOwner = true;
+    this.#isPausedByOwner = true;
     this.#applyPause();
     if (this.#settings.keepAlive !== null) this.#sendUnsolicitedPongs();
   }
 
   resumeReading(): void {
-    this.#pausedByOwner = false;
+    this.#isPausedByOwner = false;
     this.#pongTimer?.cancel();
     this.#pongTimer = null;
     this.#keepAlive?.dataReceived();
@@ -298,17 +301,17 @@ export class Connection {
    * call. A closure is still reported. When the loss ends, both sides' keep-alives recover at once.
    */
   lose(directions: { readonly sending: boolean; readonly receiving: boolean }): void {
-    const wasCut = this.#isCut();
+    const wasDropping = this.#isDropping();
     this.#dropping = { ...directions };
     if (directions.sending) this.discardBacklog();
-    if (!wasCut || this.#isCut()) return;
+    if (!wasDropping || this.#isDropping()) return;
     // Send the dropped Pong now, as TCP would retransmit it. The other side sends no further Ping
     // until it has the reply.
     if (this.#unansweredNonce !== null) {
       this.#sendControl({ type: "Pong", nonce: this.#unansweredNonce });
     }
     this.#unansweredNonce = null;
-    this.#keepAlive?.renew();
+    this.#keepAlive?.pingNow();
   }
 
   /**
@@ -324,7 +327,7 @@ export class Connection {
 
   /** Writes the queued messages, then closes. `onClose(null)` follows within a second. */
   close(): void {
-    this.#pacer?.suspend(true);
+    this.#pacer?.setSuspended(true);
     this.#socket.end(null);
   }
 
@@ -348,7 +351,7 @@ export class Connection {
       this.#socket.destroy(error);
       return;
     }
-    this.#pacer?.suspend(true);
+    this.#pacer?.setSuspended(true);
     this.send(reason);
     this.#socket.end(error);
   }
@@ -385,15 +388,15 @@ export class Connection {
   }
 
   #reassemble({ isFirst, roundTripMs, data }: Fragment, handlers: ConnectionHandlers): void {
-    if (isFirst) this.#fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
+    if (isFirst) this.#fragmentDecoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
     this.#recordProgress(roundTripMs);
-    this.#fragments.push(data, (body) => {
+    this.#fragmentDecoder.push(data, (body) => {
       if (this.isOpen) this.#dispatch(decodeBody(body), body.length, handlers);
     });
   }
 
   #dispatch(message: WireMessage, bodyBytes: number, handlers: ConnectionHandlers): void {
-    if (message.type === "Ping" && this.#isCut()) this.#unansweredNonce = message.nonce;
+    if (message.type === "Ping" && this.#isDropping()) this.#unansweredNonce = message.nonce;
     if (this.#dropping.receiving) return;
     switch (message.type) {
       case "Ping":
@@ -421,7 +424,7 @@ export class Connection {
 
   #ping(): number {
     this.#lastNonce += 1;
-    this.#pacer?.pinged(this.#lastNonce);
+    this.#pacer?.onPingSent(this.#lastNonce);
     this.#sendControl({ type: "Ping", nonce: this.#lastNonce });
     return this.#lastNonce;
   }
@@ -432,7 +435,7 @@ export class Connection {
       this.#pongWaiters.shift()?.resolve(true);
     }
     const hadBacklog = this.backlogBytes > 0;
-    if (this.#pacer?.acknowledged(pong) !== true || !hadBacklog) return;
+    if (this.#pacer?.onPong(pong) !== true || !hadBacklog) return;
     this.#recordProgress(this.#pacer.roundTripMs);
     this.#keepAlive?.drained();
     this.#notifyIfDrained();
@@ -447,7 +450,7 @@ export class Connection {
     if (!this.#dropping.sending) this.#socket.writeControl(encodeFrame(message));
   }
 
-  #isCut(): boolean {
+  #isDropping(): boolean {
     return this.#dropping.sending || this.#dropping.receiving;
   }
 
@@ -468,7 +471,7 @@ export class Connection {
   }
 
   /** Any received bytes reset the keep-alive: a large frame takes long on a slow link. */
-  #readBatch(): void {
+  #onBatchEnd(): void {
     if (!this.#dropping.receiving) this.#keepAlive?.dataReceived();
     // Without fragments, a partial frame is the only evidence of progress.
     if (this.#pacer === null && this.#socket.isWithinFrame) this.#recordProgress(0);
@@ -490,13 +493,13 @@ export class Connection {
   }
 
   #onOverdue(silenceMs: number): void {
-    const { silentMs, unreadMs } = this.#keepAlive ?? { silentMs: 0, unreadMs: 0 };
+    const { silentMs, writeBlockedMs } = this.#keepAlive ?? { silentMs: 0, writeBlockedMs: 0 };
     // Silence means nothing while this side has paused reading.
     if (!this.isPaused && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {
       const message = `connected, but received nothing for ${silenceMs} ms`;
       this.destroy(new ConnectionError("silent", this.remoteAddress, { message }));
-    } else if (unreadMs >= silenceMs) {
-      const message = `the other side has not read from the connection for ${Math.round(unreadMs)} ms`;
+    } else if (writeBlockedMs >= silenceMs) {
+      const message = `the other side has not read from the connection for ${Math.round(writeBlockedMs)} ms`;
       this.destroy(new ConnectionError("overflow", this.remoteAddress, { message }));
     }
   }

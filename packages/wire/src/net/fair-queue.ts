@@ -10,9 +10,9 @@ export class FairQueue<Job extends object> {
    * Each owner's jobs, in round-robin order. No set is empty. A job without an owner is stored as a
    * key with the value null.
    */
-  readonly #owners = new Map<unknown, Set<Job> | null>();
+  readonly #jobsByOwner = new Map<unknown, Set<Job> | null>();
   readonly #clock: { soon(fn: () => void): unknown };
-  readonly #round: () => void;
+  readonly #runRound: () => void;
   #size = 0;
   #isScheduled = false;
 
@@ -22,7 +22,7 @@ export class FairQueue<Job extends object> {
    */
   constructor(clock: { soon(fn: () => void): unknown }, round: () => void) {
     this.#clock = clock;
-    this.#round = () => {
+    this.#runRound = () => {
       this.#isScheduled = false;
       round();
     };
@@ -37,21 +37,21 @@ export class FairQueue<Job extends object> {
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#clock.soon(this.#round);
+    this.#clock.soon(this.#runRound);
   }
 
   /** A job that is already waiting keeps its place. */
   add(job: Job, owner?: object | string): void {
-    const jobs = this.#owners.get(owner ?? job);
+    const jobs = this.#jobsByOwner.get(owner ?? job);
     if (jobs === null || jobs?.has(job) === true) return;
     this.#size += 1;
-    if (owner === undefined) this.#owners.set(job, null);
-    else this.#owners.set(owner, (jobs ?? new Set<Job>()).add(job));
+    if (owner === undefined) this.#jobsByOwner.set(job, null);
+    else this.#jobsByOwner.set(owner, (jobs ?? new Set<Job>()).add(job));
   }
 
   /** Removes a job that was added without an owner, if it is waiting. */
   remove(job: Job): void {
-    if (this.#owners.delete(job)) this.#size -= 1;
+    if (this.#jobsByOwner.delete(job)) this.#size -= 1;
   }
 
   /**
@@ -59,14 +59,14 @@ export class FairQueue<Job extends object> {
    * not ready is passed over, and keeps its place.
    */
   *take(isReady?: (job: Job) => boolean): Generator<Job, void> {
-    for (const [owner, jobs] of this.#owners) {
+    for (const [owner, jobs] of this.#jobsByOwner) {
       const job = (jobs === null ? owner : jobs.values().next().value) as Job;
       if (isReady?.(job) === false) continue;
       this.#size -= 1;
-      this.#owners.delete(owner);
+      this.#jobsByOwner.delete(owner);
       jobs?.delete(job);
       // Reinsert the owner at the end of the map, where this loop reaches it again.
-      if (jobs !== null && jobs.size > 0) this.#owners.set(owner, jobs);
+      if (jobs !== null && jobs.size > 0) this.#jobsByOwner.set(owner, jobs);
       yield job;
     }
   }
@@ -77,15 +77,15 @@ export class FairQueue<Job extends object> {
    */
   shed(preferredOwner: object | string): Job | undefined {
     let owner: unknown = preferredOwner;
-    let largest = this.#owners.get(preferredOwner) ?? new Set<Job>();
-    for (const [other, jobs] of this.#owners) {
+    let largest = this.#jobsByOwner.get(preferredOwner) ?? new Set<Job>();
+    for (const [other, jobs] of this.#jobsByOwner) {
       if (jobs !== null && jobs.size > largest.size) [owner, largest] = [other, jobs];
     }
     const job = [...largest].pop();
     if (job === undefined) return undefined;
     this.#size -= 1;
     largest.delete(job);
-    if (largest.size === 0) this.#owners.delete(owner);
+    if (largest.size === 0) this.#jobsByOwner.delete(owner);
     return job;
   }
 }

@@ -79,7 +79,7 @@ export class FramedSocket {
   #state: "open" | "ending" | "closed" = "open";
   #isFull = false;
   /** Whether data has arrived since the last write. */
-  #wasRead = false;
+  #hasReadSinceWrite = false;
   /** The number of consecutive writes that each followed a read. */
   #lockstepFrames = 0;
   #batchedFrames = 0;
@@ -160,13 +160,13 @@ export class FramedSocket {
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
     this.#add(bytes, start, end);
-    const isLockstep = this.#wasRead && this.#batchedFrames === 0;
+    const isLockstep = this.#hasReadSinceWrite && this.#batchedFrames === 0;
     this.#lockstepFrames = isLockstep ? this.#lockstepFrames + 1 : 0;
-    this.#wasRead = false;
+    this.#hasReadSinceWrite = false;
     this.#batchedFrames += 1;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) {
       this.flush();
-      this.#poll?.wait();
+      this.#poll?.startPolling();
     } else if (this.#batchedFrames >= BATCH_FRAMES_MAX) {
       this.flush();
     }
@@ -181,7 +181,7 @@ export class FramedSocket {
   }
 
   #add(bytes: Uint8Array, start: number, end: number): void {
-    if (this.#isFull || this.#isCoalescing) this.#outgoing.addWaiting(bytes, start, end);
+    if (this.#isFull || this.#isCoalescing) this.#outgoing.addLongLived(bytes, start, end);
     else this.#outgoing.add(bytes, start, end);
   }
 
@@ -224,7 +224,9 @@ export class FramedSocket {
     if (!hasUnsentData) this.#waitingWrites = 0;
     if (chunks.length > 1) this.#socket.cork();
     for (const chunk of chunks) {
-      const canWriteMore = hasUnsentData ? this.#writeBehind(chunk) : this.#socket.write(chunk);
+      const canWriteMore = hasUnsentData
+        ? this.#writeAfterUnsent(chunk)
+        : this.#socket.write(chunk);
       if (canWriteMore === false) this.#isFull = true;
     }
     if (chunks.length > 1) this.#socket.uncork();
@@ -234,7 +236,7 @@ export class FramedSocket {
    * Writes after unsent data. The other side may have stopped reading, so `chunk` must not retain
    * more memory than its own size.
    */
-  #writeBehind(chunk: Uint8Array): unknown {
+  #writeAfterUnsent(chunk: Uint8Array): unknown {
     this.#waitingWrites += 1;
     const startsCoalescing = !this.#isCoalescing && this.#waitingWrites >= WAITING_WRITES_MAX;
     if (startsCoalescing) this.#isCoalescing = true;
@@ -301,7 +303,7 @@ export class FramedSocket {
   }
 
   #receive(chunk: Uint8Array): void {
-    this.#wasRead = true;
+    this.#hasReadSinceWrite = true;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.dataReceived();
     this.#deliver(() => this.#split(chunk));
   }

@@ -221,12 +221,12 @@ class ListeningPort implements Listener {
     const closed = Promise.all(this.#servers.map((server) => server.close()));
     for (const connection of this.connections) connection.close();
     for (const handshake of this.#handshakes) handshake.abort();
-    this.#destroyRest();
+    this.#destroyUnownedSockets();
     await closed;
   }
 
   /** Destroys the sockets that no Connection owns: refused ones and unfinished TLS handshakes. */
-  #destroyRest(): void {
+  #destroyUnownedSockets(): void {
     if (this.connections.size > 0) return;
     for (const socket of this.#sockets) socket.destroy();
   }
@@ -343,7 +343,7 @@ class ListeningPort implements Listener {
     socket.once("close", () => {
       this.#peerCount -= peerIncrement;
       this.connections.delete(connection);
-      if (this.#closing !== null) this.#destroyRest();
+      if (this.#closing !== null) this.#destroyUnownedSockets();
     });
     connection.start(this.#options.onConnection(connection));
     return connection;

@@ -53,7 +53,7 @@ export class NamedDial {
   readonly #failures: Failure[] = [];
   #untried: string[] = [];
   #cancelLookup: (() => void) | null;
-  #stagger: StackTimer | null = null;
+  #nextAttemptTimer: StackTimer | null = null;
   #wasAccepted = false;
 
   constructor(options: NamedDialOptions) {
@@ -98,7 +98,7 @@ export class NamedDial {
   }
 
   #tryNext(): void {
-    this.#stagger?.cancel();
+    this.#nextAttemptTimer?.cancel();
     const ip = this.#untried.shift();
     if (ip === undefined) {
       if (this.#attempts.size === 0) this.#outcome.reject(this.#combinedFailure());
@@ -111,7 +111,7 @@ export class NamedDial {
       this.#cancelAttempts(ip);
     });
     this.#attempts.set(ip, attempt);
-    this.#stagger = this.#options.stack.after(STAGGER_MS, () => this.#tryNext());
+    this.#nextAttemptTimer = this.#options.stack.after(STAGGER_MS, () => this.#tryNext());
     attempt.connected.then(
       (connection) => {
         if (this.#attempts.get(ip) === attempt) this.#succeeded(ip, connection);
@@ -139,7 +139,7 @@ export class NamedDial {
    * that attempt fails.
    */
   #cancelAttempts(keptIp: string | null): void {
-    this.#stagger?.cancel();
+    this.#nextAttemptTimer?.cancel();
     for (const [ip, attempt] of this.#attempts) {
       if (ip === keptIp) continue;
       this.#attempts.delete(ip);

@@ -20,14 +20,14 @@ export interface PortClaim {
  */
 export async function claimPorts(count: number): Promise<PortClaim> {
   const ports: number[] = [];
-  const markers: Server[] = [];
-  const release = (): void => markers.splice(0).forEach((marker) => marker.close());
+  const lockServers: Server[] = [];
+  const release = (): void => lockServers.splice(0).forEach((lockServer) => lockServer.close());
   const offset = Math.floor(Math.random() * BLOCKS);
   for (let tried = 0; tried < BLOCKS && ports.length < count; tried += 1) {
     const first = FIRST_PORT + BLOCK_PORTS * ((offset + tried) % BLOCKS);
-    const marker = await listenOn(first);
-    if (marker === null) continue;
-    markers.push(marker.unref());
+    const lockServer = await listenOn(first);
+    if (lockServer === null) continue;
+    lockServers.push(lockServer.unref());
     for (let port = first + 1; port < first + BLOCK_PORTS; port += 1) {
       const probe = await listenOn(port);
       if (probe === null) continue;

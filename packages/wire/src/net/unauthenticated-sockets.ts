@@ -35,8 +35,8 @@ interface PendingSocket {
   readonly host: string;
   readonly isMember: boolean;
   readonly sinceMs: number;
-  readonly deadline: StackTimer;
-  isSilent: boolean;
+  readonly helloTimer: StackTimer;
+  hasSentNothing: boolean;
   tls: QueuedHandshake | null;
   /** Set once its hello was accepted. */
   isAuthenticated: (() => boolean) | null;
@@ -50,7 +50,7 @@ interface PendingSocket {
  */
 export class UnauthenticatedSockets {
   readonly #options: UnauthenticatedOptions;
-  readonly #queue: HandshakeQueue;
+  readonly #handshakeQueue: HandshakeQueue;
   readonly #pending = new Map<ByteStream, PendingSocket>();
   /** These sets are ordered by age. */
   readonly #byHost = new Map<string, Set<PendingSocket>>();
@@ -58,7 +58,7 @@ export class UnauthenticatedSockets {
 
   constructor(options: UnauthenticatedOptions) {
     this.#options = options;
-    this.#queue = new HandshakeQueue(options.stack);
+    this.#handshakeQueue = new HandshakeQueue(options.stack);
   }
 
   /** Takes an accepted socket, and may close it or another one. */
@@ -71,10 +71,10 @@ export class UnauthenticatedSockets {
       host,
       isMember: this.#options.isMemberHost(host),
       sinceMs: stack.nowMs(),
-      deadline: stack.after(helloTimeoutMs, () =>
+      helloTimer: stack.after(helloTimeoutMs, () =>
         this.#close(pending, "timeout", `connected, but no hello within ${helloTimeoutMs} ms`),
       ),
-      isSilent: true,
+      hasSentNothing: true,
       tls: null,
       isAuthenticated: null,
     };
@@ -91,18 +91,18 @@ export class UnauthenticatedSockets {
     const pending = this.#pending.get(socket);
     if (pending === undefined) return;
     const { host, isMember } = pending;
-    pending.isSilent = false;
+    pending.hasSentNothing = false;
     pending.tls = { host, isMember, start: () => void (socket.destroyed || start()) };
-    this.#queue.add(pending.tls);
+    this.#handshakeQueue.add(pending.tls);
   }
 
   /** The socket is ready for its hello. Returns the time since it was accepted, in ms: the caller now enforces the deadline. */
   awaitHello(socket: ByteStream): number {
     const pending = this.#pending.get(socket);
     if (pending === undefined) return 0;
-    pending.isSilent = false;
-    pending.deadline.cancel();
-    if (pending.tls !== null) this.#queue.remove(pending.tls);
+    pending.hasSentNothing = false;
+    pending.helloTimer.cancel();
+    if (pending.tls !== null) this.#handshakeQueue.remove(pending.tls);
     return this.#options.stack.nowMs() - pending.sinceMs;
   }
 
@@ -135,7 +135,9 @@ export class UnauthenticatedSockets {
       victim = this.#findIdle(this.#nonMembers) ?? oldest;
       // Slow logins from a few hosts must not lock out everyone else. So instead of the new socket,
       // evict the oldest one if its grace period is over.
-      if (victim === newest && oldest !== undefined && this.#isStale(oldest)) victim = oldest;
+      if (victim === newest && oldest !== undefined && this.#isPastGracePeriod(oldest)) {
+        victim = oldest;
+      }
     }
     if (victim !== undefined) {
       this.#close(victim, "overflow", "too many unauthenticated connections");
@@ -154,11 +156,11 @@ export class UnauthenticatedSockets {
    */
   #findIdle(group: Set<PendingSocket>): PendingSocket | undefined {
     return [...group].find(
-      (one) => one.isSilent || (this.#isStale(one) && one.isServed?.() !== true),
+      (one) => one.hasSentNothing || (this.#isPastGracePeriod(one) && one.isServed?.() !== true),
     );
   }
 
-  #isStale({ sinceMs }: PendingSocket): boolean {
+  #isPastGracePeriod({ sinceMs }: PendingSocket): boolean {
     return sinceMs < this.#options.stack.nowMs() - GRACE_MS;
   }
 
@@ -170,8 +172,8 @@ export class UnauthenticatedSockets {
 
   #remove(pending: PendingSocket): void {
     if (!this.#pending.delete(pending.socket)) return;
-    pending.deadline.cancel();
-    if (pending.tls !== null) this.#queue.remove(pending.tls);
+    pending.helloTimer.cancel();
+    if (pending.tls !== null) this.#handshakeQueue.remove(pending.tls);
     this.#nonMembers.delete(pending);
     const sameHost = this.#byHost.get(pending.host);
     sameHost?.delete(pending);

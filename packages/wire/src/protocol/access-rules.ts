@@ -6,7 +6,7 @@ import { plainSerial } from "./identity.ts";
  * The number of digits in the serial of a certificate issued by the cluster's built-in CA (the
  * cluster key).
  */
-const OWN_SERIAL_DIGITS = 32;
+const BUILT_IN_CA_SERIAL_DIGITS = 32;
 
 /** The name of a user's personal role, which holds the permissions passed to `quorate user add`. */
 export function ownRoleOf(user: string): string {
@@ -41,5 +41,7 @@ export function certificateStanding(
   const normalizedSerial = plainSerial(serial) ?? serial;
   if (certificates.some((one) => one.serial === normalizedSerial)) return "recorded";
   const isRestored = certificates.some((one) => periodOfRecord(one) !== null);
-  return isRestored && normalizedSerial.length === OWN_SERIAL_DIGITS ? "possible" : "unknown";
+  return isRestored && normalizedSerial.length === BUILT_IN_CA_SERIAL_DIGITS
+    ? "possible"
+    : "unknown";
 }

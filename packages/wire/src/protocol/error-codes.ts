@@ -1,4 +1,4 @@
-interface ErrorRow {
+interface ErrorDefinition {
   /**
    * Whether the client retries after this error.
    * - `never`: no, because every node would return the same error.
@@ -11,7 +11,7 @@ interface ErrorRow {
   readonly text: string;
 }
 
-const ROWS = {
+const ERROR_DEFINITIONS = {
   notLeader: { retry: "elsewhere", text: "this node is not the leader" },
   noLeader: {
     retry: "elsewhere",
@@ -101,13 +101,14 @@ const ROWS = {
   roleExists: { retry: "never", text: "a role with this name already exists" },
 } as const;
 
-export type RequestErrorCode = keyof typeof ROWS;
+export type RequestErrorCode = keyof typeof ERROR_DEFINITIONS;
 
 /** Every error that a node can reply with. */
-export const REQUEST_ERRORS: Readonly<Record<RequestErrorCode, ErrorRow>> = ROWS;
+export const REQUEST_ERRORS: Readonly<Record<RequestErrorCode, ErrorDefinition>> =
+  ERROR_DEFINITIONS;
 
 export const REQUEST_ERROR_CODES: readonly [RequestErrorCode, ...RequestErrorCode[]] = Object.keys(
-  ROWS,
+  ERROR_DEFINITIONS,
 ) as [RequestErrorCode];
 
 export const ERROR_REASONS = [

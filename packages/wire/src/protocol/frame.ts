@@ -32,11 +32,11 @@ export class FrameDecoder {
   bodyMaxBytes: number;
 
   #prefixBytes = 0;
-  #prefix = 0;
+  #prefixValue = 0;
   /** Length of the body being read; 0 while reading a prefix. */
   #bodyBytes = 0;
   #buffer: Uint8Array = NO_BYTES;
-  #buffered = 0;
+  #bufferedBytes = 0;
   #failure: FrameError | null = null;
 
   constructor(bodyMaxBytes: number) {
@@ -52,10 +52,10 @@ export class FrameDecoder {
   takeUnfinished(): Uint8Array {
     const prefixBytes = this.#bodyBytes > 0 ? FRAME_PREFIX_BYTES : this.#prefixBytes;
     if (prefixBytes === 0) return NO_BYTES;
-    const bytes = Buffer.allocUnsafe(prefixBytes + this.#buffered);
-    bytes.writeUIntBE(this.#bodyBytes + this.#prefix, 0, prefixBytes);
-    bytes.set(this.#buffer.subarray(0, this.#buffered), prefixBytes);
-    this.#prefix = this.#prefixBytes = this.#bodyBytes = this.#buffered = 0;
+    const bytes = Buffer.allocUnsafe(prefixBytes + this.#bufferedBytes);
+    bytes.writeUIntBE(this.#bodyBytes + this.#prefixValue, 0, prefixBytes);
+    bytes.set(this.#buffer.subarray(0, this.#bufferedBytes), prefixBytes);
+    this.#prefixValue = this.#prefixBytes = this.#bodyBytes = this.#bufferedBytes = 0;
     this.#buffer = NO_BYTES;
     return bytes;
   }
@@ -80,7 +80,7 @@ export class FrameDecoder {
   #readPrefix(chunk: Uint8Array, from: number): number {
     let at = from;
     while (at < chunk.length && this.#prefixBytes < FRAME_PREFIX_BYTES) {
-      this.#prefix = this.#prefix * 256 + (chunk[at] ?? 0);
+      this.#prefixValue = this.#prefixValue * 256 + (chunk[at] ?? 0);
       this.#prefixBytes += 1;
       at += 1;
     }
@@ -89,19 +89,19 @@ export class FrameDecoder {
   }
 
   #startBody(): void {
-    const announced = this.#prefix;
-    this.#prefix = 0;
+    const declaredBytes = this.#prefixValue;
+    this.#prefixValue = 0;
     this.#prefixBytes = 0;
-    if (announced === 0) throw this.#fail("bodyEmpty", announced);
-    if (announced > this.bodyMaxBytes) throw this.#fail("bodyTooLarge", announced);
-    this.#bodyBytes = announced;
+    if (declaredBytes === 0) throw this.#fail("bodyEmpty", declaredBytes);
+    if (declaredBytes > this.bodyMaxBytes) throw this.#fail("bodyTooLarge", declaredBytes);
+    this.#bodyBytes = declaredBytes;
   }
 
   #readBody(chunk: Uint8Array, at: number, onBody: (body: Uint8Array) => void): number {
-    const missing = this.#bodyBytes - this.#buffered;
+    const missing = this.#bodyBytes - this.#bufferedBytes;
     const taken = Math.min(missing, chunk.length - at);
     const part = new Uint8Array(chunk.buffer, chunk.byteOffset + at, taken);
-    if (this.#buffered === 0 && taken === missing) {
+    if (this.#bufferedBytes === 0 && taken === missing) {
       this.#bodyBytes = 0;
       onBody(part);
     } else {
@@ -112,28 +112,28 @@ export class FrameDecoder {
   }
 
   #append(part: Uint8Array): void {
-    const needed = this.#buffered + part.length;
+    const needed = this.#bufferedBytes + part.length;
     if (needed > this.#buffer.length) {
       const growth = needed < LARGE_BYTES ? GROWTH_FACTOR : LARGE_GROWTH_FACTOR;
       const size = Math.min(this.#bodyBytes, Math.max(FIRST_BUFFER_BYTES, needed * growth));
       const larger = unclearedBytes(size);
-      larger.set(this.#buffer.subarray(0, this.#buffered));
+      larger.set(this.#buffer.subarray(0, this.#bufferedBytes));
       this.#buffer = larger;
     }
-    this.#buffer.set(part, this.#buffered);
-    this.#buffered = needed;
+    this.#buffer.set(part, this.#bufferedBytes);
+    this.#bufferedBytes = needed;
   }
 
   #finishBuffered(onBody: (body: Uint8Array) => void): void {
     const body = markLasting(this.#buffer.subarray(0, this.#bodyBytes));
     this.#buffer = NO_BYTES;
-    this.#buffered = 0;
+    this.#bufferedBytes = 0;
     this.#bodyBytes = 0;
     onBody(body);
   }
 
-  #fail(code: "bodyEmpty" | "bodyTooLarge", announced: number): FrameError {
-    this.#failure = new FrameError(code, announced, this.bodyMaxBytes);
+  #fail(code: "bodyEmpty" | "bodyTooLarge", declaredBytes: number): FrameError {
+    this.#failure = new FrameError(code, declaredBytes, this.bodyMaxBytes);
     return this.#failure;
   }
 }

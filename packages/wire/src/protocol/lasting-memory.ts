@@ -9,13 +9,13 @@ export const LASTING_MIN_BYTES: number = 64 * 1024;
 /** A view keeps its whole buffer alive, so it must cover at least this fraction of it. */
 const VIEW_MIN_FRACTION = 0.9;
 
-const lasting = new WeakSet<ArrayBufferLike>();
+const immutableBuffers = new WeakSet<ArrayBufferLike>();
 
 /**
  * Declares that the buffer of `bytes` will never be modified or transferred again. Returns `bytes`.
  */
 export function markLasting(bytes: Uint8Array): Uint8Array {
-  if (bytes.length >= LASTING_MIN_BYTES) lasting.add(bytes.buffer);
+  if (bytes.length >= LASTING_MIN_BYTES) immutableBuffers.add(bytes.buffer);
   return bytes;
 }
 
@@ -23,7 +23,7 @@ export function markLasting(bytes: Uint8Array): Uint8Array {
 export function isLasting(bytes: Uint8Array): boolean {
   return (
     bytes.length >= LASTING_MIN_BYTES &&
-    lasting.has(bytes.buffer) &&
+    immutableBuffers.has(bytes.buffer) &&
     bytes.length >= VIEW_MIN_FRACTION * bytes.buffer.byteLength
   );
 }

@@ -58,11 +58,13 @@ const ADDRESSES = sorted<MemberAddress>(
 export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
 const FOUNDER = { id: t.identifier, incarnation: t.identifier };
 export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER));
-const PAIR = t.tuple("node", FOUNDER, t.PARENT_NAME);
+const FOUNDER_PAIR = t.tuple("node", FOUNDER, t.PARENT_NAME);
 export const FOUNDERS = sorted<Founder>(
   // Any field added to this tuple must be an identifier, because released decoders validate every
   // element as one.
-  t.decodedBy(PAIR, (value, name) => PAIR.decode(asArray(value, name, asIdentifier), name)),
+  t.decodedBy(FOUNDER_PAIR, (value, name) =>
+    FOUNDER_PAIR.decode(asArray(value, name, asIdentifier), name),
+  ),
   ({ id }) => id,
 );
 

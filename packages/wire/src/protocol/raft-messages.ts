@@ -6,7 +6,7 @@ import {
   asIntegerOrNull,
   badField,
 } from "./codec/checks.ts";
-import { recordsOf } from "./codec/entries-memo.ts";
+import { encodeEntriesCached } from "./codec/entries-memo.ts";
 import { decodeKeptEntries, recordPartsOf } from "./codec/entries.ts";
 import * as t from "./codec/schema.ts";
 import { CONFIGURATION, type LogEntry } from "./log-entry.ts";
@@ -17,7 +17,7 @@ const ENTRIES = t.custom<readonly LogEntry[]>(
     const records = asBytes(value, name);
     return records.byteLength === 0 ? [] : decodeKeptEntries(records);
   },
-  (entries) => recordPartsOf(entries) ?? recordsOf(entries),
+  (entries) => recordPartsOf(entries) ?? encodeEntriesCached(entries),
 );
 
 export const RAFT_CODECS = t.byType(

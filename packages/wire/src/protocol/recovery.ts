@@ -42,7 +42,7 @@ const LOG = t.map("survivor log", {
   revision: t.integer,
   /** The latest terms of its log, oldest first, ending at `lastLogIndex`. */
   logTail: t.list<TermRun>(TERM_RUN),
-  /** Where its log ended before damage truncated it. Null if it is whole. */
+  /** The index at which its log ended before corruption truncated it. Null if the log is undamaged. */
   damagedUpTo: t.nullable(t.integer),
   /** Its latest configuration. `members` includes the learners. */
   voters: t.list(t.identifier),

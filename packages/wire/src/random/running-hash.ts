@@ -8,23 +8,23 @@ export class RunningHash {
 
   /** Adds a whole number of at most 2^53 - 1 (its sign counts). */
   number(value: number): void {
-    this.#word(value | 0);
-    this.#word(Math.floor(value / 2 ** 32) | 0);
+    this.#mixWord(value | 0);
+    this.#mixWord(Math.floor(value / 2 ** 32) | 0);
   }
 
   text(value: string): void {
-    this.#word(value.length);
-    for (let at = 0; at < value.length; at++) this.#word(value.charCodeAt(at));
+    this.#mixWord(value.length);
+    for (let at = 0; at < value.length; at++) this.#mixWord(value.charCodeAt(at));
   }
 
   bytes(value: Uint8Array): void {
-    this.#word(value.length);
+    this.#mixWord(value.length);
     let at = 0;
     for (; at + 3 < value.length; at += 4) {
       const low = byte(value, at) | (byte(value, at + 1) << 8);
-      this.#word(low | (byte(value, at + 2) << 16) | (byte(value, at + 3) << 24));
+      this.#mixWord(low | (byte(value, at + 2) << 16) | (byte(value, at + 3) << 24));
     }
-    for (; at < value.length; at++) this.#word(byte(value, at));
+    for (; at < value.length; at++) this.#mixWord(byte(value, at));
   }
 
   /** The hash so far as a whole number below 2^53. */
@@ -37,7 +37,7 @@ export class RunningHash {
     return hex(finish(this.#high)) + hex(finish(this.#low));
   }
 
-  #word(word: number): void {
+  #mixWord(word: number): void {
     let k = Math.imul(word, 0xcc9e2d51);
     k = Math.imul((k << 15) | (k >>> 17), 0x1b873593);
     let h = this.#low ^ k;

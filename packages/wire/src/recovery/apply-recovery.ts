@@ -2,7 +2,7 @@ import type { BackupSource, BackupSummary } from "../backup/index.ts";
 import type { NodeCaller } from "../founding/ask-node.ts";
 import { surveyNode } from "../founding/ask-node.ts";
 import { InitError } from "../founding/init-error.ts";
-import { withRequestTimeout, pause } from "../founding/init-steps.ts";
+import { withRequestTimeout, pauseBeforeRetry } from "../founding/init-steps.ts";
 import { restoreCluster } from "../founding/restore-cluster.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
@@ -74,7 +74,7 @@ class Recovery {
    */
   readonly #maxProgress = new Map<string, number>();
   #deadlineMs = 0;
-  #copy: BackupSummary | null = null;
+  #backupSummary: BackupSummary | null = null;
   #plan: RecoveryPlan | null = null;
 
   constructor(options: ApplyOptions) {
@@ -91,7 +91,7 @@ class Recovery {
         if (!(error instanceof RecoveryError && TRANSIENT_CODES.includes(error.code))) throw error;
         if (this.#isPastDeadline) throw error;
       }
-      await pause(this.#caller);
+      await pauseBeforeRetry(this.#caller);
     }
   }
 
@@ -105,7 +105,11 @@ class Recovery {
     const plan = recoveredNodes[0]?.plan ?? null;
     if (plan !== null) {
       const leaderAddress = recoveredNodes.find(({ phase }) => phase === "leader")?.via;
-      return { plan, leader: await this.#servingLeader(leaderAddress, survey), copy: this.#copy };
+      return {
+        plan,
+        leader: await this.#servingLeader(leaderAddress, survey),
+        copy: this.#backupSummary,
+      };
     }
     const assessment = this.#validatePlan(survey);
     this.#plan = assessment.plan;
@@ -114,9 +118,9 @@ class Recovery {
       assessment.plan.survivors.map((one) => this.#seal(one, assessment.plan)),
     );
     const copy = new NodeCopy(this.#caller, assessment.source.log);
-    this.#copy = await this.#verifyAndSave(copy);
-    const leader = await this.#bootstrap(assessment.plan, copy, this.#copy);
-    return { plan: assessment.plan, leader, copy: this.#copy };
+    this.#backupSummary = await this.#verifyAndSave(copy);
+    const leader = await this.#bootstrap(assessment.plan, copy, this.#backupSummary);
+    return { plan: assessment.plan, leader, copy: this.#backupSummary };
   }
 
   /** Checked before every attempt: a lost member may have come back in the meantime. */
@@ -125,21 +129,23 @@ class Recovery {
     const assessment = assess(survey);
     if (assessment instanceof RecoveryError) throw assessment;
     const { plan } = assessment;
-    const undeclared = assessment.lost.filter(({ id }) => !lost.includes(id));
+    const undeclaredLostMembers = assessment.lost.filter(({ id }) => !lost.includes(id));
     const hasBegun = this.#plan !== null || survey.nodes.some((node) => node.plan?.id === planId);
-    if (plan.id !== planId && hasBegun && undeclared.length > 0) {
-      const message = `plan ${planId} cannot go on without ${undeclared.map(({ id }) => id).join(", ")}`;
+    if (plan.id !== planId && hasBegun && undeclaredLostMembers.length > 0) {
+      const message = `plan ${planId} cannot go on without ${undeclaredLostMembers.map(({ id }) => id).join(", ")}`;
       throw new RecoveryError(
         "unreachable",
         message,
-        undeclared.map(({ why }) => why),
+        undeclaredLostMembers.map(({ why }) => why),
       );
     }
     if (plan.id !== planId) {
       const returnedMembers = assessment.survivors.filter(({ log }) => lost.includes(log.id));
       const why = [
         ...returnedMembers.map(({ log }) => `${log.id} is not lost: it answers at ${log.address}`),
-        ...undeclared.map((one) => `${one.id} is not in --lost, and does not answer (${one.why})`),
+        ...undeclaredLostMembers.map(
+          (one) => `${one.id} is not in --lost, and does not answer (${one.why})`,
+        ),
       ];
       if (why.length === 0) why.push("a survivor's log has changed, or the plan is mistyped");
       throw new RecoveryError(
@@ -167,7 +173,7 @@ class Recovery {
         const why = typeof node === "string" ? [node] : [];
         throw new RecoveryError("unreachable", `${name} has not confirmed that it is sealed`, why);
       }
-      await pause(this.#caller);
+      await pauseBeforeRetry(this.#caller);
     }
     this.#recordProgress(`seal ${name}`, 1);
   }
@@ -180,7 +186,7 @@ class Recovery {
     });
     const summary = await copy.verify(sizeBytes, (at) => this.#report("verifying", at, sizeBytes));
     const content = copy.content(sizeBytes, (at) => this.#report("saving", at, sizeBytes));
-    if (summary.id !== this.#copy?.id) await save?.({ header: summary.header, content });
+    if (summary.id !== this.#backupSummary?.id) await save?.({ header: summary.header, content });
     return summary;
   }
 

@@ -10,8 +10,8 @@ import type { SurvivorLog } from "../protocol/recovery.ts";
 export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
   const highestCommitLog = logs.reduce((a, b) => (b.commitIndex > a.commitIndex ? b : a));
   return logs
-    .filter((log) => holdsCommitted(log, highestCommitLog))
-    .reduce((a, b) => (isAhead(b, a) ? b : a));
+    .filter((log) => containsCommittedEntry(log, highestCommitLog))
+    .reduce((a, b) => (isMoreUpToDate(b, a) ? b : a));
 }
 
 /** How many entries at the end of `log` are missing from `best`, and may have been committed. */
@@ -28,12 +28,15 @@ export function divergentEntries(log: SurvivorLog, best: SurvivorLog): number {
   return log.lastLogIndex - Math.max(log.commitIndex, committedMatchIndex, ...matchIndexes);
 }
 
-function isAhead(a: SurvivorLog, b: SurvivorLog): boolean {
+function isMoreUpToDate(a: SurvivorLog, b: SurvivorLog): boolean {
   if (a.lastLogTerm !== b.lastLogTerm) return a.lastLogTerm > b.lastLogTerm;
   return a.lastLogIndex > b.lastLogIndex;
 }
 
-function holdsCommitted(log: SurvivorLog, { commitIndex, commitTerm }: SurvivorLog): boolean {
+function containsCommittedEntry(
+  log: SurvivorLog,
+  { commitIndex, commitTerm }: SurvivorLog,
+): boolean {
   if (log.commitIndex >= commitIndex) return true;
   return termSpans(log).some(
     ({ term, first, last }) => term === commitTerm && first <= commitIndex && commitIndex <= last,

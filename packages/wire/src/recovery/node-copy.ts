@@ -2,7 +2,7 @@ import type { BackupSummary } from "../backup/index.ts";
 import { BackupDecoder, BackupError } from "../backup/index.ts";
 import type { NodeCaller } from "../founding/ask-node.ts";
 import { askNode } from "../founding/ask-node.ts";
-import { pause } from "../founding/init-steps.ts";
+import { pauseBeforeRetry } from "../founding/init-steps.ts";
 import { ConnectionError } from "../net/connection-error.ts";
 import type { CopyReply } from "../protocol/requests/founding.ts";
 import type { PlannedSurvivor } from "../protocol/recovery.ts";
@@ -34,7 +34,7 @@ export class NodeCopy {
       const { sizeBytes, workedBytes } = await this.#requestChunk(Number.MAX_SAFE_INTEGER);
       if (sizeBytes !== null) return sizeBytes;
       if (!onWork(workedBytes)) throw this.#unreachableError("it has made no progress");
-      await pause(this.#caller);
+      await pauseBeforeRetry(this.#caller);
     }
   }
 

@@ -1,6 +1,6 @@
 import type { NodeCaller } from "../founding/ask-node.ts";
 import type { InitOptions } from "../founding/init-cluster.ts";
-import { withRequestTimeout, pause } from "../founding/init-steps.ts";
+import { withRequestTimeout, pauseBeforeRetry } from "../founding/init-steps.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
 import { RecoveryError } from "./recovery-error.ts";
@@ -13,7 +13,7 @@ import { surveyNodes, sendRecoverStep } from "./survey.ts";
  * the leader may not have stepped down yet, or a machine that has lost power may look connected
  * until its peers miss its pings.
  */
-const SETTLE_MS: Partial<Record<RecoveryErrorCode, number>> = {
+const RETRY_MS_BY_CODE: Partial<Record<RecoveryErrorCode, number>> = {
   quorum: 2000,
   unfinished: 2000,
   hidden: 15_000,
@@ -39,13 +39,13 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
   for (;;) {
     const outcome = assess(await surveyNodes(caller, endpoints));
     if (!(outcome instanceof RecoveryError)) return outcome;
-    const settleMs = SETTLE_MS[outcome.code] ?? 0;
+    const retryMs = RETRY_MS_BY_CODE[outcome.code] ?? 0;
     const waitMaxMs = Math.min(
-      target.paced?.(settleMs) ?? settleMs,
+      target.paced?.(retryMs) ?? retryMs,
       timeoutMs + (target.extraMs?.() ?? 0),
     );
     if (stack.nowMs() - beganMs >= waitMaxMs) throw outcome;
-    await pause(caller);
+    await pauseBeforeRetry(caller);
   }
 }
 
@@ -81,7 +81,7 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
         const why = typeof node === "string" ? [node] : [];
         throw new RecoveryError("unreachable", `${address} is not a member again yet`, why);
       }
-      await pause(caller);
+      await pauseBeforeRetry(caller);
     }
   };
   await settleAllOrThrow(sealed.map(({ via }) => unseal(via)));

@@ -58,7 +58,7 @@ export function assess(survey: Survey): Assessment | RecoveryError {
       isVoter: best.voters.includes(id) || best.votersOutgoing.includes(id),
       why: survey.failures.get(address) ?? `${address}: the node there is not this member`,
     }));
-  const obstacle =
+  const blockingError =
     checkQuorumLost(
       nodes.filter(({ isExcluded }) => isExcluded !== true),
       best,
@@ -66,7 +66,7 @@ export function assess(survey: Survey): Assessment | RecoveryError {
     checkExcluded(nodes) ??
     checkLostAreDisconnected(survivors, lost) ??
     checkAddressesAndNames(survivors);
-  if (obstacle !== null) return obstacle;
+  if (blockingError !== null) return blockingError;
   const source = survivors.reduce((a, b) => (b.log === best ? b : a));
   const ignored = survey.nodes
     .filter((node) => !survivors.some(({ log }) => log === node.log))
@@ -167,9 +167,9 @@ function checkLostAreDisconnected(
   lost: readonly LostMember[],
 ): RecoveryError | null {
   for (const { id, why } of lost) {
-    const witness = survivors.find(({ connected }) => connected.includes(id));
-    if (witness === undefined) continue;
-    const message = `${id} is not lost: ${witness.log.id} is connected to it`;
+    const connectedSurvivor = survivors.find(({ connected }) => connected.includes(id));
+    if (connectedSurvivor === undefined) continue;
+    const message = `${id} is not lost: ${connectedSurvivor.log.id} is connected to it`;
     return new RecoveryError("hidden", message, [`this command cannot reach it (${why})`]);
   }
   return null;

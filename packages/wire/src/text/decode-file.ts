@@ -47,13 +47,13 @@ export async function* decodeLines(
 ): AsyncGenerator<string> {
   const decoder = new ChunkDecoder();
   let partialLine = "";
-  let endsInReturn = false;
+  let endsInCarriageReturn = false;
   for await (const chunk of chunks) {
     let text = decoder.decode(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
     if (text === "") continue;
     // The second half of a CR LF that was split across chunks.
-    if (endsInReturn && text.startsWith("\n")) text = text.slice(1);
-    endsInReturn = text.endsWith("\r");
+    if (endsInCarriageReturn && text.startsWith("\n")) text = text.slice(1);
+    endsInCarriageReturn = text.endsWith("\r");
     // Split only when a line ends, or a line that spans many chunks would be copied once per chunk.
     if (!/[\r\n]/u.test(text)) {
       partialLine += text;

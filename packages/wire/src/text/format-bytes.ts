@@ -7,25 +7,25 @@ interface Unit {
   /** The smallest size that is shown in this unit. */
   readonly fromBytes: number;
   /** Numbers below this get one decimal place. */
-  readonly decimalBelow: number;
+  readonly showsDecimalBelow: number;
 }
 
 const UNITS: Readonly<Record<ByteNotation, readonly [Unit, ...Unit[]]>> = {
   decimal: [
-    { suffix: " B", bytes: 1, fromBytes: 0, decimalBelow: 0 },
-    { suffix: " kB", bytes: 1e3, fromBytes: 1e3, decimalBelow: 0 },
-    { suffix: " MB", bytes: 1e6, fromBytes: 1e6, decimalBelow: Infinity },
-    { suffix: " GB", bytes: 1e9, fromBytes: 1e9, decimalBelow: Infinity },
+    { suffix: " B", bytes: 1, fromBytes: 0, showsDecimalBelow: 0 },
+    { suffix: " kB", bytes: 1e3, fromBytes: 1e3, showsDecimalBelow: 0 },
+    { suffix: " MB", bytes: 1e6, fromBytes: 1e6, showsDecimalBelow: Infinity },
+    { suffix: " GB", bytes: 1e9, fromBytes: 1e9, showsDecimalBelow: Infinity },
   ],
   binary: [
-    { suffix: " KiB", bytes: 2 ** 10, fromBytes: 0, decimalBelow: 10 },
-    { suffix: " MiB", bytes: 2 ** 20, fromBytes: 1000 * 2 ** 10, decimalBelow: 10 },
-    { suffix: " GiB", bytes: 2 ** 30, fromBytes: 1000 * 2 ** 20, decimalBelow: 10 },
-    { suffix: " TiB", bytes: 2 ** 40, fromBytes: 1000 * 2 ** 30, decimalBelow: 10 },
+    { suffix: " KiB", bytes: 2 ** 10, fromBytes: 0, showsDecimalBelow: 10 },
+    { suffix: " MiB", bytes: 2 ** 20, fromBytes: 1000 * 2 ** 10, showsDecimalBelow: 10 },
+    { suffix: " GiB", bytes: 2 ** 30, fromBytes: 1000 * 2 ** 20, showsDecimalBelow: 10 },
+    { suffix: " TiB", bytes: 2 ** 40, fromBytes: 1000 * 2 ** 30, showsDecimalBelow: 10 },
   ],
   compact: [
-    { suffix: "M", bytes: 2 ** 20, fromBytes: 0, decimalBelow: 0 },
-    { suffix: "G", bytes: 2 ** 30, fromBytes: 2 ** 30, decimalBelow: Infinity },
+    { suffix: "M", bytes: 2 ** 20, fromBytes: 0, showsDecimalBelow: 0 },
+    { suffix: "G", bytes: 2 ** 30, fromBytes: 2 ** 30, showsDecimalBelow: Infinity },
   ],
 };
 
@@ -34,5 +34,5 @@ export function formatBytes(sizeBytes: number, notation: ByteNotation): string {
   const units = UNITS[notation];
   const unit = units.findLast(({ fromBytes }) => sizeBytes >= fromBytes) ?? units[0];
   const size = sizeBytes / unit.bytes;
-  return size.toFixed(size < unit.decimalBelow ? 1 : 0) + unit.suffix;
+  return size.toFixed(size < unit.showsDecimalBelow ? 1 : 0) + unit.suffix;
 }

@@ -1,11 +1,11 @@
 const COLUMNS = 80;
 /**
- * If less width than this is left for descriptions, they are placed below their terms instead of
- * beside them.
+ * If less width than this is left for descriptions, they are placed below their labels (flags or
+ * commands) instead of beside them.
  */
 const DESCRIPTION_MIN_COLUMNS = 28;
 
-/** An indented term, a gap, and its description. */
+/** An indented label, a gap, and its description. */
 const ROW = /^( +\S.*? {2,})(\S.*)$/u;
 /**
  * The heading above example commands. Their descriptions go below them, so that a line can be
@@ -14,7 +14,7 @@ const ROW = /^( +\S.*? {2,})(\S.*)$/u;
 const EXAMPLES = /^Examples:$/mu;
 
 /**
- * Wraps help text to 80 columns: prose, indented rows of a term and its description, and indented
+ * Wraps help text to 80 columns: prose, indented rows of a label and its description, and indented
  * commands. This is done at run time, because the length of the program's name varies (`npx
  * quorate`).
  */
@@ -34,22 +34,22 @@ function fits(line: string): boolean {
 function wrapBlock(block: string): string {
   // A line of prose that ends within a sentence continues on the next one.
   const lines = block.replaceAll(/(?<=^\S.*[^.:\n])\n(?=\S)/gmu, " ").split("\n");
-  const isStacked =
+  const isDescriptionBelow =
     EXAMPLES.test(block) ||
     lines.some(
       (line) =>
         !fits(line) && (ROW.exec(line)?.[1]?.length ?? 0) > COLUMNS - DESCRIPTION_MIN_COLUMNS,
     );
-  return lines.map((line) => wrapLine(line, isStacked)).join("\n");
+  return lines.map((line) => wrapLine(line, isDescriptionBelow)).join("\n");
 }
 
-function wrapLine(line: string, isStacked: boolean): string {
+function wrapLine(line: string, isDescriptionBelow: boolean): string {
   const indent = " ".repeat(line.length - line.trimStart().length);
-  const [, term, description = ""] = ROW.exec(line) ?? [];
-  if (term !== undefined) {
-    if (!isStacked) return wrapWords(term, description, " ".repeat(term.length));
+  const [, label, description = ""] = ROW.exec(line) ?? [];
+  if (label !== undefined) {
+    if (!isDescriptionBelow) return wrapWords(label, description, " ".repeat(label.length));
     const below = `${indent}    `;
-    return `${wrapLine(term.trimEnd(), false)}\n${wrapWords(below, description, below)}`;
+    return `${wrapLine(label.trimEnd(), false)}\n${wrapWords(below, description, below)}`;
   }
   if (fits(line)) return line;
   return indent === ""

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { recordsOf } from "../../src/protocol/codec/entries-memo.ts";
+import { encodeEntriesCached } from "../../src/protocol/codec/entries-memo.ts";
 import type { AppendEntries, LogEntry } from "../../src/index.ts";
 import { decodeBody, encodeEntries, encodeFrame } from "../../src/index.ts";
 
@@ -24,30 +24,30 @@ function appendEntries(entries: readonly LogEntry[]): AppendEntries {
 
 test("entry encoding cache: entries sent to several followers are encoded once, even with heartbeats in between", () => {
   const run = [entry(1), entry(2)];
-  const first = recordsOf(run);
-  assert.equal(recordsOf(run), first);
-  assert.equal(recordsOf([...run]), first);
-  assert.equal(recordsOf([]).length, 0);
-  assert.equal(recordsOf(run), first);
+  const first = encodeEntriesCached(run);
+  assert.equal(encodeEntriesCached(run), first);
+  assert.equal(encodeEntriesCached([...run]), first);
+  assert.equal(encodeEntriesCached([]).length, 0);
+  assert.equal(encodeEntriesCached(run), first);
   assert.deepEqual(first, encodeEntries(run));
 });
 
 test("entry encoding cache: batches that differ in any entry are encoded separately", () => {
   const run = [entry(1), entry(2), entry(3)];
-  recordsOf(run);
+  encodeEntriesCached(run);
   for (const offset of run.keys()) {
     const other = run.with(offset, entry(offset + 1, 9));
-    assert.deepEqual(recordsOf(other), encodeEntries(other));
-    assert.deepEqual(recordsOf(run), encodeEntries(run));
+    assert.deepEqual(encodeEntriesCached(other), encodeEntries(other));
+    assert.deepEqual(encodeEntriesCached(run), encodeEntries(run));
   }
-  assert.deepEqual(recordsOf(run.slice(0, 2)), encodeEntries(run.slice(0, 2)));
+  assert.deepEqual(encodeEntriesCached(run.slice(0, 2)), encodeEntries(run.slice(0, 2)));
 });
 
 test("entry encoding cache: an array that was modified after encoding is encoded again", () => {
   const run = [entry(1), entry(2)];
-  recordsOf(run);
+  encodeEntriesCached(run);
   run.push(entry(3));
-  assert.deepEqual(recordsOf(run), encodeEntries(run));
+  assert.deepEqual(encodeEntriesCached(run), encodeEntries(run));
 });
 
 test("entry encoding cache: two frames of the same entries share no memory", () => {
@@ -61,7 +61,7 @@ test("entry encoding cache: two frames of the same entries share no memory", () 
 
 test("entry encoding cache: a batch that fails to encode does not evict the cached batch", () => {
   const run = [entry(1)];
-  const records = recordsOf(run);
-  assert.throws(() => recordsOf([entry(0)]));
-  assert.equal(recordsOf(run), records);
+  const records = encodeEntriesCached(run);
+  assert.throws(() => encodeEntriesCached([entry(0)]));
+  assert.equal(encodeEntriesCached(run), records);
 });

@@ -37,14 +37,14 @@ test("Connection: carries messages both ways, in order, small and large mixed", 
   for (const message of sent) connection.send(message);
 
   const entry = server.first();
-  const received = await entry.recorder.received(sent.length);
+  const received = await entry.recorder.waitForMessages(sent.length);
   assert.deepEqual(
     requestIds(received),
     sent.map(({ requestId }) => requestId),
   );
   assert.deepEqual(received[10], sent[10]);
   entry.connection.send({ type: "Status", requestId: 9 });
-  assert.deepEqual(await recorder.received(1), [{ type: "Status", requestId: 9 }]);
+  assert.deepEqual(await recorder.waitForMessages(1), [{ type: "Status", requestId: 9 }]);
 });
 
 test("Connection: exposes the remote side's handshake message and address", async (t) => {
@@ -63,7 +63,7 @@ test("Connection: messages sent in one event loop iteration arrive in one read",
   for (let id = 1; id <= 20; id += 1) connection.send(put(id));
   assert.ok(connection.queuedBytes > 0, "nothing is written before the turn ends");
 
-  await entry.recorder.received(20);
+  await entry.recorder.waitForMessages(20);
   await new Promise(setImmediate);
 
   assert.equal(entry.recorder.batchCount - batchesBefore, 1);
@@ -90,7 +90,7 @@ test("Connection: decodes frames that arrive one byte at a time", async (t) => {
   }
 
   const { recorder } = await accepted;
-  assert.deepEqual(await recorder.received(2), [put(1, 300), put(2)]);
+  assert.deepEqual(await recorder.waitForMessages(2), [put(1, 300), put(2)]);
 });
 
 test("Connection: close delivers the messages already sent, and notifies each side once", async (t) => {
@@ -150,11 +150,11 @@ test("Connection: pauseReading holds back messages until resumeReading", async (
 
   // The other direction still works, and takes longer than the puts on their way here.
   entry.connection.send({ type: "Status", requestId: 7 });
-  await recorder.received(1);
+  await recorder.waitForMessages(1);
   assert.equal(entry.recorder.messages.length, 0);
 
   entry.connection.resumeReading();
-  assert.deepEqual(requestIds(await entry.recorder.received(3)), [1, 2, 3]);
+  assert.deepEqual(requestIds(await entry.recorder.waitForMessages(3)), [1, 2, 3]);
 });
 
 test("Connection: reading resumes only once resumeReading has been called and the send queue has drained", async (t) => {
@@ -166,7 +166,7 @@ test("Connection: reading resumes only once resumeReading has been called and th
   /** Whatever was sent before it on the other connection has arrived, too. */
   const passed = async (): Promise<void> => {
     other.connection.send(put(1));
-    await otherEntry.recorder.received(otherEntry.recorder.messages.length + 1);
+    await otherEntry.recorder.waitForMessages(otherEntry.recorder.messages.length + 1);
     await new Promise(setImmediate);
   };
   for (const isOwnerFirst of [true, false]) {
@@ -180,13 +180,13 @@ test("Connection: reading resumes only once resumeReading has been called and th
     connection.flush();
     if (isOwnerFirst) entry.connection.resumeReading();
     else connection.resumeReading();
-    if (!isOwnerFirst) await recorder.received(sent);
+    if (!isOwnerFirst) await recorder.waitForMessages(sent);
     await passed();
     assert.equal(entry.recorder.messages.length, before);
     if (isOwnerFirst) connection.resumeReading();
     else entry.connection.resumeReading();
-    await entry.recorder.received(before + 1);
-    await recorder.received(sent);
+    await entry.recorder.waitForMessages(before + 1);
+    await recorder.waitForMessages(sent);
   }
 });
 
@@ -388,7 +388,7 @@ test("Connection: messages that arrive together with the handshake are delivered
   });
   const { recorder } = await connectTo(t, address);
   assert.equal(recorder.messages.length, 0, "not before the connection is in hand");
-  assert.deepEqual(requestIds(await recorder.received(2)), [1, 2]);
+  assert.deepEqual(requestIds(await recorder.waitForMessages(2)), [1, 2]);
   assert.equal((await recorder.closed)?.kind, "closed");
 });
 
@@ -427,7 +427,7 @@ test("Connection: when a send backlog has paused reading, reading resumes even i
   keepSending();
 
   connection.send({ type: "Status", requestId: 1 });
-  await recorder.received(1);
+  await recorder.waitForMessages(1);
   isOver = true;
 });
 
@@ -443,9 +443,9 @@ test("Connection: when writing a large frame triggers no 'drain' event, the conn
       questions += 1;
       answering.send(put(questions, valueBytes));
       // Not read before it was written: without a drain, nothing but this would tell.
-      await recorder.received(questions);
+      await recorder.waitForMessages(questions);
       connection.send({ type: "Status", requestId: questions });
-      await asked.received(questions);
+      await asked.waitForMessages(questions);
     }
   }
   assert.deepEqual(requestIds(recorder.messages), requestIds(asked.messages));
@@ -458,7 +458,7 @@ test("Connection: a large zero-copy message arrives intact and in order", async 
   connection.send(put(1));
   const frameBytes = connection.sendShared({ ...put(2), value });
   connection.send(put(3));
-  const received = await server.first().recorder.received(3);
+  const received = await server.first().recorder.waitForMessages(3);
   assert.deepEqual(requestIds(received), [1, 2, 3]);
   const large = received[1];
   assert.ok(large?.type === "Put");

@@ -108,7 +108,7 @@ test("listen: when a handshake is refused, the connecting side receives the erro
 
   assert.equal(error.kind, "helloRefused");
   assert.deepEqual(error.refusal, refusal);
-  const [rejected] = await server.rejected(1);
+  const [rejected] = await server.waitForRejections(1);
   assert.equal(rejected?.kind, "helloRefused");
   assert.equal(server.accepted.length, 0);
 });
@@ -145,7 +145,7 @@ test("listen: a connection whose first frame is not a handshake is refused with 
     assert.equal(answer?.type === "HelloRefused" ? answer.code : answer, "helloExpected");
   }
   assert.equal(server.accepted.length, 0);
-  const rejected = await server.rejected(firstFrames.length);
+  const rejected = await server.waitForRejections(firstFrames.length);
   assert.ok(rejected.every(({ kind }) => kind === "protocol"));
 });
 
@@ -198,7 +198,7 @@ test("listen: 1,000 sockets that send nothing use little memory and are closed a
 
   t.diagnostic(`1,000 silent sockets, both ends in this process: ${grownMiB.toFixed(1)} MiB`);
   assert.ok(grownMiB < 100, `${grownMiB} MiB`);
-  const rejected = await server.rejected(1000);
+  const rejected = await server.waitForRejections(1000);
   assert.equal(rejected.length, 1000);
   assert.ok(rejected.every(({ kind }) => kind === "timeout"));
   assert.equal(server.listener.connections.size, 1);

@@ -112,7 +112,7 @@ for (const [what, material, failure, text] of BAD) {
     });
     assert.deepEqual([error.kind, error.tlsFailure], ["helloRefused", failure]);
     assert.match(error.message, text);
-    await server.rejected(1);
+    await server.waitForRejections(1);
     assert.equal(accept.mock.callCount(), 0);
   });
 }
@@ -191,7 +191,7 @@ test("TLS: version 1.2 is refused in both directions", async (t) => {
   )) as [Error];
   assert.match(error.message, /protocol version/u);
   assert.match(
-    (await server.rejected(1))[0]?.message ?? "",
+    (await server.waitForRejections(1))[0]?.message ?? "",
     /^127\.0\.0\.1:.*UNSUPPORTED_PROTOCOL/u,
   );
   const oldServer = createServer({ ...N1, maxVersion: "TLSv1.2" });
@@ -232,7 +232,7 @@ test("TLS: a renewed certificate is used for new connections, and open connectio
   const next = await connectTo(t, server.address, { security: setupOf(N2) });
   assert.equal(next.connection.remoteIdentity?.serial, renewed.record.serial);
   connection.send({ type: "Status", requestId: 5 });
-  await server.first().recorder.received(1);
+  await server.first().recorder.waitForMessages(1);
 });
 
 test("TLS: disallowed plaintext is refused with an error code that release 0.1 understands", async (t) => {
@@ -302,7 +302,7 @@ test("TLS: frames sent in one event loop iteration share a TLS record", async (t
       session: null,
     });
   }
-  await server.first().recorder.received(20);
+  await server.first().recorder.waitForMessages(20);
   // A Pong may have a record of its own.
   assert.ok(recordsIn(Buffer.concat(sent)) - before <= 2);
 });

@@ -47,7 +47,7 @@ test("KeepAlive: a peer that sends but never reads times out, but a slow reader 
   assert.equal(scene.overdueCount, 0);
   scene.pass(1200, () => scene.keepAlive.dataReceived());
   assert.ok(scene.overdueCount > 0);
-  assert.ok(scene.keepAlive.unreadMs >= 1000);
+  assert.ok(scene.keepAlive.writeBlockedMs >= 1000);
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 

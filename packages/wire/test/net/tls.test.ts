@@ -24,7 +24,9 @@ test("TLS: the protocol handshake and later messages are delivered over an encry
   const server = await startHost(t, { tls: key.server });
   const { connection } = await connectTo(t, server.address, { tls: key.client });
   connection.send({ type: "Status", requestId: 5 });
-  assert.deepEqual(await server.first().recorder.received(1), [{ type: "Status", requestId: 5 }]);
+  assert.deepEqual(await server.first().recorder.waitForMessages(1), [
+    { type: "Status", requestId: 5 },
+  ]);
 });
 
 test("TLS: a wrong pre-shared key or a plaintext dial fails cleanly on both sides", async (t) => {
@@ -49,5 +51,5 @@ test("TLS: a wrong pre-shared key or a plaintext dial fails cleanly on both side
     });
   }
   assert.equal(server.accepted.length, 0);
-  assert.equal((await server.rejected(2)).length, 2);
+  assert.equal((await server.waitForRejections(2)).length, 2);
 });

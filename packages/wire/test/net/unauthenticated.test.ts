@@ -57,10 +57,10 @@ test("unauthenticated sockets: a single timeout covers the first byte, the TLS h
   const secured = connectTls({ ...N2, socket: late, checkServerIdentity: () => undefined });
   await once(secured.on("error", () => undefined).resume(), "session");
   time.advance(999);
-  assert.deepEqual(await server.rejected(0), []);
+  assert.deepEqual(await server.waitForRejections(0), []);
   time.advance(1);
   await until("four timeouts", () => secured.destroyed);
-  const rejected = await server.rejected(4);
+  const rejected = await server.waitForRejections(4);
   await until(
     "four timeouts",
     () => rejected.filter(({ kind }) => kind === "timeout").length === 4,

@@ -73,7 +73,7 @@ test("Pacer: small frames in the backlog are copied, so they do not retain their
   const sent: Uint8Array[] = [];
   const pacer = new Pacer(new ManualTime().stack, {
     write: (bytes, start, end) => void sent.push(bytes.subarray(start, end)),
-    ping: () => pacer.pinged(1),
+    ping: () => pacer.onPingSent(1),
   });
   const [filler = assert.fail(), ...frames] = framesInArenas(2000);
   const expected = Buffer.concat(frames);
@@ -82,7 +82,7 @@ test("Pacer: small frames in the backlog are copied, so they do not retain their
   for (const frame of frames) pacer.write(frame, 0, frame.length);
   for (const frame of frames) frame.fill(0xff);
 
-  pacer.suspend(true);
+  pacer.setSuspended(true);
 
   assert.ok(Buffer.concat(sent).subarray(-expected.length).equals(expected));
 });

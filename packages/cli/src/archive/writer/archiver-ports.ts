@@ -36,7 +36,7 @@ export interface ArchiveProgress {
    * The archive can restore every write that was acknowledged before this time on the
    * {@link ArchiverClock}.
    */
-  currentAtMs: number;
+  upToDateAtMs: number;
   revision: number;
   fullBackups: number;
   failures: number;
@@ -53,7 +53,7 @@ export interface ArchiveProgress {
  */
 export function initialProgress(nowMs: number): ArchiveProgress {
   return {
-    currentAtMs: nowMs - 86_400_000,
+    upToDateAtMs: nowMs - 86_400_000,
     revision: 0,
     fullBackups: 0,
     failures: 0,

@@ -5,7 +5,7 @@ import { formatBytes } from "@quorate/wire/text";
 import { isTargetFailure } from "../target.ts";
 import { type ArchiverPorts, initialProgress } from "./archiver-ports.ts";
 import { type LineageListing, isIntact, listLineage } from "./lineage-listing.ts";
-import { isSameLineage, type LogFollower } from "./log-follower.ts";
+import { isSameLineage, type LogReader } from "./log-reader.ts";
 import { retry } from "./retry.ts";
 import type { WriterClaim } from "./writer-claim.ts";
 
@@ -30,30 +30,31 @@ const RECHECK_PAUSE_MS = 500;
 export class FullBackups {
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
-  #newest: ArchivePart | null;
+  #newestBackup: ArchivePart | null;
   /**
    * When the newest backup was taken. This uses the archiver's clock, because the nodes' clocks may
    * disagree permanently.
    */
-  #newestAtMs: number;
+  #newestBackupAtMs: number;
   /** The archived log has no gaps after this index. */
-  #chainStart: LogIndex;
-  #changes: LineageListing["changes"];
+  #gaplessAfterIndex: LogIndex;
+  #logSinceBackup: LineageListing["logSinceBackup"];
   #lastSegmentIndex: LogIndex;
   /**
    * `progress.suspectedLosses` counts the events after which archived objects may be missing. This
    * is its value when the archive was last checked. Null until the previous archiver's newest
    * backup has been verified.
    */
-  #checkedLosses: number | null = null;
+  #suspectedLossesAtLastCheck: number | null = null;
 
   constructor(ports: ArchiverPorts, folder: string, listing: LineageListing, wallMs: number) {
     this.#ports = ports;
     this.#folder = folder;
-    this.#newest = listing.fulls.at(-1) ?? null;
-    this.#newestAtMs = ports.clock.nowMs() - Math.abs(wallMs - (this.#newest?.timeMs ?? 0));
-    this.#chainStart = listing.chainStart;
-    this.#changes = listing.changes;
+    this.#newestBackup = listing.fulls.at(-1) ?? null;
+    this.#newestBackupAtMs =
+      ports.clock.nowMs() - Math.abs(wallMs - (this.#newestBackup?.timeMs ?? 0));
+    this.#gaplessAfterIndex = listing.gaplessAfterIndex;
+    this.#logSinceBackup = listing.logSinceBackup;
     this.#lastSegmentIndex = listing.lastSegment?.index ?? 0;
   }
 
@@ -61,37 +62,45 @@ export class FullBackups {
    * The newest full backup, if log segments continue from it to the end of the archive without a
    * gap. Otherwise null.
    */
-  get listedBase(): ArchivePart | null {
-    return this.#newest !== null && this.#newest.index >= this.#chainStart ? this.#newest : null;
+  get baseBackup(): ArchivePart | null {
+    return this.#newestBackup !== null && this.#newestBackup.index >= this.#gaplessAfterIndex
+      ? this.#newestBackup
+      : null;
   }
 
-  /** Like `listedBase`, but also null while the archive still has to be checked for lost objects. */
-  get base(): ArchivePart | null {
-    return this.#checkedLosses === this.#ports.progress.suspectedLosses ? this.listedBase : null;
+  /** Like `baseBackup`, but also null while the archive still has to be checked for lost objects. */
+  get verifiedBaseBackup(): ArchivePart | null {
+    return this.#suspectedLossesAtLastCheck === this.#ports.progress.suspectedLosses
+      ? this.baseBackup
+      : null;
   }
 
   /**
    * Records that some entries up to `index` are not archived, so that a full backup at or after
    * `index` is needed.
    */
-  requireThrough(index: LogIndex): void {
-    this.#chainStart = Math.max(this.#chainStart, index);
+  recordGapThrough(index: LogIndex): void {
+    this.#gaplessAfterIndex = Math.max(this.#gaplessAfterIndex, index);
   }
 
   recordSegment(index: LogIndex, bytes: number): void {
     this.#lastSegmentIndex = index;
-    if (index <= (this.#newest?.index ?? 0)) return;
-    this.#changes.segments += 1;
-    this.#changes.bytes += bytes;
+    if (index <= (this.#newestBackup?.index ?? 0)) return;
+    this.#logSinceBackup.segments += 1;
+    this.#logSinceBackup.bytes += bytes;
   }
 
   /** Lists the archive again, to detect deleted objects and a truncated full backup. */
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
-    const [full, lastWrittenIndex] = [this.#newest, this.#lastSegmentIndex];
-    const { fulls, chainStart, lastSegment } = await listLineage(target, this.#folder, verify);
-    this.requireThrough(
-      (lastSegment?.index ?? 0) < lastWrittenIndex ? lastWrittenIndex : chainStart,
+    const [full, lastWrittenIndex] = [this.#newestBackup, this.#lastSegmentIndex];
+    const { fulls, gaplessAfterIndex, lastSegment } = await listLineage(
+      target,
+      this.#folder,
+      verify,
+    );
+    this.recordGapThrough(
+      (lastSegment?.index ?? 0) < lastWrittenIndex ? lastWrittenIndex : gaplessAfterIndex,
     );
     const listed = fulls.find(({ name }) => name === full?.name);
     if (full === null || listed?.sizeBytes === full.sizeBytes) return;
@@ -112,13 +121,13 @@ export class FullBackups {
    */
   async monitor(signal: AbortSignal): Promise<never> {
     const { clock, progress } = this.#ports;
-    if (this.listedBase !== null) await this.verify(this.listedBase, signal);
+    if (this.baseBackup !== null) await this.verify(this.baseBackup, signal);
     for (;;) {
-      if (this.#checkedLosses !== progress.suspectedLosses) {
+      if (this.#suspectedLossesAtLastCheck !== progress.suspectedLosses) {
         await retry(this.#ports, { what: "check the archive", signal }, async () => {
           const { suspectedLosses } = progress;
           await this.recheck();
-          this.#checkedLosses = suspectedLosses;
+          this.#suspectedLossesAtLastCheck = suspectedLosses;
         });
       }
       await clock.sleep(RECHECK_PAUSE_MS, signal);
@@ -126,15 +135,15 @@ export class FullBackups {
   }
 
   #forget({ name }: ArchivePart): void {
-    if (this.#newest?.name !== name) return;
-    this.#newest = null;
+    if (this.#newestBackup?.name !== name) return;
+    this.#newestBackup = null;
     const { clock, progress } = this.#ports;
-    const { currentAtMs, revision } = initialProgress(clock.nowMs());
-    Object.assign(progress, { currentAtMs, revision });
+    const { upToDateAtMs, revision } = initialProgress(clock.nowMs());
+    Object.assign(progress, { upToDateAtMs, revision });
   }
 
   async run(
-    dependencies: { follower: LogFollower; claim: WriterClaim; first: ReadEntriesReply },
+    dependencies: { logReader: LogReader; claim: WriterClaim; first: ReadEntriesReply },
     signal: AbortSignal,
   ): Promise<never> {
     for (;;) {
@@ -149,30 +158,30 @@ export class FullBackups {
   }
 
   #backupReason(): string | null {
-    const newest = this.#newest;
-    const { segments, bytes } = this.#changes;
+    const newest = this.#newestBackup;
+    const { segments, bytes } = this.#logSinceBackup;
     if (newest === null) return "this lineage has no intact one";
-    if (this.listedBase === null) return "changes since the last one are missing";
+    if (this.baseBackup === null) return "changes since the last one are missing";
     if (bytes > Math.max(newest.sizeBytes, CHANGES_MIN_BYTES) || segments >= SEGMENTS_MAX) {
       return "there are many changes since the last one";
     }
     const { clock, retentionMs } = this.#ports;
-    const isOld = clock.nowMs() - this.#newestAtMs >= Math.min(AGE_MAX_MS, retentionMs);
+    const isOld = clock.nowMs() - this.#newestBackupAtMs >= Math.min(AGE_MAX_MS, retentionMs);
     return isOld && this.#lastSegmentIndex > newest.index ? "the last one is old" : null;
   }
 
   #takeBackup(
-    { follower, claim, first }: Parameters<FullBackups["run"]>[0],
+    { logReader, claim, first }: Parameters<FullBackups["run"]>[0],
     signal: AbortSignal,
   ): Promise<void> {
     const { source, target, log, progress, clock } = this.#ports;
     const beganAtMs = clock.nowMs();
-    const changesAtStart = { ...this.#changes };
+    const changesAtStart = { ...this.#logSinceBackup };
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
       // The backup's header alone cannot show whether the cluster's log has diverged from the
       // archived log. So ask the cluster whether both belong to the same lineage.
       const { index, term, revision, timeMs, origin, keys, node } = header;
-      const reply = await source.read({ ...follower.position, index, term }, signal);
+      const reply = await source.read({ ...logReader.position, index, term }, signal);
       if (origin !== first.origin || !isSameLineage(reply, first)) {
         throw new BackupError("foreign", "the cluster's lineage changed meanwhile");
       }
@@ -183,14 +192,14 @@ export class FullBackups {
         this.#ports,
         { what: "store a full backup", signal, pauseMaxMs: 10_000, isFinal },
         async () => {
-          await claim.confirm(reply.applied);
+          await claim.renewIfNeeded(reply.applied);
           await target.upload(name, file);
         },
       );
-      this.#newest = { name, index, revision, timeMs, sizeBytes };
-      this.#newestAtMs = beganAtMs;
-      const { segments, bytes } = this.#changes;
-      this.#changes = {
+      this.#newestBackup = { name, index, revision, timeMs, sizeBytes };
+      this.#newestBackupAtMs = beganAtMs;
+      const { segments, bytes } = this.#logSinceBackup;
+      this.#logSinceBackup = {
         segments: segments - changesAtStart.segments,
         bytes: bytes - changesAtStart.bytes,
       };

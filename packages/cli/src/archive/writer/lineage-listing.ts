@@ -26,9 +26,9 @@ export interface LineageListing {
    * The segments have no gaps after this log index, so restoring the latest state needs a full
    * backup at or after it.
    */
-  readonly chainStart: LogIndex;
+  readonly gaplessAfterIndex: LogIndex;
   /** The segments after the newest full backup. */
-  readonly changes: { segments: number; bytes: number };
+  readonly logSinceBackup: { segments: number; bytes: number };
 }
 
 /**
@@ -47,23 +47,23 @@ export async function listLineage(
   // Start one group earlier, because groups can overlap: an archiver that had already been replaced
   // may have started a group in the middle of the new archiver's group.
   const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
-  const changes = { segments: 0, bytes: 0 };
+  const logSinceBackup = { segments: 0, bytes: 0 };
   let lastSegment: ArchivePart | null = null;
-  let chainStart = 0;
+  let gaplessAfterIndex = 0;
   for (const group of groups.slice(from)) {
     for (const segment of await listSegments(target, folder, group)) {
       const lastIndex: LogIndex = lastSegment?.index ?? 0;
-      if (segment.firstIndex > lastIndex + 1) chainStart = segment.firstIndex - 1;
+      if (segment.firstIndex > lastIndex + 1) gaplessAfterIndex = segment.firstIndex - 1;
       if (segment.index > lastIndex) lastSegment = segment;
       if (segment.index <= fullIndex) continue;
-      if (segment.index > chainStart && (await verify?.(segment)) === false) {
-        chainStart = segment.index;
+      if (segment.index > gaplessAfterIndex && (await verify?.(segment)) === false) {
+        gaplessAfterIndex = segment.index;
       }
-      changes.segments += 1;
-      changes.bytes += segment.sizeBytes;
+      logSinceBackup.segments += 1;
+      logSinceBackup.bytes += segment.sizeBytes;
     }
   }
-  return { fulls, lastSegment, chainStart, changes };
+  return { fulls, lastSegment, gaplessAfterIndex, logSinceBackup };
 }
 
 /** Reads a full backup or a segment, and checks its checksums. An unreadable one counts as damaged. */

@@ -5,7 +5,7 @@ import { isTargetFailure } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { FullBackups } from "./full-backups.ts";
 import { isIntact, lastFork } from "./lineage-listing.ts";
-import { LogFollower } from "./log-follower.ts";
+import { LogReader } from "./log-reader.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
 import { deleteExpired, deleteExpiredParts } from "./retention.ts";
 import { retry } from "./retry.ts";
@@ -46,10 +46,10 @@ export async function writeLineage(
   const signal = signals.stop;
   const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
   const retryOptions = { what: "open the archive", signal, isFinal };
-  const freeSpace = (notes: WriterState): Promise<void> =>
+  const freeSpace = (writerState: WriterState): Promise<void> =>
     deleteExpiredParts(
       ports,
-      { folder, notes, verify: (full) => isIntact(ports, full, signal) },
+      { folder, notes: writerState, verify: (full) => isIntact(ports, full, signal) },
       signal,
     );
   const claim = await retry(ports, retryOptions, () =>
@@ -63,7 +63,7 @@ export async function writeLineage(
       [(ended) => runHeartbeat(ports, claim, ended)],
       async (stop) => {
         const resumption = await retry(ports, { ...retryOptions, signal: stop }, () =>
-          findResumption(ports, { first, folder, seen: claim.notes.seen }, stop),
+          findResumption(ports, { first, folder, lastSeenPosition: claim.notes.seen }, stop),
         );
         if ("otherHistory" in resumption) return resumption.otherHistory;
         const claimedLineage = {
@@ -73,7 +73,7 @@ export async function writeLineage(
           claim,
           resumed: resumption,
         };
-        return await follow(ports, claimedLineage, { ...signals, stop });
+        return await archiveClaimedLineage(ports, claimedLineage, { ...signals, stop });
       },
     );
   } finally {
@@ -82,25 +82,25 @@ export async function writeLineage(
   }
 }
 
-async function follow(
+async function archiveClaimedLineage(
   ports: ArchiverPorts,
   claimedLineage: Lineage & { folder: string; claim: WriterClaim; resumed: Resumption },
   { stop, abandon }: StopSignals,
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
   const { first, name, folder, claim } = claimedLineage;
-  const { listing, head, end } = claimedLineage.resumed;
-  const fulls = new FullBackups(ports, folder, listing, first.timeMs);
-  if (end === null) fulls.requireThrough(first.applied.index);
-  const from = end ?? { position: first.applied, followsGap: true };
-  const follower = new LogFollower(ports, first, from, (index) => {
+  const { listing, head, resumeFrom } = claimedLineage.resumed;
+  const fullBackups = new FullBackups(ports, folder, listing, first.timeMs);
+  if (resumeFrom === null) fullBackups.recordGapThrough(first.applied.index);
+  const from = resumeFrom ?? { position: first.applied, followsGap: true };
+  const logReader = new LogReader(ports, first, from, (index) => {
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
-    fulls.requireThrough(index);
+    fullBackups.recordGapThrough(index);
   });
   // Restarting the archiver must not reset the reported lag, so derive it from the head object,
   // which records where the archive ends. A head dated in the future is ignored.
-  if (fulls.listedBase !== null && head !== null && head.timeMs <= first.timeMs) {
-    progress.currentAtMs = clock.nowMs() - (first.timeMs - head.timeMs);
+  if (fullBackups.baseBackup !== null && head !== null && head.timeMs <= first.timeMs) {
+    progress.upToDateAtMs = clock.nowMs() - (first.timeMs - head.timeMs);
     progress.revision = head.revision;
   }
   log(
@@ -108,26 +108,26 @@ async function follow(
     `archiving to ${target.location}/${folder}, after revision ${from.position.revision}`,
   );
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
-  const dependencies = { folder, identity, claim, follower, fulls, first, head };
+  const dependencies = { folder, identity, claim, logReader, fulls: fullBackups, first, head };
   const runRetention = async (signal: AbortSignal): Promise<never> => {
     // Verifying thousands of segments takes minutes, so it runs in the background. The archive may
     // be reported as current meanwhile.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
-      fulls.recheck((segment) => isIntact(ports, segment, signal)),
+      fullBackups.recheck((segment) => isIntact(ports, segment, signal)),
     );
-    const verify = (full: ArchivePart): Promise<boolean> => fulls.verify(full, signal);
+    const verify = (full: ArchivePart): Promise<boolean> => fullBackups.verify(full, signal);
     for (;;) {
       await clock.sleep(Math.min(RETENTION_EVERY_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
-        await claim.confirm();
+        await claim.renewIfNeeded();
         await requireLastFork(ports, claimedLineage);
-        await fulls.recheck();
-        const base = fulls.listedBase;
-        const retentionContext = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
+        await fullBackups.recheck();
+        const newestBackup = fullBackups.baseBackup;
+        const retentionContext = { folder, verify, notes: claim.notes, timeMs: logReader.timeMs };
         // If there is no usable full backup, delete only this lineage's expired data, to make room
         // for one. Older lineages are kept until that backup is stored.
-        if (base === null) await deleteExpiredParts(ports, retentionContext, signal);
-        else await deleteExpired(ports, { ...identity, ...retentionContext, base }, signal);
+        if (newestBackup === null) await deleteExpiredParts(ports, retentionContext, signal);
+        else await deleteExpired(ports, { ...identity, ...retentionContext, newestBackup }, signal);
       });
     }
   };
@@ -136,8 +136,8 @@ async function follow(
   const failed = new AbortController();
   const tasks = [
     runRetention,
-    (signal: AbortSignal) => fulls.monitor(signal),
-    (signal: AbortSignal) => fulls.run(dependencies, signal),
+    (signal: AbortSignal) => fullBackups.monitor(signal),
+    (signal: AbortSignal) => fullBackups.run(dependencies, signal),
   ];
   return await withBackgroundTasks(
     AbortSignal.any([stop, failed.signal]),
@@ -148,7 +148,7 @@ async function follow(
         .run(() => isEnding, abandon)
         .catch((error: unknown) => failed.abort(error));
       try {
-        return await follower.follow(signal);
+        return await logReader.run(signal);
       } finally {
         // Finish writing the entries already read: if the cluster is lost, they exist nowhere else.
         isEnding = true;

@@ -11,7 +11,7 @@ const IDLE_MS = 10_000;
 
 /** Formats the archiver's metrics in Prometheus's text format. */
 export function metricsText(progress: ArchiveProgress, nowMs: number): string {
-  const lagSeconds = Math.round(nowMs - progress.currentAtMs) / 1000;
+  const lagSeconds = Math.round(nowMs - progress.upToDateAtMs) / 1000;
   const metrics = [
     ["lag_seconds", lagSeconds, "Time since the archive was last known to restore every write."],
     ["revision", progress.revision, "The newest revision that the archive can restore."],

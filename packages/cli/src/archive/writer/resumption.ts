@@ -10,7 +10,7 @@ import {
 import type { ArchiveTarget } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { type LineageListing, readHeader, listLineage } from "./lineage-listing.ts";
-import { isSameLineage } from "./log-follower.ts";
+import { isSameLineage } from "./log-reader.ts";
 
 /** Where an archiver continues an archive that earlier archivers have written. */
 export interface Resumption {
@@ -21,27 +21,28 @@ export interface Resumption {
    * The position to continue from. Null if the cluster's log does not connect to anything in the
    * archive.
    */
-  readonly end: { readonly position: LineagePosition; readonly followsGap: boolean } | null;
+  readonly resumeFrom: { readonly position: LineagePosition; readonly followsGap: boolean } | null;
 }
 
 /**
- * Finds where to continue: after the last log segment, or else after a later full backup. `seen` is
- * the last cluster position that the previous archiver recorded. Returns `otherHistory` if the
- * cluster was restored or recovered, or its log has diverged from the archive.
+ * Finds where to continue: after the last log segment, or else after a later full backup.
+ * `lastSeenPosition` is the last cluster position that the previous archiver recorded. Returns
+ * `otherHistory` if the cluster was restored or recovered, or its log has diverged from the
+ * archive.
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,
-  context: { first: ReadEntriesReply; folder: string; seen: LineagePosition | null },
+  context: { first: ReadEntriesReply; folder: string; lastSeenPosition: LineagePosition | null },
   signal: AbortSignal,
 ): Promise<Resumption | { readonly otherHistory: ReadEntriesReply }> {
-  const { first, folder, seen } = context;
+  const { first, folder, lastSeenPosition } = context;
   const listing = await listLineage(target, folder);
   const head = await readHeader(target, headName(folder));
   const { lastSegment } = listing;
   const full = listing.fulls.at(-1);
   const resumeCandidates = lastSegment === null ? [] : [lastSegment];
   if (full !== undefined && full.index > (lastSegment?.index ?? 0)) resumeCandidates.push(full);
-  let reply = await source.read(seen, signal);
+  let reply = await source.read(lastSeenPosition, signal);
   for (const part of resumeCandidates) {
     if (!isSameLineage(reply, first)) break;
     const header = await (part === full ? readBackupHeader : readHeader)(target, part.name);
@@ -49,29 +50,29 @@ export async function findResumption(
       log("warning", `${target.location}/${part.name} is damaged`);
       continue;
     }
-    const position = resumePosition(header, seen);
+    const position = resumePosition(header, lastSeenPosition);
     reply = await source.read(position, signal);
     if (isSameLineage(reply, first) && !reply.isCompacted) {
-      return { reply, listing, head, end: { position, followsGap: part === full } };
+      return { reply, listing, head, resumeFrom: { position, followsGap: part === full } };
     }
   }
   return isSameLineage(reply, first)
-    ? { reply, listing, head, end: null }
+    ? { reply, listing, head, resumeFrom: null }
     : { otherHistory: reply };
 }
 
 /**
  * The position from which to resume reading: the end of the archive, plus the newest known epoch (a
- * marker by which the cluster detects a diverged log). The epoch normally comes from `seen`, which
+ * marker by which the cluster detects a diverged log). The epoch normally comes from `lastSeenPosition`, which
  * the previous archiver saved in its lock object. That object can be stale, because a timed-out
  * upload may arrive late and overwrite a newer one. So the last segment's epoch is used if it is
  * newer.
  */
 function resumePosition(
   end: SegmentHeader | BackupHeader,
-  seen: LineagePosition | null,
+  lastSeenPosition: LineagePosition | null,
 ): LineagePosition {
-  const { epochNumber = 0, epochId = 0, revision = 0 } = seen ?? {};
+  const { epochNumber = 0, epochId = 0, revision = 0 } = lastSeenPosition ?? {};
   const { index, term } = end;
   const { seenEpochNumber = 0, seenEpochId = 0 } = "seenEpochId" in end ? end : {};
   const position = { index, term, revision: Math.max(revision, end.revision) };

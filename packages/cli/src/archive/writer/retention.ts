@@ -57,7 +57,7 @@ export interface RetainedLineage extends RetentionContext {
   readonly history: string;
   readonly replaces: readonly OriginId[];
   /** The lineage's newest full backup. */
-  readonly base: ArchivePart;
+  readonly newestBackup: ArchivePart;
   /** The cluster's wall clock. */
   readonly timeMs: number;
 }
@@ -123,7 +123,7 @@ async function deleteIfEnded(
   const parts = [await readHeader(target, headName(folder)), ...(await listFulls(target, folder))];
   if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
   const hasFulls = parts.length > 1;
-  if (hasFulls && !(await successor.verify(successor.base))) return;
+  if (hasFulls && !(await successor.verify(successor.newestBackup))) return;
   const deletedBackupCount = await deleteBefore(ports, folder, null, signal);
   await target.delete(headName(folder));
   for (const claim of await listClaims(target, folder)) {
@@ -133,7 +133,7 @@ async function deleteIfEnded(
 }
 
 /**
- * Deletes the backups and segments before `base`, or all of them if `base` is null. Returns the
+ * Deletes the backups and segments before `newestBackup`, or all of them if `newestBackup` is null. Returns the
  * number of deleted backups. Backups are deleted before segments, so that after a crash every
  * remaining backup still has the segments that follow it.
  */
@@ -148,7 +148,7 @@ async function deleteBefore(
     signal.throwIfAborted();
     return target.delete(name);
   };
-  // Compare names rather than indexes, because `base` may have replaced a damaged backup at the
+  // Compare names rather than indexes, because `newestBackup` may have replaced a damaged backup at the
   // same index.
   const fulls = (await listFulls(target, folder)).filter(
     ({ name }) => base === null || name < base.name,

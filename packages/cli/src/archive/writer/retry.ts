@@ -33,7 +33,7 @@ export async function retry<T>(
       return result;
     } catch (error) {
       signal.throwIfAborted();
-      if (!isOperational(error) || isFinal?.(error) === true) throw error;
+      if (!isRetryable(error) || isFinal?.(error) === true) throw error;
       progress.failures += 1;
       if (error instanceof TargetError) progress.suspectedLosses += 1;
       if (clock.nowMs() - warnedAtMs >= WARN_EVERY_MS) {
@@ -46,6 +46,6 @@ export async function retry<T>(
   }
 }
 
-function isOperational(error: unknown): error is Error {
+function isRetryable(error: unknown): error is Error {
   return [RequestError, TargetError, BackupError].some((kind) => error instanceof kind);
 }

@@ -12,7 +12,7 @@ import {
 
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import type { FullBackups } from "./full-backups.ts";
-import type { Batch, LogFollower } from "./log-follower.ts";
+import type { Batch, LogReader } from "./log-reader.ts";
 import { recordAge } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
@@ -24,19 +24,19 @@ import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_BYTES = 8 * 1024 * 1024;
 /**
- * Routine entries are those that do not affect the state that a restore produces. Writing them is
+ * Entries are deferrable if they do not affect the state that a restore produces. Writing them is
  * deferred, up to this time and this count. The limits are low enough that the nodes' logs still
  * have the entries if the archiver is killed.
  */
-const ROUTINE_EVERY_MS = 180_000;
-const ROUTINE_ENTRIES_MAX = 2000;
+const DEFER_MAX_MS = 180_000;
+const DEFERRED_ENTRIES_MAX = 2000;
 const CHECK_EVERY_MS = 50;
 
 export interface SegmentWriterContext {
   readonly folder: string;
   readonly identity: Pick<SegmentHeader, "clusterId" | "history" | "replaces">;
   readonly claim: WriterClaim;
-  readonly follower: LogFollower;
+  readonly logReader: LogReader;
   readonly fulls: FullBackups;
   /** The head object, which records where the archive ends, as the previous archiver left it. */
   readonly head: SegmentHeader | null;
@@ -48,7 +48,7 @@ export interface SegmentWriterContext {
 }
 
 /**
- * Writes the entries that the `LogFollower` has read into segment files, and keeps the head object
+ * Writes the entries that the `LogReader` has read into segment files, and keeps the head object
  * up to date.
  */
 export class SegmentWriter {
@@ -58,14 +58,18 @@ export class SegmentWriter {
    * The folder that segments are currently written to: its name, its segment count, and the range
    * of its entries' timestamps.
    */
-  #group = { name: 0 as LogIndex, segments: GROUP_SEGMENTS, stamps: null as StampRange | null };
+  #currentFolder = {
+    name: 0 as LogIndex,
+    segments: GROUP_SEGMENTS,
+    stamps: null as StampRange | null,
+  };
   #lastSegmentAtMs = -Infinity;
   #lastHeadWrite = { atMs: -Infinity, isRestorable: false };
   #previousIndex: LogIndex;
   /** Where the pending batches begin. */
   #position: LineagePosition | null = null;
   #caughtUpClusterTime: { readonly timeMs: number; readonly isLeaderTime: boolean };
-  #caughtUpAtMs: number | null = null;
+  #lastCaughtUpAtMs: number | null = null;
 
   constructor(ports: ArchiverPorts, context: SegmentWriterContext) {
     this.#ports = ports;
@@ -81,15 +85,15 @@ export class SegmentWriter {
    */
   async run(isEnding: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.#ports;
-    const { follower } = this.#context;
-    while (!isEnding() || follower.pending.length > 0) {
-      const { pending } = follower;
-      const isRoutine = this.#canDefer(pending);
-      const waitMs = isRoutine ? ROUTINE_EVERY_MS : SEGMENT_EVERY_MS;
+    const { logReader } = this.#context;
+    while (!isEnding() || logReader.pending.length > 0) {
+      const { pending } = logReader;
+      const canDefer = this.#canDefer(pending);
+      const waitMs = canDefer ? DEFER_MAX_MS : SEGMENT_EVERY_MS;
       const isDue = isEnding() || clock.nowMs() - this.#lastSegmentAtMs >= waitMs;
-      if (pending.length > 0 && (isDue || follower.pendingBytes >= SEGMENT_BYTES)) {
+      if (pending.length > 0 && (isDue || logReader.pendingBytes >= SEGMENT_BYTES)) {
         await this.#write(takeBatches(pending), isEnding(), signal);
-      } else if (isRoutine && this.#isHeadDue) await this.#writeHead(pending.slice(-1), signal);
+      } else if (canDefer && this.#isHeadDue) await this.#writeHead(pending.slice(-1), signal);
       else await clock.sleep(CHECK_EVERY_MS, signal);
     }
   }
@@ -100,10 +104,10 @@ export class SegmentWriter {
     const { index } = this.#position;
     // Do not defer entries that a full backup already covers: an archived log that ends before the
     // backup would look damaged.
-    if ((this.#context.fulls.listedBase?.index ?? 0) > index) return false;
+    if ((this.#context.fulls.baseBackup?.index ?? 0) > index) return false;
     return (
-      last.position.index - index < ROUTINE_ENTRIES_MAX &&
-      pending.every(({ isRoutine }) => isRoutine)
+      last.position.index - index < DEFERRED_ENTRIES_MAX &&
+      pending.every(({ isDeferrable }) => isDeferrable)
     );
   }
 
@@ -111,7 +115,7 @@ export class SegmentWriter {
     const { atMs, isRestorable } = this.#lastHeadWrite;
     return (
       this.#ports.clock.nowMs() - atMs >= HEARTBEAT_MS ||
-      isRestorable !== (this.#context.fulls.base !== null)
+      isRestorable !== (this.#context.fulls.verifiedBaseBackup !== null)
     );
   }
 
@@ -132,22 +136,22 @@ export class SegmentWriter {
     this.#position = last.position;
     // If entries were skipped and no segment has been written since, the head may move to this
     // position only once a full backup exists at the same index.
-    const isArchived = !first.followsGap || fulls.base?.index === header.index;
+    const isArchived = !first.followsGap || fulls.verifiedBaseBackup?.index === header.index;
     if (lastNonEmptyBatch !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
       await this.#writeHead(batches, signal);
     }
   }
 
-  /** Writes the head object. Each batch must already be archived, or contain only routine entries. */
+  /** Writes the head object. Each batch must already be archived, or be deferrable. */
   async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
     const {
-      fulls: { base },
+      fulls: { verifiedBaseBackup },
       identity,
       folder,
     } = this.#context;
     const position = this.#position;
     assert(position !== null, "a head is written before the first batch");
-    const caughtUpBatch = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
+    const caughtUpBatch = batches.findLast(({ caughtUpAtMs }) => caughtUpAtMs !== null);
     if (caughtUpBatch !== undefined) {
       const { leaderTimeMs, timeMs } = caughtUpBatch;
       this.#caughtUpClusterTime = {
@@ -155,7 +159,10 @@ export class SegmentWriter {
         isLeaderTime: leaderTimeMs !== null,
       };
     }
-    this.#lastHeadWrite = { atMs: this.#ports.clock.nowMs(), isRestorable: base !== null };
+    this.#lastHeadWrite = {
+      atMs: this.#ports.clock.nowMs(),
+      isRestorable: verifiedBaseBackup !== null,
+    };
     const head = {
       ...identity,
       ...position,
@@ -163,8 +170,8 @@ export class SegmentWriter {
       previousIndex: this.#previousIndex,
     };
     await this.#put(headName(folder), encodeSegment(head), batches.at(-1), signal);
-    if (base !== null && caughtUpBatch !== undefined) {
-      this.#recordProgress(caughtUpBatch, base.index);
+    if (verifiedBaseBackup !== null && caughtUpBatch !== undefined) {
+      this.#recordProgress(caughtUpBatch, verifiedBaseBackup.index);
     }
   }
 
@@ -175,14 +182,19 @@ export class SegmentWriter {
   ): Promise<void> {
     const entries = batches.flatMap((batch) => batch.entries);
     const firstIndex = header.index - entries.length + 1;
-    if (batches[0]?.followsGap === true || this.#group.segments >= GROUP_SEGMENTS) {
-      this.#group = { name: firstIndex, segments: 0, stamps: null };
+    if (batches[0]?.followsGap === true || this.#currentFolder.segments >= GROUP_SEGMENTS) {
+      this.#currentFolder = { name: firstIndex, segments: 0, stamps: null };
     }
-    this.#group.segments += 1;
+    this.#currentFolder.segments += 1;
     this.#lastSegmentAtMs = this.#ports.clock.nowMs();
-    const name = segmentName(this.#context.folder, this.#group.name, { ...header, firstIndex });
-    const groupStamps = batches.map(({ stamps }) => stamps).reduce(joinStamps, this.#group.stamps);
-    this.#group.stamps = groupStamps;
+    const name = segmentName(this.#context.folder, this.#currentFolder.name, {
+      ...header,
+      firstIndex,
+    });
+    const groupStamps = batches
+      .map(({ stamps }) => stamps)
+      .reduce(joinStamps, this.#currentFolder.stamps);
+    this.#currentFolder.stamps = groupStamps;
     const bytes = encodeSegment(
       groupStamps === null ? header : { ...header, groupStamps },
       entries,
@@ -194,15 +206,15 @@ export class SegmentWriter {
 
   #put(name: string, bytes: Buffer, last: Batch | undefined, signal: AbortSignal): Promise<void> {
     return retry(this.#ports, { what: "write to the archive", signal }, async () => {
-      await this.#context.claim.confirm(last?.applied);
+      await this.#context.claim.renewIfNeeded(last?.applied);
       await this.#ports.target.put(name, bytes);
     });
   }
 
-  #recordProgress({ completeAtMs, position }: Batch, baseIndex: LogIndex): void {
+  #recordProgress({ caughtUpAtMs, position }: Batch, baseIndex: LogIndex): void {
     const { progress, retentionMs } = this.#ports;
-    assert(completeAtMs !== null, "the batch does not reach the end of the log");
-    const elapsedMs = completeAtMs - (this.#caughtUpAtMs ?? completeAtMs);
+    assert(caughtUpAtMs !== null, "the batch does not reach the end of the log");
+    const elapsedMs = caughtUpAtMs - (this.#lastCaughtUpAtMs ?? caughtUpAtMs);
     // Cap the elapsed time: a long interval means an outage, which must not count towards the
     // retention period.
     const upToDateMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
@@ -210,8 +222,8 @@ export class SegmentWriter {
     // index of its last full backup, so add one to include that backup.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
     recordAge(this.#context.claim.notes, retentionMs, upToDateMs, index);
-    this.#caughtUpAtMs = completeAtMs;
-    progress.currentAtMs = completeAtMs;
+    this.#lastCaughtUpAtMs = caughtUpAtMs;
+    progress.upToDateAtMs = caughtUpAtMs;
     progress.revision = position.revision;
   }
 }

@@ -35,6 +35,7 @@ export interface WriterState {
 
 interface ClaimRecord {
   readonly process: WriterProcess;
+  /** Counts the heartbeats, so that each one changes the stored object. */
   readonly beat: number;
   readonly isReleased: boolean;
   readonly notes: WriterState;
@@ -55,12 +56,12 @@ export class WriterClaim {
     ports: ArchiverPorts,
     folder: string,
     generation: number,
-    notes: WriterState,
+    writerState: WriterState,
   ) {
     this.#ports = ports;
     this.#folder = folder;
     this.#generation = generation;
-    this.notes = notes;
+    this.notes = writerState;
   }
 
   /**
@@ -71,7 +72,7 @@ export class WriterClaim {
   static async acquire(
     ports: ArchiverPorts,
     folder: string,
-    freeSpace: (notes: WriterState) => Promise<void>,
+    freeSpace: (writerState: WriterState) => Promise<void>,
     signal: AbortSignal,
   ): Promise<WriterClaim> {
     const { target } = ports;
@@ -136,9 +137,9 @@ export class WriterClaim {
    * that position's epoch is not stored yet, or if another archiver may have taken the claim over
    * during a pause or an outage.
    */
-  async confirm(seen?: LineagePosition): Promise<void> {
-    const { notes } = this;
-    if (seen !== undefined && seen.index > (notes.seen?.index ?? 0)) notes.seen = seen;
+  async renewIfNeeded(seen?: LineagePosition): Promise<void> {
+    const { notes: writerState } = this;
+    if (seen !== undefined && seen.index > (writerState.seen?.index ?? 0)) writerState.seen = seen;
     const isRecent = this.#ports.clock.nowMs() - this.#lastRenewal.atMs < TAKEOVER_MS;
     if (!isRecent || (seen?.epochNumber ?? 0) > this.#lastRenewal.epochNumber) await this.renew();
   }

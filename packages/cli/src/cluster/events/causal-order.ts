@@ -3,7 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import type { CausalLinks } from "./event-causes.ts";
 
 /** Where an event happened, and how it is connected to others. */
-export interface Origin extends CausalLinks {
+export interface EventOrigin extends CausalLinks {
   /** Null for an observation about the whole cluster. */
   readonly node: NodeId | null;
   /** Raft terms restart in a new cluster, so causes and effects are matched only within one cluster. */
@@ -14,7 +14,7 @@ export interface Occurrence {
   /** An estimate: the time of arrival, or the node's own clock. */
   readonly atMs: number;
   /** Null if it has no known causes or effects. */
-  readonly origin: Origin | null;
+  readonly origin: EventOrigin | null;
 }
 
 /**
@@ -87,7 +87,7 @@ function findCauses<T extends Occurrence>(occurrences: readonly T[]): Map<T, Cau
   const latestByNode = new Map<NodeId | null, T>();
   for (const one of occurrences) {
     if (one.origin === null) continue;
-    const { node, clusterId, requires = [], mayFollow = [], followsRecent = [] } = one.origin;
+    const { node, clusterId, requires = [], mayFollow = [], mayFollowRecent = [] } = one.origin;
     const sourcesOf = (fact: string): T[] =>
       (sourcesByFact.get(fact) ?? []).filter(({ origin }) => origin?.clusterId === clusterId);
     const previous = latestByNode.get(node);
@@ -99,7 +99,7 @@ function findCauses<T extends Occurrence>(occurrences: readonly T[]): Map<T, Cau
       ],
       likely: [
         ...mayFollow.flatMap(sourcesOf),
-        ...followsRecent.flatMap((fact) => closestTo(one, sourcesOf(fact))),
+        ...mayFollowRecent.flatMap((fact) => closestTo(one, sourcesOf(fact))),
       ],
     });
   }

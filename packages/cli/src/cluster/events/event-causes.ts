@@ -19,11 +19,11 @@ export interface CausalLinks {
    * Facts that can be established several times in one term. The event closest in time that
    * establishes one is assumed to be the cause.
    */
-  readonly followsRecent?: readonly string[];
+  readonly mayFollowRecent?: readonly string[];
 }
 
 /** The facts that the dashboard can observe itself. */
-export const OBSERVED = {
+export const OBSERVED_FACTS = {
   down: (id: NodeId): string => `down ${id}`,
   rejoined: (id: NodeId): string => `rejoined ${id}`,
   rebuilt: "rebuilt",
@@ -79,12 +79,12 @@ function electionLinks(node: NodeId, event: NodeEvent): CausalLinks | null {
 /** A node becomes a follower when it hears from a leader, or learns of a higher term. */
 function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
   const { term, leaderId } = details;
-  const followsRecent = [OBSERVED.rejoined(node)];
-  if (typeof leaderId === "string") return { requires: [`leader ${term}`], followsRecent };
+  const mayFollowRecent = [OBSERVED_FACTS.rejoined(node)];
+  if (typeof leaderId === "string") return { requires: [`leader ${term}`], mayFollowRecent };
   // Older releases omit `leaderId`, so a message from the new leader is only a possible cause of
   // the role change.
   const leader = leaderId === undefined && kind !== "termChanged" ? [`leader ${term}`] : [];
-  return { mayFollow: [`term ${term}`, `outdated ${node} ${term}`, ...leader], followsRecent };
+  return { mayFollow: [`term ${term}`, `outdated ${node} ${term}`, ...leader], mayFollowRecent };
 }
 
 /**
@@ -96,11 +96,11 @@ function campaignEndLinks(node: NodeId, event: NodeEvent): CausalLinks {
   const request =
     from === "preCandidate" ? `preVote ${node} ${Number(term) + 1}` : `candidate ${node} ${term}`;
   const refusals = namesIn(refusedBy).map((voter) => `refusal ${voter} ${request}`);
-  const { requires = [], mayFollow = [], followsRecent = [] } = followerLinks(node, event);
+  const { requires = [], mayFollow = [], mayFollowRecent = [] } = followerLinks(node, event);
   return {
     requires: [...requires, ...refusals],
     mayFollow,
-    followsRecent: [...followsRecent, ...refusals],
+    mayFollowRecent: [...mayFollowRecent, ...refusals],
   };
 }
 
@@ -120,7 +120,7 @@ function refusalLinks(node: NodeId, { term: ownTerm, details }: NodeEvent): Caus
     ],
     requires: [request],
     // A node may request pre-votes for the same term more than once.
-    followsRecent: [request, OBSERVED.rejoined(String(candidateId))],
+    mayFollowRecent: [request, OBSERVED_FACTS.rejoined(String(candidateId))],
   };
 }
 
@@ -145,14 +145,14 @@ function processLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
   const peer = String(details["peer"]);
   switch (kind) {
     case "started":
-      return { establishes: [`started ${node}`], mayFollow: [OBSERVED.rebuilt] };
+      return { establishes: [`started ${node}`], mayFollow: [OBSERVED_FACTS.rebuilt] };
     case "stopping":
-      return { establishes: [OBSERVED.down(node)] };
+      return { establishes: [OBSERVED_FACTS.down(node)] };
     case "peerConnected":
-      return { followsRecent: [`started ${peer}`, ...[node, peer].map(OBSERVED.rejoined)] };
+      return { mayFollowRecent: [`started ${peer}`, ...[node, peer].map(OBSERVED_FACTS.rejoined)] };
     case "peerDisconnected":
     case "peerRefused":
-      return { followsRecent: [OBSERVED.down(peer)] };
+      return { mayFollowRecent: [OBSERVED_FACTS.down(peer)] };
     default:
       return {};
   }

@@ -1,7 +1,7 @@
 import { isChangeComplete, type LogIndex, type NodeId, type NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { isReduced, leaderStatus, statusOf } from "./node-health.ts";
+import { isRedacted, leaderStatus, statusOf } from "./node-health.ts";
 
 /**
  * Whether the leader has committed an entry of its own term. Until it has, its commit index may be
@@ -10,7 +10,7 @@ import { isReduced, leaderStatus, statusOf } from "./node-health.ts";
 export function hasCommittedInItsTerm(status: NodeStatus): boolean {
   // A user without the monitor role cannot see the log's terms. Assume true, or callers would wait
   // forever.
-  if (isReduced(status)) return true;
+  if (isRedacted(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const newestRun = logTail.at(-1);
   // No entries follow the snapshot. A snapshot holds only committed entries, so it is enough to

@@ -7,14 +7,14 @@ import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import {
   describeReplay,
   healthOf,
-  isStuck,
+  cannotParticipate,
   nodeNote,
   statusOf,
   relayEndpoint,
 } from "./node-health.ts";
 import { withVolumeNote } from "./late-volumes.ts";
 import { cutsIn, type LinkCut, partitionSides } from "./link-cuts.ts";
-import { markIfLeftOut, isQuorumLost, withoutReplaceAdvice } from "./lost-quorum.ts";
+import { markIfDroppedByRecovery, isQuorumLost, withoutReplaceAdvice } from "./lost-quorum.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
@@ -112,7 +112,7 @@ function countVoters(
 /** The nodes that reply, can vote and store entries, and are not lagging. */
 export function workingIds({ nodes, lagging }: Pick<ClusterReport, "nodes" | "lagging">): NodeId[] {
   return nodes
-    .filter((node) => node.role !== null && !isStuck(node) && !lagging.includes(node.id))
+    .filter((node) => node.role !== null && !cannotParticipate(node) && !lagging.includes(node.id))
     .map(({ id }) => id);
 }
 
@@ -149,7 +149,9 @@ export function reportCluster(
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
-  const reported = identifiedNodes.map((node) => markIfLeftOut(reportNode(node, facts), leader));
+  const reported = identifiedNodes.map((node) =>
+    markIfDroppedByRecovery(reportNode(node, facts), leader),
+  );
   // If nodes of several clusters replied, an address is wrong. A member that appears lost or
   // rejected may then be healthy, so advise neither recovery nor replacement.
   const isMixed = mixedClusterInfo.mixedClusters !== undefined;

@@ -1,7 +1,7 @@
 /* Decides whether enough members can store entries for the cluster to commit. */
 import { NO_SNAPSHOT_ROOM } from "@quorate/wire";
 
-import { isStuck, statusOf } from "./node-health.ts";
+import { cannotParticipate, statusOf } from "./node-health.ts";
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
@@ -19,7 +19,7 @@ export function lacksOnlySnapshotSpace(node: NodeReport): boolean {
 export function hasCommitQuorum({ members, nodes, cuts, lagging }: QuorumInputs): boolean {
   const writableNodeIds = nodes
     .filter((node) => node.role !== null && !lagging.includes(node.id))
-    .filter((node) => !isStuck(node) || lacksOnlySnapshotSpace(node))
+    .filter((node) => !cannotParticipate(node) || lacksOnlySnapshotSpace(node))
     .map(({ id }) => id);
   return safeLosses(votingGroups(members), writableNodeIds, cuts) >= 0;
 }

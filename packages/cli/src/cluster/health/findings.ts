@@ -30,7 +30,7 @@ import { stateSplits } from "./state-splits.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
 /** A cluster report before its health is assessed. */
-type Facts = Omit<ClusterReport, "health" | "reasons">;
+type UnassessedReport = Omit<ClusterReport, "health" | "reasons">;
 
 export interface Cause {
   /** A stable identifier for scripts. */
@@ -81,16 +81,21 @@ const CAUSE_RANKS = {
 const CONNECT_GRACE_MS = 3000;
 
 /** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
-export function unhealthyReasons(facts: Facts): string[] {
+export function unhealthyReasons(facts: UnassessedReport): string[] {
   const snapshots = memberNodes(facts).flatMap(snapshotFailure);
-  return [...findFaults(facts), ...snapshots, ...fullStore(facts), ...diskSpaceAdvice(facts)];
+  return [
+    ...findFaults(facts),
+    ...snapshots,
+    ...storeQuotaWarning(facts),
+    ...diskSpaceAdvice(facts),
+  ];
 }
 
 /**
  * The problems that make restarting a node unsafe. Warnings are left out, because they must not
  * block maintenance.
  */
-export function findFaults(facts: Facts): string[] {
+export function findFaults(facts: UnassessedReport): string[] {
   return collectFindings(facts).flatMap(({ reasons = [] }) => reasons);
 }
 
@@ -98,20 +103,20 @@ export function findFaults(facts: Facts): string[] {
  * The problems that endanger the quorum, in the order to show them. Missing nodes are listed early
  * if a majority is missing, and otherwise after the causes that are quicker to fix.
  */
-export function findQuorumRisks(facts: Facts): Cause[] {
-  const answering = statusesIn(facts).map(({ nodeId }) => nodeId);
-  const isMajorityMissing = safeLosses(votingGroups(facts.members), answering) < 0;
+export function findQuorumRisks(facts: UnassessedReport): Cause[] {
+  const replyingIds = statusesIn(facts).map(({ nodeId }) => nodeId);
+  const isMajorityMissing = safeLosses(votingGroups(facts.members), replyingIds) < 0;
   const ranks = isMajorityMissing ? { ...CAUSE_RANKS, nodesDown: 1, startFailed: 1 } : CAUSE_RANKS;
   const causes = collectFindings(facts).flatMap(({ cause }) => cause ?? []);
   return causes.toSorted((a, b) => ranks[a.code] - ranks[b.code]);
 }
 
-export function statusesIn({ nodes }: Facts): NodeStatus[] {
+export function statusesIn({ nodes }: UnassessedReport): NodeStatus[] {
   return nodes.flatMap((node) => statusOf(node) ?? []).filter(({ retired }) => !retired);
 }
 
 /** All findings, in the order in which `quorate status` lists them. */
-function collectFindings(facts: Facts): Finding[] {
+function collectFindings(facts: UnassessedReport): Finding[] {
   const members = memberNodes(facts);
   // Problems of non-members do not affect health. The exception, in `formerMembers`, is a node that
   // could serve clients from outdated data.
@@ -130,25 +135,25 @@ function collectFindings(facts: Facts): Finding[] {
     { reasons: [...notFollowing(members, facts), ...wrongAddresses(members, facts)] },
     ...brokenLinks(facts),
     ...cutLinks(facts),
-    weakLinks(members),
+    degradedLinks(members),
     ...perNode(injectedFaults),
     { reasons: stateMismatches(members, facts) },
     lostQuorum(facts),
   ];
 }
 
-function memberNodes({ members, nodes }: Facts): readonly NodeReport[] {
+function memberNodes({ members, nodes }: UnassessedReport): readonly NodeReport[] {
   const ids = new Set(members.map(({ id }) => id));
   return members.length === 0 ? nodes : nodes.filter(({ id }) => ids.has(id));
 }
 
-function wrongCluster({ mixedClusters: text }: Facts): Finding {
+function wrongCluster({ mixedClusters: text }: UnassessedReport): Finding {
   if (text === undefined) return {};
   const remedy = "correct the endpoints, or the member's address that leads to the other cluster";
   return { reasons: [text], cause: { code: "mixedClusters", text, remedy } };
 }
 
-function formerMembers({ nodes }: Facts): Finding[] {
+function formerMembers({ nodes }: UnassessedReport): Finding[] {
   const former = nodes.filter(({ replaced }) => replaced === "running");
   if (former.length === 0) return [];
   const state = "still running with data from before a restore or recovery";
@@ -163,7 +168,7 @@ function formerMembers({ nodes }: Facts): Finding[] {
 
 function missingNodes(
   candidateNodes: readonly NodeReport[],
-  { members, up, size, quorum }: Facts,
+  { members, up, size, quorum }: UnassessedReport,
 ): Finding[] {
   const nodes = candidateNodes.filter((node) => statusOf(node) === null);
   if (nodes.length === 0) return [];
@@ -184,10 +189,10 @@ function missingNodes(
       ? commands.join(" && ")
       : `${replayHint}restart each missing node with its data, or restore the network path to it; ` +
         "if one does not start, run this on its machine: quorate data verify DIR";
-  const notFormer = nodes.filter(({ replaced }) => replaced !== "running");
+  const currentMembers = nodes.filter(({ replaced }) => replaced !== "running");
   const failed = nodes.filter((node) => node.health === "down" && node.failedOn !== undefined);
   return [
-    { reasons: missingPhrases(notFormer, true), cause: { code: "nodesDown", text, remedy } },
+    { reasons: missingPhrases(currentMembers, true), cause: { code: "nodesDown", text, remedy } },
     ...failed.map(({ id, note }): Finding => ({
       cause: { code: "startFailed", text: `${id} did not start`, remedy: note },
     })),
@@ -226,7 +231,7 @@ function findNodeProblem(node: NodeReport): Finding {
  * Reports full or stalled disks, grouping nodes with the same problem into one cause. Includes
  * nodes that their peers reject.
  */
-function stuckDisks(facts: Facts): Finding[] {
+function stuckDisks(facts: UnassessedReport): Finding[] {
   const stuck = statusesIn(facts).filter(
     ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
   );
@@ -265,9 +270,9 @@ const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "minority",
 ]);
 
-function describeMissingLeader(followed: readonly NodeReport[]): string {
-  if (followed.some(({ role }) => role === "leader")) return "a leader that is cut off";
-  return followed.some(({ health }) => health === "unreachable" || health === "silent")
+function describeMissingLeader(followedLeaders: readonly NodeReport[]): string {
+  if (followedLeaders.some(({ role }) => role === "leader")) return "a leader that is cut off";
+  return followedLeaders.some(({ health }) => health === "unreachable" || health === "silent")
     ? "a leader that does not reply"
     : "a leader that is gone";
 }
@@ -275,7 +280,7 @@ function describeMissingLeader(followed: readonly NodeReport[]): string {
 /**
  * Nodes that reply but do not follow the leader. A cut link that causes this is listed separately.
  */
-function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[] {
+function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport): string[] {
   const unreported = nodes.filter(
     (node) =>
       statusOf(node) !== null && node.role !== "leader" && !REPORTED_ELSEWHERE.has(node.health),
@@ -288,9 +293,11 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
   );
   const leaderless = unreported.filter(isLeaderless);
   const follows = outdated.length === 1 ? "follows" : "follow";
-  const followed = nodes.filter(({ id }) => outdated.some(({ leaderId }) => leaderId === id));
+  const followedLeaders = nodes.filter(({ id }) =>
+    outdated.some(({ leaderId }) => leaderId === id),
+  );
   const leaderText =
-    leader === null ? describeMissingLeader(followed) : `a leader other than ${leader.id}`;
+    leader === null ? describeMissingLeader(followedLeaders) : `a leader other than ${leader.id}`;
   return [
     ...(leaderless.length === 0
       ? []
@@ -300,7 +307,10 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
 }
 
 /** Members whose address leads to a node that rejects the leader. */
-function wrongAddresses(nodes: readonly NodeReport[], { leader, mixedClusters }: Facts): string[] {
+function wrongAddresses(
+  nodes: readonly NodeReport[],
+  { leader, mixedClusters }: UnassessedReport,
+): string[] {
   const peers = leaderStatus({ leader })?.peers ?? [];
   return peers.flatMap(({ id, refusal }) => {
     const isMissing = nodes.some((node) => node.id === id && statusOf(node) === null);
@@ -310,7 +320,7 @@ function wrongAddresses(nodes: readonly NodeReport[], { leader, mixedClusters }:
   });
 }
 
-function isCut({ cuts }: Facts, from: NodeId, to: NodeId): boolean {
+function isCut({ cuts }: UnassessedReport, from: NodeId, to: NodeId): boolean {
   return cuts.some((cut) => cut.from === from && cut.to === to);
 }
 
@@ -318,7 +328,7 @@ function isCut({ cuts }: Facts, from: NodeId, to: NodeId): boolean {
  * Reports missing connections between running nodes. Only connections between working voters affect
  * health.
  */
-function brokenLinks(facts: Facts): Finding[] {
+function brokenLinks(facts: UnassessedReport): Finding[] {
   const fullyStarted = statusesIn(facts)
     .filter(({ uptimeMs, exclusion = null }) => uptimeMs > CONNECT_GRACE_MS && exclusion === null)
     .filter((status) => describeReplay(status) === null);
@@ -337,7 +347,7 @@ function brokenLinks(facts: Facts): Finding[] {
 }
 
 /** `Partitioned: {n1} | {n2 n3}` or, if the injected cuts form no separate sides, `Cut links: n1-n3`. */
-function cutLinks(facts: Facts): Finding[] {
+function cutLinks(facts: UnassessedReport): Finding[] {
   const { cuts, nodes, members, together, quorum } = facts;
   if (cuts.length === 0) return [];
   const describe = (among: readonly { id: NodeId }[], ifSplit: string, ifNot: string): string => {
@@ -361,8 +371,8 @@ function cutLinks(facts: Facts): Finding[] {
   return [...findings, { cause: { code: "partition", text, remedy } }];
 }
 
-function weakLinks(nodes: readonly NodeReport[]): Finding {
-  const weak = nodes.filter((node) => {
+function degradedLinks(nodes: readonly NodeReport[]): Finding {
+  const affectedNodes = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
     // `aimedFaults` holds the injected faults that `injectedFaults` reports one by one. Skip a node
     // with a link fault there, to avoid reporting it twice.
@@ -371,9 +381,11 @@ function weakLinks(nodes: readonly NodeReport[]): Finding {
       !aimedFaults.some(({ kind }) => kind === "link")
     );
   });
-  if (weak.length === 0) return {};
+  if (affectedNodes.length === 0) return {};
   return {
-    reasons: [`injected faults drop or delay messages on the links of ${formatNodeNames(weak)}`],
+    reasons: [
+      `injected faults drop or delay messages on the links of ${formatNodeNames(affectedNodes)}`,
+    ],
   };
 }
 
@@ -386,9 +398,9 @@ function injectedFaults(node: NodeReport): Finding[] {
   return aimedFaults.map((fault) => {
     const faultText = `${node.id} ${describeFault(fault)}`;
     const reasons = [`${faultText}, on purpose`];
-    const hasCause =
+    const isEffectReported =
       fault.kind === "disk" ? storageState !== "ok" : fault.kind === "link" && fault.dropRate === 1;
-    if (hasCause || node.health === "retired") return { reasons };
+    if (isEffectReported || node.health === "retired") return { reasons };
     const text = `${faultText} (injected fault)`;
     return { reasons, cause: { code: "aimedFault", text, remedy: "quorate heal" } };
   });
@@ -398,7 +410,7 @@ function injectedFaults(node: NodeReport): Finding[] {
  * Reports members whose state hashes differ. Replacing a member deletes its data, so that is
  * advised only if a majority of all members agree on a different state.
  */
-function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
+function stateMismatches(nodes: readonly NodeReport[], facts: UnassessedReport): string[] {
   const reasons = stateSplits(nodes).map((sides) => {
     const majority = sides.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
@@ -418,7 +430,7 @@ function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
   return [...new Set(reasons)];
 }
 
-function lostQuorum({ isQuorumLost, nodes }: Facts): Finding {
+function lostQuorum({ isQuorumLost, nodes }: UnassessedReport): Finding {
   if (!isQuorumLost || repairCommands(nodes).includes("quorate recover")) return {};
   const text =
     "if the missing members are gone for good, the others can never elect a leader or replace them";
@@ -435,7 +447,7 @@ function snapshotFailure(node: NodeReport): string[] {
   return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
 }
 
-function diskSpaceAdvice(facts: Facts): string[] {
+function diskSpaceAdvice(facts: UnassessedReport): string[] {
   const full = facts.nodes.filter(
     (node) => node.health === "disk full" && !hasInjectedFaults(node),
   );
@@ -446,7 +458,7 @@ function diskSpaceAdvice(facts: Facts): string[] {
  * The advice to delete keys or compact, or "" if that cannot help. Both need a quorum to commit,
  * and help only a node that lacks space for its snapshot.
  */
-function shrinkAdvice(full: readonly NodeReport[], facts: Facts): string {
+function shrinkAdvice(full: readonly NodeReport[], facts: UnassessedReport): string {
   const leader = leaderStatus(facts);
   if (leader === null || !hasCommitQuorum(facts) || !full.some(lacksOnlySnapshotSpace)) return "";
   const { revision, compactRevision = 0, historyBytes } = leader;
@@ -456,7 +468,7 @@ function shrinkAdvice(full: readonly NodeReport[], facts: Facts): string {
 /** The fraction of its quota at which the store counts as nearly full. */
 const STORE_WARNING_FRACTION = 0.8;
 
-function fullStore({ leader }: Facts): string[] {
+function storeQuotaWarning({ leader }: UnassessedReport): string[] {
   const { storeBytes = 0, storeMaxBytes = 0 } = leaderStatus({ leader }) ?? {};
   if (storeMaxBytes === 0 || storeBytes < STORE_WARNING_FRACTION * storeMaxBytes) return [];
   const percent = Math.floor((100 * storeBytes) / storeMaxBytes);

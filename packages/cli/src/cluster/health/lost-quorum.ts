@@ -60,8 +60,12 @@ export function withoutRemedy(refusal: string): string {
  * Marks a local node that a recovery has dropped from the membership. It is still in the local
  * cluster's node list, but can be neither started nor replaced, only removed.
  */
-export function markIfLeftOut(node: NodeReport, leader: NodeStatus | null): NodeReport {
+export function markIfDroppedByRecovery(node: NodeReport, leader: NodeStatus | null): NodeReport {
   const isDown = node.localState === "down" && node.health !== "replaced";
   if (!isDown || node.memberRole !== null || (leader?.replaces ?? []).length === 0) return node;
-  return { ...node, note: `not a member: quorate remove-node ${node.id}`, isLeftOut: true };
+  return {
+    ...node,
+    note: `not a member: quorate remove-node ${node.id}`,
+    isDroppedByRecovery: true,
+  };
 }

@@ -42,7 +42,9 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
   // During a recovery, advise only finishing it. If the lost members were started now, they could
   // form a quorum of the old cluster that the recovery is replacing.
   if (isRecovering(nodes)) return ["quorate recover"];
-  const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
+  const local = nodes.filter(
+    (node) => node.localState !== null && node.isDroppedByRecovery !== true,
+  );
   const down = local.filter((node) => node.health === "down").map((node) => node.id);
   const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);
   const paused = local.filter((node) => node.health === "paused").map((node) => node.id);

@@ -94,7 +94,7 @@ export type NodeHealth =
   | "disk full";
 
 /** Whether the node replies but can neither vote nor store entries. */
-export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
+export function cannotParticipate({ health }: { readonly health: NodeHealth }): boolean {
   return ["disk full", "disk stalled", "lost files", "refused"].includes(health);
 }
 
@@ -112,7 +112,7 @@ export function leaderStatus({ leader }: { leader: NodeObservation | null }): No
  * Whether the status is redacted because the user lacks the `monitor` role. It then has only the
  * node's Raft role, term, applied index and members. The other fields are empty or zero.
  */
-export function isReduced({ dataDirectory, pid }: NodeStatus): boolean {
+export function isRedacted({ dataDirectory, pid }: NodeStatus): boolean {
   return dataDirectory === "" && pid === 0;
 }
 
@@ -178,7 +178,7 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
  * timeouts), such a leader does not step down, but reports a null `leaderId`.
  */
 export function isCutOffLeader(status: NodeStatus): boolean {
-  return status.role === "leader" && status.leaderId === null && !isReduced(status);
+  return status.role === "leader" && status.leaderId === null && !isRedacted(status);
 }
 
 function healthOfLeader(status: NodeStatus, newestLeader: NodeStatus | null): NodeHealth {

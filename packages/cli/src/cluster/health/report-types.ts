@@ -33,7 +33,7 @@ export interface NodeReport extends NodeObservation {
   /** The cluster's {@link ClusterReport.isQuorumLost}, on which the advice for this node depends. */
   readonly isQuorumLost?: boolean;
   /** A local node that is down, and that a recovery has left out of the cluster. */
-  readonly isLeftOut?: boolean;
+  readonly isDroppedByRecovery?: boolean;
 }
 
 /** `waiting`: only nodes without data reply. */

@@ -1,6 +1,6 @@
 import type { NodeId, SecurityStatus } from "@quorate/wire";
 
-import { isReduced, statusOf } from "./node-health.ts";
+import { isRedacted, statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
 /**
@@ -36,7 +36,7 @@ export function reportSecurity({ nodes }: ClusterReport, nowMs: number): Securit
     security === null || security === undefined ? [] : { ...security, id },
   );
   // Nodes hide parts of their status only if authentication is on, which in turn requires TLS.
-  if (statuses.some(isReduced)) {
+  if (statuses.some(isRedacted)) {
     return { mode: "required", isAuthEnabled: true, isReduced: true, warnings: [] };
   }
   if (nodeSecurity.length === 0) return null;

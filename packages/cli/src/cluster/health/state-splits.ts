@@ -49,12 +49,12 @@ function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
 function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): Split[] {
   const hasLeaderState = (node: NodeReport): boolean =>
     node === leader || haveSameState(node, leader);
-  const alarmed = members.filter(
+  const membersWithAlarm = members.filter(
     (node) => mismatchedLeaderId(node) === leader.id && !hasLeaderState(node),
   );
-  if (alarmed.length === 0) return [];
+  if (membersWithAlarm.length === 0) return [];
   const disagreeing = members.filter((node) =>
-    alarmed.some((other) => node === other || haveSameState(node, other)),
+    membersWithAlarm.some((other) => node === other || haveSameState(node, other)),
   );
   const passesChecks = (node: NodeReport): boolean =>
     ["ok", "lagging"].includes(node.health) &&

@@ -6,7 +6,7 @@ import type { NodeId, NodeStatus } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { CommandError } from "../../shell/errors.ts";
-import { wasAccepted } from "./node-answer.ts";
+import { wasConnectionAccepted } from "./node-answer.ts";
 import { type NodeObservation, statusOf } from "../health/node-health.ts";
 
 /**
@@ -54,7 +54,7 @@ export async function findMatchingStatus(
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       const isExhausted = attempts >= 2 * CONNECTIONS_MAX || performance.now() >= deadlineMs;
-      if (wasAccepted(error) && !isExhausted && mayRetry()) continue;
+      if (wasConnectionAccepted(error) && !isExhausted && mayRetry()) continue;
       if (status === null) throw error;
       return status;
     }

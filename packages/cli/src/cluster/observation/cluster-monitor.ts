@@ -31,7 +31,7 @@ export class ClusterMonitor {
   readonly #client: QuorateClient;
   readonly #subscriber: ClusterSubscriber;
   readonly #answers: Map<string, NodeAnswer> = new Map();
-  readonly #polls: Map<string, NodeJS.Timeout> = new Map();
+  readonly #pollTimers: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
   /**
    * Listeners are notified once per turn of the event loop. Building a report is slow on a busy
@@ -127,28 +127,28 @@ export class ClusterMonitor {
   }
 
   /**
-   * Like {@link until}, but keeps waiting while the nodes that are behind make progress. If `found`
+   * Like {@link until}, but keeps waiting while the nodes that are behind make progress. If `result`
    * is null, `state` gives the reason.
    */
   async untilOrStalled<T>(
     check: (report: ClusterReport) => T | null,
     limits: ProgressLimits,
     signal: AbortSignal | null,
-  ): Promise<{ readonly found: T | null; readonly state: ProgressState }> {
+  ): Promise<{ readonly result: T | null; readonly state: ProgressState }> {
     const timeout = new ProgressTimeout(limits);
     for (;;) {
       const state = timeout.check(progressFingerprint(this.report()));
       const leftMs =
         state === "wait" ? Math.min(PROGRESS_CHECK_INTERVAL_MS, limits.totalMs ?? Infinity) : 0;
-      const found = await this.until(check, leftMs, signal);
-      if (found !== null || state !== "wait") return { found, state };
+      const result = await this.until(check, leftMs, signal);
+      if (result !== null || state !== "wait") return { result, state };
     }
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#pendingNotification !== null) clearImmediate(this.#pendingNotification);
-    for (const timer of this.#polls.values()) clearTimeout(timer);
+    for (const timer of this.#pollTimers.values()) clearTimeout(timer);
     this.#subscriber.stop();
     await this.#client.close();
   }
@@ -199,6 +199,6 @@ export class ClusterMonitor {
     if (this.#isClosed) return;
     this.#record(address, answer);
     const timer = setTimeout(() => void this.#poll(address), POLL_MS);
-    this.#polls.set(address, timer);
+    this.#pollTimers.set(address, timer);
   }
 }

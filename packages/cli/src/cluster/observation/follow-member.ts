@@ -133,7 +133,7 @@ type MemberOptions = FollowOptions & { readonly member: NodeId };
 class MemberSubscription {
   readonly #options: MemberOptions;
   readonly #handlers: MemberHandlers;
-  #direct: Subscription;
+  #directSubscription: Subscription;
   /** Why the last direct attempt failed; null if none has. */
   #directError: StreamError | null = null;
   #state: "trying" | "forwarded" | "directOnly" | "streaming" | "ended" = "trying";
@@ -144,7 +144,7 @@ class MemberSubscription {
   constructor(options: MemberOptions, handlers: MemberHandlers) {
     this.#options = options;
     this.#handlers = handlers;
-    this.#direct = this.#subscribe();
+    this.#directSubscription = this.#subscribe();
     this.#pollTimer = setTimeout(() => void this.#poll(), DIRECT_HEAD_START_MS);
   }
 
@@ -152,7 +152,7 @@ class MemberSubscription {
     this.#state = "ended";
     clearTimeout(this.#pollTimer);
     clearTimeout(this.#retryTimer);
-    this.#direct.cancel();
+    this.#directSubscription.cancel();
   }
 
   #subscribe(): Subscription {
@@ -180,7 +180,7 @@ class MemberSubscription {
     const forwarded = await statusThrough(client, endpoints, { id, address });
     if (this.#state !== "streaming" || forwarded === null) return;
     if (forwarded.status.incarnation === incarnation) return;
-    this.#direct.cancel();
+    this.#directSubscription.cancel();
     this.#directError = new ConnectionError("protocol", this.#options.address, {
       message: "another cluster's node replies there",
     });
@@ -194,7 +194,10 @@ class MemberSubscription {
       this.#end(error);
       return;
     }
-    this.#retryTimer = setTimeout(() => (this.#direct = this.#subscribe()), DIRECT_RETRY_MS);
+    this.#retryTimer = setTimeout(
+      () => (this.#directSubscription = this.#subscribe()),
+      DIRECT_RETRY_MS,
+    );
     if (this.#state === "trying") void this.#poll();
   }
 

@@ -47,7 +47,7 @@ function denialIn(error: unknown): RequestError | null {
 }
 
 /** Whether something accepted the connection, and then closed it or stayed silent. */
-export function wasAccepted(error: RequestError): boolean {
+export function wasConnectionAccepted(error: RequestError): boolean {
   const kind = connectionErrorIn(error)?.kind;
   return kind === "reset" || kind === "closed" || classifyFailure(error).kind === "silent";
 }

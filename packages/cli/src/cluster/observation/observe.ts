@@ -155,12 +155,12 @@ async function withForwarded(
   const userEndpointNodes = direct.filter(({ address }) => endpoints.includes(address));
   const working = userEndpointNodes.filter((node) => statusOf(node) !== null);
   const relays = working.map(({ address }) => address);
-  const isBalanced = working.some(isBehindBalancer);
+  const usesBalancer = working.some(isBehindBalancer);
   const { members } = identifyNodes(userEndpointNodes);
   const verify = async (node: NodeObservation): Promise<NodeObservation> => {
     const member = members.find(({ address }) => address === node.address);
     const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
-    const mayBeForeign = isBalanced && node.answer.kind === "answered";
+    const mayBeForeign = usesBalancer && node.answer.kind === "answered";
     // An address given by the user may be out of date, while the other nodes can reach the member
     // at its new address.
     const needsRelay = userEndpointNodes.includes(node)
@@ -174,7 +174,7 @@ async function withForwarded(
     return { ...node, id: member.id, answer: { kind: "answered", ...forwarded } };
   };
   const nodes = await Promise.all(direct.map(verify));
-  if (!isBalanced || !nodes.some(hasNoConnection)) return nodes;
+  if (!usesBalancer || !nodes.some(hasNoConnection)) return nodes;
   // What looks like a balancer may just be an alias of a member's address, such as localhost. So
   // check whether those members also reply directly.
   const probes = working

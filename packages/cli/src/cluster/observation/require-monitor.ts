@@ -1,7 +1,7 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connect } from "../../connection/connect.ts";
-import { explainDenial, roleNeeded } from "../../connection/denial.ts";
+import { explainDenial, missingRoleError } from "../../connection/denial.ts";
 import type { Target } from "../target.ts";
 import { classifyFailure } from "./node-answer.ts";
 
@@ -35,7 +35,7 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
  * access.
  */
 export async function requireMonitor(target: Target, command: string): Promise<void> {
-  if (target.cluster?.keyPath === null && target.credentialsRule === undefined) return;
+  if (target.cluster?.keyPath === null && target.credentialsSource === undefined) return;
   const { endpoints } = target;
   await using client = connect({ endpoints, timeoutMs: CONNECT_TIMEOUT_MS });
   const failures = await Promise.any(endpoints.map((address) => openStream(client, address))).then(
@@ -45,6 +45,6 @@ export async function requireMonitor(target: Target, command: string): Promise<v
   const denial = failures.find((failure) => failure instanceof RequestError);
   if (denial === undefined) return;
   throw denial.code === "permissionDenied"
-    ? roleNeeded(command, "monitor")
+    ? missingRoleError(command, "monitor")
     : (explainDenial(denial, target) ?? denial);
 }

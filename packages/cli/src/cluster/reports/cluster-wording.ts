@@ -1,12 +1,12 @@
 import type { ClusterReport } from "../health/report-types.ts";
-import { isStuck } from "../health/node-health.ts";
+import { cannotParticipate } from "../health/node-health.ts";
 import { votingGroups } from "../health/safe-losses.ts";
 import { isRecovering } from "../health/missing-nodes.ts";
 
 /** `2/3 up`, followed by any other count that affects the quorum. */
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], oldVoters] = votingGroups(members);
-  const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
+  const stuck = nodes.filter((node) => cannotParticipate(node) && voters.includes(node.id));
   const stuckText = stuck.every(({ health }) => health === "disk full")
     ? "out of space"
     : "cannot vote";

@@ -3,7 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import { reportCluster } from "../health/cluster-report.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import { describeMargin } from "./cluster-wording.ts";
-import { isStuck } from "../health/node-health.ts";
+import { cannotParticipate } from "../health/node-health.ts";
 import type { JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import { votingGroups } from "../health/safe-losses.ts";
@@ -20,7 +20,7 @@ export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): Clus
  * JSON output.
  */
 export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
-  const stuck = report.nodes.filter(isStuck).map(({ id }) => id);
+  const stuck = report.nodes.filter(cannotParticipate).map(({ id }) => id);
   if (stuck.length > 0) printer.line(`${stuck.join(", ")} cannot vote now, which counts as down.`);
   const [voters = [], oldVoters] = votingGroups(report.members);
   if (oldVoters !== undefined) {

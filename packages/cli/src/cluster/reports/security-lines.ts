@@ -23,7 +23,7 @@ const DAY_MS = 86_400_000;
  */
 const EXPIRY_WARNING_MS = { ca: 180 * DAY_MS, certificate: 30 * DAY_MS };
 
-const REDUCED_STATUS_NOTE =
+const REDACTED_STATUS_NOTE =
   "Without the role monitor, this user cannot see logs, links, faults, sizes or warnings, so the health may be worse than shown.";
 
 /** The nodes' security, with the warnings about the command's own credentials. */
@@ -52,7 +52,7 @@ export function securityLines(
   );
   return [
     `Security: ${describeSecurity(security)}.`,
-    ...(security.isReduced ? [REDUCED_STATUS_NOTE] : []),
+    ...(security.isReduced ? [REDACTED_STATUS_NOTE] : []),
     ...warnings,
   ];
 }

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "../health/report-types.ts";
-import { isReduced, type NodeHealth, relayEndpoint } from "../health/node-health.ts";
+import { isRedacted, type NodeHealth, relayEndpoint } from "../health/node-health.ts";
 import { describeHealth } from "./cluster-wording.ts";
 import { repairCommands } from "../health/missing-nodes.ts";
 import { mountAdvice } from "../health/late-volumes.ts";
@@ -55,7 +55,7 @@ function roleCell({ role, memberRole }: NodeReport): string {
 }
 
 function statusRow(node: NodeReport, { paint, hints }: Printer): string[] {
-  const isHidden = node.answer.kind === "answered" && isReduced(node.answer.status);
+  const isHidden = node.answer.kind === "answered" && isRedacted(node.answer.status);
   return [
     node.id,
     paint(HEALTH_TONES[node.health], node.health),

@@ -50,7 +50,7 @@ Examples:
   quorate user delete shop
 `;
 
-const userName = accessNameArgument("user");
+const parseUserName = accessNameArgument("user");
 
 async function deleteUser(context: CommandContext, user: string): Promise<void> {
   await changeAccess(
@@ -169,7 +169,7 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
   const renew = user
     .command("credentials")
     .summary("issue another certificate; the older ones stay valid")
-    .argument("<user>", "the user's name", userName)
+    .argument("<user>", "the user's name", parseUserName)
     .requiredOption("--out <file>", outHelp);
   withDays(renew).action((name: string, flags: CredentialsFlags) =>
     runAction((context) => renewCredentials(context, name, flags)),
@@ -187,7 +187,7 @@ export function addUserCommand(line: CommandLine): void {
     .addHelpText("after", EXAMPLES)
     .helpCommand(false);
   const withUser = (name: string, summary: string): Command =>
-    user.command(name).summary(summary).argument("<user>", "the user's name", userName);
+    user.command(name).summary(summary).argument("<user>", "the user's name", parseUserName);
   addCreationCommands(user, line);
   user
     .command("list")
@@ -285,7 +285,7 @@ interface UserUpdate {
   readonly user: string;
   readonly changes: readonly AuthChange[];
   readonly credentials: (NewCredentials & { readonly out: string }) | null;
-  readonly lines: readonly string[];
+  readonly outputLines: readonly string[];
 }
 
 /**
@@ -294,13 +294,13 @@ interface UserUpdate {
  */
 async function commit(context: CommandContext, update: UserUpdate): Promise<void> {
   const { printer } = context;
-  const { user, changes, credentials, lines } = update;
+  const { user, changes, credentials, outputLines } = update;
   const records: AuthChange[] =
     credentials === null ? [] : [{ kind: "addCertificate", user, certificate: credentials.record }];
   const accessRevision = await requestChanges(context, [...changes, ...records]);
   const fields = { user, accessRevision: jsonCount(accessRevision) };
   if (credentials === null) {
-    printer.line(lines.join("\n"));
+    printer.line(outputLines.join("\n"));
     printer.document("UserCredentials", { ...fields, file: null, serial: null, expiresAt: null });
     return;
   }
@@ -308,11 +308,11 @@ async function commit(context: CommandContext, update: UserUpdate): Promise<void
   const { out, record } = credentials;
   const expiryText = `Certificate ${record.serial} expires on ${dayText(record.expiresAtMs)}`;
   if (out === "-") {
-    printer.note([...lines, expiryText].join("\n"));
+    printer.note([...outputLines, expiryText].join("\n"));
     return;
   }
   const next = `Keep ${out} secret, and start the program with QUORATE_CREDENTIALS=${quoteForShell(out)}`;
-  printer.line([...lines, expiryText, next].join("\n"));
+  printer.line([...outputLines, expiryText, next].join("\n"));
   const expiresAt = isoTime(record.expiresAtMs);
   printer.document("UserCredentials", { ...fields, file: out, serial: record.serial, expiresAt });
 }
@@ -320,7 +320,7 @@ async function commit(context: CommandContext, update: UserUpdate): Promise<void
 /** Adds a user, its permissions and its certificate in one step, so a failure leaves nothing behind. */
 async function addUser(context: CommandContext, argument: string, flags: AddFlags): Promise<void> {
   const [name = "", ...rest] = argument.split(":");
-  const user = userName(name);
+  const user = parseUserName(name);
   const { out } = flags;
   if (out === undefined && flags.days !== undefined) {
     throw new CommandError("usage", "--days is for a certificate, which needs --out FILE");
@@ -339,7 +339,12 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
     return `It may ${verb} keys that begin with ${describeKey(exactBytes(prefix, "key"))}`;
   });
   const changes = [{ kind: "addUser", user, password } as const, ...personalRoleChanges, ...grants];
-  await commit(context, { user, changes, credentials, lines: [`User ${user} created`, ...rights] });
+  await commit(context, {
+    user,
+    changes,
+    credentials,
+    outputLines: [`User ${user} created`, ...rights],
+  });
   const { printer } = context;
   if (personalRoleChanges.length + grants.length === 0) {
     printer.note(
@@ -358,7 +363,7 @@ async function renewCredentials(
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
   const credentials = await newCredentials(context, user, flags);
-  await commit(context, { user, changes: [], credentials, lines: [] });
+  await commit(context, { user, changes: [], credentials, outputLines: [] });
   for (const { serial, expiresAtMs } of recordedCertificates(info)) {
     if (expiresAtMs < Date.now()) continue;
     const revoke = `quorate user revoke-certificate ${user} ${serial}`;

@@ -30,7 +30,7 @@ interface ArchiveFlags {
 const RETENTION_MS = 7 * 86_400_000;
 const RETENTION_MIN_MS = 10_000;
 /** After Ctrl-C or SIGTERM, the archiver has this long to flush its buffered changes to the archive. */
-const STOP_MS = 3000;
+const STOP_GRACE_MS = 3000;
 
 const EXAMPLES = `
 Examples:
@@ -50,7 +50,7 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   const abandoned = new AbortController();
   const abandon = abandoned.signal;
   stop.addEventListener("abort", () =>
-    setTimeout(() => abandoned.abort(stop.reason), STOP_MS).unref(),
+    setTimeout(() => abandoned.abort(stop.reason), STOP_GRACE_MS).unref(),
   );
   const target = await openTarget(withHome(text), {
     environment,
@@ -88,8 +88,9 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
 /** Prints a log message. Warnings are printed even with `-q`. */
 function log({ printer }: CommandContext, level: "info" | "warning", message: string): void {
   const time = new Date().toISOString();
-  if (printer.format === "json") void printer.entry("ArchiveEvent", { time, level, message });
-  else if (level === "info") printer.note(`${time} ${message}`);
+  if (printer.format === "json") {
+    void printer.printJsonLine("ArchiveEvent", { time, level, message });
+  } else if (level === "info") printer.note(`${time} ${message}`);
   else printer.error(`${time} warning: ${visibleText(message)}\n`);
 }
 

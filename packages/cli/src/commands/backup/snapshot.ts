@@ -190,14 +190,14 @@ async function receive(
   const onProgress = (progress: BackupProgress): void => {
     const previousEndpoint = latest.progress?.endpoint ?? progress.endpoint;
     if (previousEndpoint !== progress.endpoint) {
-      line.above(() =>
+      line.printAbove(() =>
         printer.note(`${previousEndpoint} failed; starting again from ${progress.endpoint}`),
       );
     }
     if (progress.isDisputed === true && latest.progress?.isDisputed !== true) {
       const warning =
         "warning: the members' states differ, and no majority shows which is right, so the backup may lack acknowledged writes: see quorate status";
-      line.above(() => printer.note(warning));
+      line.printAbove(() => printer.note(warning));
     }
     latest.progress = progress;
   };

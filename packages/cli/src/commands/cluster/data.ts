@@ -29,7 +29,7 @@ Exit code 0: intact. 8: damaged. 3: not a data directory. 9: a node is using it.
 
 type Job = "inspect" | "verify";
 
-const INTACT: Readonly<Record<Job, string>> = {
+const INTACT_MESSAGES: Readonly<Record<Job, string>> = {
   inspect: "No damage found. quorate data verify also checks the snapshot's content.",
   verify: "✓ The directory is intact.",
 };
@@ -51,7 +51,7 @@ function print(printer: Printer, job: Job, directory: string, report: DirectoryR
   const width = Math.max(...facts.map(({ label }) => label.length));
   for (const { label, text } of facts) printer.line(`${label.padEnd(width)}  ${text}`);
   printer.line("");
-  printer.line(problem === null ? INTACT[job] : `✗ ${problem}`);
+  printer.line(problem === null ? INTACT_MESSAGES[job] : `✗ ${problem}`);
   for (const line of advice) printer.line(`  ${line}`);
   const fields = Object.fromEntries(facts.flatMap((fact) => Object.entries(fact.fields)));
   const kind = job === "verify" ? "DataVerification" : "DataInspection";
@@ -90,7 +90,7 @@ interface DirectoryReport {
 
 type Refusal = Readonly<Record<"code" | "subject" | "verb" | "remedy", string>>;
 
-const REASONS: Readonly<Record<string, ExitReason>> = {
+const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
   notBootstrapped: "notFound",
   locked: "localConflict",
 };
@@ -124,7 +124,7 @@ async function examineDirectory(
     const result = JSON.parse(stdout) as { report: DirectoryReport } | { refusal: Refusal };
     if ("report" in result) return result.report;
     const { code, subject, verb, remedy } = result.refusal;
-    throw new CommandError(REASONS[code] ?? "failed", `${subject} ${verb}`, { try: [remedy] });
+    throw new CommandError(EXIT_REASONS[code] ?? "failed", `${subject} ${verb}`, { try: [remedy] });
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

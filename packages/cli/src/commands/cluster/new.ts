@@ -10,7 +10,7 @@ import {
   KEY_FILE,
   type PlannedNode,
   daemonSettings,
-  UNTIL_HEALTHY,
+  WAIT_HEALTHY_COMMAND,
 } from "../../deploy/deployment.ts";
 import { layoutWarnings } from "../../deploy/host-list.ts";
 import { packThisPackage, TARBALL } from "../../deploy/image.ts";
@@ -21,14 +21,14 @@ import {
   detectPlatform,
   type PlatformName,
   PLATFORMS,
-  type Request,
+  type DeploymentRequest,
 } from "../../deploy/platforms.ts";
 import { exportCommand } from "../../local-cluster/etcd-variables.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { pastedSteps } from "../../shell/pasted-steps.ts";
+import { formatForPasting } from "../../shell/pasted-steps.ts";
 
 const EXAMPLES = `
 Examples:
@@ -50,7 +50,10 @@ you have merged a FILE.new.
 
 const NODES_MAX = 99;
 
-interface NewOptions extends Pick<Request, "nodes" | "namespace" | "image" | "etcd" | "etcdPort"> {
+interface NewOptions extends Pick<
+  DeploymentRequest,
+  "nodes" | "namespace" | "image" | "etcd" | "etcdPort"
+> {
   readonly compose: boolean;
   readonly kubernetes: boolean;
   readonly dir?: string;
@@ -62,7 +65,7 @@ function usage(what: string, ...remedies: string[]): CommandError {
 }
 
 /** @throws CommandError `usage` for arguments that do not fit together. */
-function checkFlags({ clusterId }: Request, options: NewOptions): void {
+function checkFlags({ clusterId }: DeploymentRequest, options: NewOptions): void {
   if (!isIdentifier(clusterId)) {
     const rule = "1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit";
     throw usage(
@@ -83,7 +86,7 @@ function checkFlags({ clusterId }: Request, options: NewOptions): void {
  * @throws CommandError `usage` if the arguments name no platform, or do not fit the chosen one.
  */
 function choosePlatform(
-  { clusterId, hosts }: Request,
+  { clusterId, hosts }: DeploymentRequest,
   options: NewOptions,
   previous: PlatformName | null,
 ): PlatformName {
@@ -106,7 +109,7 @@ function choosePlatform(
   );
 }
 
-function describe(nodes: readonly PlannedNode[]): string {
+function formatNodeList(nodes: readonly PlannedNode[]): string {
   return nodes
     .map(({ name, address }) => `${name}=${address}`)
     .toSorted()
@@ -124,9 +127,11 @@ function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boo
       try: ["--update, to turn it on and keep the key"],
     });
   }
-  if (isUpdate || describe(folder.nodes) === describe(platform.deployment.nodes)) return;
+  if (isUpdate || formatNodeList(folder.nodes) === formatNodeList(platform.deployment.nodes)) {
+    return;
+  }
   throw new CommandError("localConflict", `${folder.path} already lists other nodes`, {
-    why: [describe(folder.nodes)],
+    why: [formatNodeList(folder.nodes)],
     try: ["--update, to change the list and keep the key", "--dir OTHER, for a new cluster"],
   });
 }
@@ -139,7 +144,7 @@ function formatConfiguration(folder: DeploymentFolder, platform: Platform): stri
   const { deployment } = platform;
   const defaultSettings = daemonSettings(deployment, platform.dataDirectory);
   const settings: Record<string, unknown> = { ...(folder.settings ?? defaultSettings) };
-  if (describe(folder.nodes) !== describe(deployment.nodes)) {
+  if (formatNodeList(folder.nodes) !== formatNodeList(deployment.nodes)) {
     settings["initial-cluster"] = defaultSettings["initial-cluster"];
   }
   if (deployment.etcdPort !== null) settings["etcd-listen"] ??= deployment.etcdPort;
@@ -194,7 +199,10 @@ async function writeFiles(
 }
 
 /** @throws CommandError unless the folder suits the arguments. */
-function openFolder(request: Request, options: NewOptions): [DeploymentFolder, PlatformName] {
+function openFolder(
+  request: DeploymentRequest,
+  options: NewOptions,
+): [DeploymentFolder, PlatformName] {
   const { clusterId } = request;
   const folder = new DeploymentFolder(
     options.dir?.replace(/(?<=.)\/+$/u, "") ?? clusterId,
@@ -229,8 +237,8 @@ function editedFileWarnings(files: readonly WrittenFile[]): string[] {
 }
 
 function fileLine({ path, outcome, newPath }: WrittenFile): string {
-  const offer = newPath === undefined ? "" : ` (edited; the new text is ${newPath})`;
-  const note = outcome === "replaced" ? ` (the previous one is ${path}.old)` : offer;
+  const editedNote = newPath === undefined ? "" : ` (edited; the new text is ${newPath})`;
+  const note = outcome === "replaced" ? ` (the previous one is ${path}.old)` : editedNote;
   return `  ${outcome.padEnd(8)} ${path}${note}`;
 }
 
@@ -263,7 +271,8 @@ function nextLines(
   steps: readonly string[],
   leavesOtherNodesRunning: boolean,
 ): string[] {
-  const prepare = name === "hosts" ? ", with this version of Quorate installed on each host" : "";
+  const prerequisiteText =
+    name === "hosts" ? ", with this version of Quorate installed on each host" : "";
   const note = [
     "\nThe other nodes keep running as they are. To restart them with this folder's",
     "files afterwards, run --update once more.",
@@ -272,7 +281,7 @@ function nextLines(
   const manual = name === "kubernetes" ? steps.filter((step) => step.startsWith("# ")) : [];
   return [
     ...(manual.length === 0 ? [] : ["\nFirst:", ...manual.map((step) => `  - ${step.slice(2)}`)]),
-    `\nNext${prepare}:`,
+    `\nNext${prerequisiteText}:`,
     ...chainSteps(steps.filter((step) => !manual.includes(step))).map((step) => `  ${step}`),
     ...(leavesOtherNodesRunning && name !== "kubernetes" ? note : []),
   ];
@@ -280,7 +289,7 @@ function nextLines(
 
 async function create(
   { printer, commandPrefix }: CommandContext,
-  request: Request,
+  request: DeploymentRequest,
   options: NewOptions,
 ): Promise<void> {
   checkFlags(request, options);
@@ -311,10 +320,10 @@ async function create(
   // ignores which files changed: a repeated command changes none, but must still print the
   // restarts.
   const mustRestart =
-    describe(folder.nodes) === describe(nodes) || addsEtcd(platform.deployment, folder);
+    formatNodeList(folder.nodes) === formatNodeList(nodes) || addsEtcd(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);
   const { etcdEndpoints } = platform;
-  printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
+  printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${formatNodeList(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
   printer.line(
@@ -386,31 +395,32 @@ function nextSteps(
   running: readonly PlannedNode[],
   mustRestart: boolean,
 ): string[] {
-  const { admin, deployment } = platform;
+  const { adminCommand, deployment } = platform;
   const removed = running.filter((old) => deployment.nodes.every(({ name }) => name !== old.name));
   // The operator may have removed a member already, so each removal checks the member list first.
   const removals = removed.flatMap((node) => [
-    `members=$(${admin} member list) && if echo "$members" | grep -q '^${node.name}[.[:space:]]'; then ${admin} member remove ${node.name}; fi`,
+    `members=$(${adminCommand} member list) && if echo "$members" | grep -q '^${node.name}[.[:space:]]'; then ${adminCommand} member remove ${node.name}; fi`,
     ...(platform.stop === undefined ? [] : [platform.stop(node)]),
   ]);
   const added = deployment.nodes.filter((node) => running.every(({ name }) => name !== node.name));
-  const joins = removed.length === 0 ? [] : added.map((node) => waitForVoterStep(admin, node));
-  const starts = platform.start(running);
+  const joins =
+    removed.length === 0 ? [] : added.map((node) => waitForVoterStep(adminCommand, node));
+  const starts = platform.startCommands(running);
   // Normally new hosts are added before old ones are removed. But shrinking a StatefulSet stops
   // pods, so their members must be removed first.
   const removesFirst = platform.stop === undefined && added.length === 0;
-  const untilHealthy = (running.length === 0 ? undefined : platform.waitInUpdate) ?? [
-    `${admin} ${UNTIL_HEALTHY}`,
+  const untilHealthy = (running.length === 0 ? undefined : platform.healthWaitCommands) ?? [
+    `${adminCommand} ${WAIT_HEALTHY_COMMAND}`,
   ];
   // Restart one node at a time, so that the others keep their quorum.
   const restarts = (mustRestart ? deployment.nodes : (platform.moved ?? []))
     .filter((node) => !added.includes(node))
-    .map((node) => platform.restart(node))
+    .map((node) => platform.restartCommands(node))
     .flatMap((commands) => (commands.length === 0 ? [] : [...untilHealthy, ...commands]));
   return [
     ...(removesFirst ? [...removals, ...starts] : [...starts, ...joins, ...removals]),
     ...restarts,
-    ...(running.length === 0 ? [`${admin} init --timeout 1m`] : []),
+    ...(running.length === 0 ? [`${adminCommand} init --timeout 1m`] : []),
     ...untilHealthy,
   ];
 }
@@ -420,8 +430,8 @@ function nextSteps(
  * never end if the member to be removed is down.
  */
 function waitForVoterStep(admin: string, { name }: PlannedNode): string {
-  const votes = `${admin} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
-  return `(for try in $(seq 150); do if ${votes}; then exit; fi; sleep 2; done; echo 'error: ${name} is not a voter yet: see quorate status'; exit 1)`;
+  const isVoterCommand = `${admin} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
+  return `(for try in $(seq 150); do if ${isVoterCommand}; then exit; fi; sleep 2; done; echo 'error: ${name} is not a voter yet: see quorate status'; exit 1)`;
 }
 
 /** Formats the steps so that, when pasted into a shell, they stop at the first failure. */
@@ -436,5 +446,5 @@ function chainSteps(steps: readonly string[]): string[] {
   }
   // Wrap steps that contain `&&` in a subshell. `set -e` ignores a failure to the left of `&&`, but
   // stops when a subshell fails.
-  return pastedSteps(steps.map((step) => (step.includes(" && ") ? `(${step})` : step)));
+  return formatForPasting(steps.map((step) => (step.includes(" && ") ? `(${step})` : step)));
 }

@@ -48,7 +48,7 @@ interface StatusOptions {
   readonly plan: boolean;
 }
 
-const UNMET: Readonly<Record<WaitCondition, string>> = {
+const TIMEOUT_MESSAGES: Readonly<Record<WaitCondition, string>> = {
   healthy: "the cluster is not healthy",
   leader: "the cluster has no leader with a quorum",
 };
@@ -91,10 +91,14 @@ async function waitFor(
   if (isMet(report)) return;
   throwIfDenied(target, report);
   printReport(context, target, report);
-  throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
-    why: blockers(report),
-    try: [...repairCommands(report.nodes), "quorate status"],
-  });
+  throw new CommandError(
+    "checkFailed",
+    `${TIMEOUT_MESSAGES[wait]} after ${formatDuration(timeoutMs)}`,
+    {
+      why: blockers(report),
+      try: [...repairCommands(report.nodes), "quorate status"],
+    },
+  );
 }
 
 /**
@@ -113,7 +117,7 @@ function printReport(
   context: CommandContext,
   target: Target,
   report: ClusterReport,
-  hasPlan = false,
+  showsPlan = false,
 ): void {
   const { printer } = context;
   const etcdEndpoints = etcdUrlsOf(target, report);
@@ -132,7 +136,7 @@ function printReport(
   } else if (printer.format === "simple") {
     for (const line of summary(printer.paintError)) printer.note(line);
   }
-  const plan = hasPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
+  const plan = showsPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
   printer.document("ClusterStatus", {
     ...reportFields(report),
     ...upgradeFields(report),

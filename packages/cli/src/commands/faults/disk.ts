@@ -1,9 +1,13 @@
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { injectFaults, forOption } from "./fault-request.ts";
+import { injectFaults, faultDurationOption } from "./fault-request.ts";
 import { SELECTOR_HELP } from "../../target/local-nodes.ts";
-import { observeForFaults, reachable, resolveMembers } from "../../target/observed-cluster.ts";
+import {
+  observeForFaults,
+  reachableMembers,
+  resolveMembers,
+} from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -35,7 +39,9 @@ async function disk(
   }
   const observed = await observeForFaults(context);
   const ids = resolveMembers(
-    names.flatMap((name) => (name === "all" ? reachable(observed).map(({ id }) => id) : name)),
+    names.flatMap((name) =>
+      name === "all" ? reachableMembers(observed).map(({ id }) => id) : name,
+    ),
     observed,
   );
   const fault = {
@@ -59,7 +65,7 @@ export function addDiskCommand({ program, runAction }: CommandLine): void {
     .option("--slow <duration>", "delay each write by this long", durationArgument)
     .option("--full", "block writes, as if the disk were full", false)
     .option("--fail", "fail the next write, which makes the node exit", false)
-    .addOption(forOption("fault"))
+    .addOption(faultDurationOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((names: string[], flags: DiskFlags) =>
       runAction((context) => disk(context, names, flags)),

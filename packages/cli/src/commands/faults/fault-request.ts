@@ -20,7 +20,7 @@ export interface FaultInjection {
 }
 
 /** The `--for` option. `what` names the fault in error messages. */
-export function forOption(what: string): Option {
+export function faultDurationOption(what: string): Option {
   const parse = (text: string): number => {
     const ttlMs = durationArgument(text);
     if (ttlMs >= 1) return ttlMs;

@@ -5,7 +5,7 @@ import { Argument } from "commander";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { injectFaults, forOption } from "./fault-request.ts";
+import { injectFaults, faultDurationOption } from "./fault-request.ts";
 import { MEMBER_HELP, observeForFaults, resolveMembers } from "../../target/observed-cluster.ts";
 
 const MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
@@ -97,7 +97,7 @@ export function addGateCommand({ program, runAction }: CommandLine): void {
       positiveIntegerParser("--commit"),
     )
     .option("--term <n>", "only in this term or a later one", positiveIntegerParser("--term"))
-    .addOption(forOption("fault"))
+    .addOption(faultDurationOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, action: Gate["action"], flags: GateFlags) =>
       runAction((context) => gate(context, node, action, flags)),

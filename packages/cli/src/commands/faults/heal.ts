@@ -36,7 +36,7 @@ const REJOIN_MAX_MS = 5000;
 const NOT_SERVING: ReadonlySet<NodeHealth> = new Set(["down", "lost data", "replaced", "starting"]);
 
 /** Nodes that may have faults: those that report any, and those that do not reply. */
-function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
+function nodesToHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
   return nodes.filter(({ id }) => {
     const node = report.nodes.find((other) => other.id === id);
     if (node === undefined || NOT_SERVING.has(node.health)) return false;
@@ -74,7 +74,7 @@ async function reportAfter(
 
 async function heal(context: CommandContext): Promise<void> {
   const observed = await observeForFaults(context);
-  const outcomes = await sendToNodes(observed, toHeal(observed), (client, { address }) =>
+  const outcomes = await sendToNodes(observed, nodesToHeal(observed), (client, { address }) =>
     clearFaults(client, address),
   );
   throwIfAllDenied(observed, outcomes);

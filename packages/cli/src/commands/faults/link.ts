@@ -4,7 +4,7 @@ import { plainSpelling } from "@quorate/wire/text";
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { type FaultInjection, injectFaults, forOption } from "./fault-request.ts";
+import { type FaultInjection, injectFaults, faultDurationOption } from "./fault-request.ts";
 import { MEMBER_HELP, observeForFaults, resolveMembers } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
@@ -93,7 +93,7 @@ export function addLinkCommand({ program, runAction }: CommandLine): void {
       delayArgument,
     )
     .option("--one-way", "affect only messages from <node> to <peer>", false)
-    .addOption(forOption("fault"))
+    .addOption(faultDurationOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, peer: string, flags: LinkFlags) =>
       runAction((context) => link(context, [node, peer], flags)),

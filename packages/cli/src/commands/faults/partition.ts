@@ -14,12 +14,12 @@ import {
   uncutLinks,
 } from "../../cluster/health/link-cuts.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { forOption } from "./fault-request.ts";
+import { faultDurationOption } from "./fault-request.ts";
 import type { ObservedCluster } from "../../target/observed-cluster.ts";
 import {
   exitReasonForOutcomes,
   observeForFaults,
-  reachable,
+  reachableMembers,
   throwIfAllDenied,
   resolveMembers,
   sendCuts,
@@ -80,7 +80,7 @@ async function cutLinks(
   cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  const outcomes = await sendCuts(observed, reachable(observed), cuts, ttlMs);
+  const outcomes = await sendCuts(observed, reachableMembers(observed), cuts, ttlMs);
   throwIfAllDenied(observed, outcomes);
   const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
   const uncut = uncutLinks(cuts, outcomes);
@@ -108,10 +108,10 @@ async function cutLinks(
 
 /** Rolls back the cuts, and describes the result. This also heals any earlier partition. */
 async function rollBackCuts(observed: ObservedCluster): Promise<string> {
-  const outcomes = await sendCuts(observed, reachable(observed), [], 0);
-  const stuck = outcomes.filter(({ error }) => error !== null && !isRefusal(error.code));
-  if (stuck.length > 0) {
-    return `${stuck.map(({ id }) => id).join(", ")} may still be cut off: quorate heal`;
+  const outcomes = await sendCuts(observed, reachableMembers(observed), [], 0);
+  const failedRollbacks = outcomes.filter(({ error }) => error !== null && !isRefusal(error.code));
+  if (failedRollbacks.length > 0) {
+    return `${failedRollbacks.map(({ id }) => id).join(", ")} may still be cut off: quorate heal`;
   }
   if (observed.report.cuts.length === 0) return "no link is cut";
   return "no link is cut: the previous partition was also healed";
@@ -189,7 +189,7 @@ export function addPartitionCommand({ program, runAction }: CommandLine): void {
       "one per side: node names, leader, follower or random, separated by commas",
     )
     .option("--one-way", "drop only messages that the first side sends", false)
-    .addOption(forOption("partition"))
+    .addOption(faultDurationOption("partition"))
     .addHelpText("after", PARTITION_EXAMPLES)
     .action((groups: string[], options: PartitionOptions) =>
       runAction((context) => partition(context, groups, options)),

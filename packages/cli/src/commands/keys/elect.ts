@@ -37,7 +37,7 @@ async function printLeader(
 ): Promise<void> {
   if (printer.format === "json") {
     const fields = { key: jsonBytes(key), value: jsonBytes(value), token: jsonCount(token) };
-    await printer.entry("Leader", fields);
+    await printer.printJsonLine("Leader", fields);
     return;
   }
   const text = new RecordText(printer);

@@ -42,8 +42,8 @@ interface ExportPosition {
   /** 0 means the current revision. */
   readonly revision: number;
   /** The last key that is already written, or null if there is none. */
-  readonly after: Uint8Array | null;
-  readonly isHeadWritten: boolean;
+  readonly lastWrittenKey: Uint8Array | null;
+  readonly isHeaderWritten: boolean;
   readonly count: number;
 }
 
@@ -80,7 +80,7 @@ async function exportToFile(
   target: ExportFile,
   run: ExportRun,
 ): Promise<void> {
-  const wasComplete = target.existing?.isComplete === true;
+  const wasComplete = target.previousExport?.isComplete === true;
   try {
     if (!wasComplete) await run.run();
     await target.complete();
@@ -98,7 +98,13 @@ async function exportToFile(
 
 function initialPosition(flags: ExportFlags): ExportPosition {
   const prefix = parseKeyOrEmpty(flags.prefix, flags);
-  return { prefix, revision: flags.rev ?? 0, after: null, isHeadWritten: false, count: 0 };
+  return {
+    prefix,
+    revision: flags.rev ?? 0,
+    lastWrittenKey: null,
+    isHeaderWritten: false,
+    count: 0,
+  };
 }
 
 /**
@@ -106,10 +112,10 @@ function initialPosition(flags: ExportFlags): ExportPosition {
  * file.
  * @throws CommandError `usage` if the flags give different ones.
  */
-function resumePosition({ existing }: ExportFile, flags: ExportFlags): ExportPosition {
+function resumePosition({ previousExport }: ExportFile, flags: ExportFlags): ExportPosition {
   const start = initialPosition(flags);
-  if (existing === null) return start;
-  const { prefix, revision, lastKey, count } = existing;
+  if (previousExport === null) return start;
+  const { prefix, revision, lastKey, count } = previousExport;
   const isMismatch =
     (start.revision !== 0 && start.revision !== revision) ||
     (start.prefix.length > 0 && Buffer.compare(start.prefix, prefix) !== 0);
@@ -118,7 +124,7 @@ function resumePosition({ existing }: ExportFile, flags: ExportFlags): ExportPos
       try: ["--resume without those flags"],
     });
   }
-  return { prefix, revision, after: lastKey, isHeadWritten: true, count };
+  return { prefix, revision, lastWrittenKey: lastKey, isHeaderWritten: true, count };
 }
 
 /** Adds to an error how to resume or restart the export. */
@@ -181,8 +187,8 @@ class ExportRun {
   }
 
   async #read(client: QuorateClient, signal: AbortSignal): Promise<void> {
-    const { prefix, revision, after } = this.#start;
-    const keys = after === null ? { prefix } : { from: after };
+    const { prefix, revision, lastWrittenKey } = this.#start;
+    const keys = lastWrittenKey === null ? { prefix } : { from: lastWrittenKey };
     const records = client.range(keys, { revision, signal });
     try {
       await this.#write(records);
@@ -195,14 +201,14 @@ class ExportRun {
   }
 
   async #write(records: RecordStream): Promise<void> {
-    const { prefix, after, isHeadWritten } = this.#start;
+    const { prefix, lastWrittenKey, isHeaderWritten } = this.#start;
     let next = await records.next();
     this.revision = records.revision;
-    if (!isHeadWritten) this.#chunk += headLine({ revision: this.revision, prefix });
+    if (!isHeaderWritten) this.#chunk += headLine({ revision: this.revision, prefix });
     for (; next.done !== true; next = await records.next()) {
       const { key } = next.value;
       if (!startsWith(key, prefix)) break;
-      if (after !== null && Buffer.compare(key, after) === 0) continue;
+      if (lastWrittenKey !== null && Buffer.compare(key, lastWrittenKey) === 0) continue;
       this.#chunk += keyLine(next.value);
       this.count += 1;
       if (this.#chunk.length >= CHUNK_CHARACTERS) await this.#flush();

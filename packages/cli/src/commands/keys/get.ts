@@ -60,13 +60,16 @@ interface GetFlags extends RangeFlags, SelectFlags {
 
 /** Parses `--consistency`, including etcdctl's one-letter forms. */
 function consistencyArgument(text: string): ReadConsistency {
-  const level = LEVELS.find((known) => known === text || known === LETTERS[text]);
+  const level = LEVELS.find((known) => known === text || known === LEVEL_ABBREVIATIONS[text]);
   if (level !== undefined) return level;
   throw new InvalidArgumentError(`Allowed choices are ${LEVELS.join(", ")}.`);
 }
 
 const LEVELS = ["linearizable", "stale"] as const;
-const LETTERS: Readonly<Record<string, ReadConsistency>> = { l: "linearizable", s: "stale" };
+const LEVEL_ABBREVIATIONS: Readonly<Record<string, ReadConsistency>> = {
+  l: "linearizable",
+  s: "stale",
+};
 
 function notFound(key: Uint8Array, revision: number, staleMs: number | null): CommandError {
   return new CommandError("notFound", `key ${describeKey(key)} not found (revision ${revision})`, {

@@ -54,7 +54,7 @@ const DIFF_TONES = { "-": "bad", "+": "good", " ": "dim", "…": "dim" } as cons
 
 type Changes = AsyncIterable<HistoryChange>;
 /** A key's record before a change. Null if the key did not exist. */
-type Previous = StoredRecord | null | "compacted";
+type PreviousRecord = StoredRecord | null | "compacted";
 
 async function history(
   context: CommandContext,
@@ -123,7 +123,7 @@ async function printEach(
       continue;
     }
     const isPrevCompacted = previous === "compacted";
-    await printer.entry("Change", {
+    await printer.printJsonLine("Change", {
       revision: jsonCount(change.revision),
       time: change.time?.toISOString() ?? null,
       user: change.user,
@@ -144,7 +144,7 @@ async function printEach(
  * puts a key and then deletes it with an open-ended range: the record before that delete is the
  * put, at the same revision.
  */
-function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<Previous> {
+function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<PreviousRecord> {
   let current = { revision: 0, puts: new Set<string>() };
   return async ({ type, key, revision, version }) => {
     if (current.revision !== revision) current = { revision, puts: new Set() };
@@ -164,7 +164,7 @@ async function recordAt(
   client: QuorateClient,
   key: Uint8Array,
   revision: number,
-): Promise<Previous> {
+): Promise<PreviousRecord> {
   try {
     return (await client.list(key, { revision })).kvs[0] ?? null;
   } catch (error) {
@@ -173,7 +173,7 @@ async function recordAt(
   }
 }
 
-function diffLines(printer: Printer, change: HistoryChange, previous: Previous): string[] {
+function diffLines(printer: Printer, change: HistoryChange, previous: PreviousRecord): string[] {
   const { paint, isHex } = printer;
   const heading = paint("strong", changeCells(printer, change).join("  "));
   const linesOf = (value: Uint8Array): string[] =>

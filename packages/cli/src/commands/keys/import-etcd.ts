@@ -47,7 +47,7 @@ class EtcdImport {
   /** The number of keys that were skipped because their lease had expired. */
   #expiredCount = 0;
   #tooLargeCount = 0;
-  #firstTooLarge = "";
+  #firstTooLargeText = "";
 
   constructor(context: CommandContext, flags: ImportFlags, source: EtcdSource) {
     this.#context = context;
@@ -92,7 +92,7 @@ class EtcdImport {
       : await this.#write(client, keys, pages.keyCount);
     printer.line(summary);
     const createdCounts = {
-      leases: leases.granted,
+      leases: leases.grantedCount,
       roles: access.roles.length,
       users: access.users.length,
     };
@@ -126,12 +126,12 @@ class EtcdImport {
     const writer = new KeyWriter(client, this.#flags);
     try {
       for await (const key of keys) await writer.add(key);
-      await writer.end();
+      await writer.flush();
     } finally {
-      await writer.settle();
+      await writer.flushWithoutThrowing();
       this.#progress.end();
     }
-    this.#expiredCount += writer.expired;
+    this.#expiredCount += writer.expiredCount;
     return writer.outcome;
   }
 
@@ -164,7 +164,7 @@ class EtcdImport {
     if (this.#tooLargeCount > 1) return;
     const name = describeKey(startOfBytes(key, SHOWN_KEY_BYTES));
     const sizes = `a key of ${key.length} bytes with a value of ${formatCount(value.length, "byte")}`;
-    this.#firstTooLarge = `the first is ${name}${key.length > SHOWN_KEY_BYTES ? "…" : ""}: ${sizes}`;
+    this.#firstTooLargeText = `the first is ${name}${key.length > SHOWN_KEY_BYTES ? "…" : ""}: ${sizes}`;
   }
 
   #failIfIncomplete(): void {
@@ -174,7 +174,7 @@ class EtcdImport {
       `left out ${formatCount(this.#tooLargeCount, "key")}: too large`,
       {
         why: [
-          this.#firstTooLarge,
+          this.#firstTooLargeText,
           `a key has at most ${KEY_MAX_BYTES} bytes, and a value ${VALUE_MAX_BYTES}`,
         ],
       },

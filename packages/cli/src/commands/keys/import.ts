@@ -71,7 +71,7 @@ class ImportRun {
   async run(): Promise<void> {
     const { dryRun } = this.#flags;
     try {
-      this.#progress.show(() => `validating the file: ${this.#input.read} keys`);
+      this.#progress.show(() => `validating the file: ${this.#input.keysRead} keys`);
       await this.#input.open();
       this.#progress.end();
       this.#printFormat();
@@ -88,11 +88,11 @@ class ImportRun {
 
   #printFormat(): void {
     const { printer } = this.#context;
-    const { format, hasLines } = this.#input;
+    const { format, isJsonLines } = this.#input;
     const text = `format: ${format} (${IMPORT_FORMATS[format]})`;
     // Scripts expect exactly one line of output when importing a `quorate export` file, so the
     // format is shown only as progress.
-    if (hasLines && !this.#flags.dryRun) printer.progress(text);
+    if (isJsonLines && !this.#flags.dryRun) printer.progress(text);
     else printer.line(text);
   }
 
@@ -100,16 +100,17 @@ class ImportRun {
     const input = this.#input;
     const began = performance.now();
     this.#progress.show(() => {
-      const keys = input.total === null ? input.read : `${input.read} of ${input.total}`;
+      const keys =
+        input.totalKeys === null ? input.keysRead : `${input.keysRead} of ${input.totalKeys}`;
       return `importing: ${keys} keys in ${formatDuration(performance.now() - began)}`;
     });
     const writer = new KeyWriter(client, this.#flags);
     try {
       for await (const key of input.keys()) await writer.add(key);
-      await writer.end();
+      await writer.flush();
     } catch (error) {
-      await writer.settle();
-      this.#nextLine = writer.firstMissing ?? input.nextLine;
+      await writer.flushWithoutThrowing();
+      this.#nextLine = writer.firstUnwrittenLine ?? input.nextLine;
       throw error;
     }
     this.#progress.end();
@@ -122,10 +123,10 @@ class ImportRun {
 
   #report({ summary, kind, fields }: ImportOutcome): void {
     const { printer } = this.#context;
-    const { format, leased, notes } = this.#input;
+    const { format, skippedLeasedKeys, notes } = this.#input;
     printer.line(summary);
     for (const note of notes) printer.note(note);
-    printer.document(kind, { ...fields, leftOut: leased, format, notes });
+    printer.document(kind, { ...fields, leftOut: skippedLeasedKeys, format, notes });
   }
 
   /** Adds instructions for resuming the import to an error. */
@@ -134,16 +135,16 @@ class ImportRun {
     const cause: unknown = isInterrupted ? this.#signal.reason : error;
     const line = this.#nextLine;
     if (line <= this.#flags.fromLine) return cause;
-    if (!this.#input.hasLines) {
+    if (!this.#input.isJsonLines) {
       const why = "some keys may have been imported; running the command again skips them";
       return withNextStep(cause, { why, try: [] });
     }
     const why = `everything before line ${line} was imported`;
-    return withNextStep(cause, { why, try: [this.#commandFrom(line)] });
+    return withNextStep(cause, { why, try: [this.#resumeCommand(line)] });
   }
 
   /** The command that resumes this import at `line`. */
-  #commandFrom(line: number): string {
+  #resumeCommand(line: number): string {
     const { prefix, into, keyBase64, leased, ifAbsent } = this.#flags;
     const words = [
       ["quorate import", quoteForShell(this.#file)],

@@ -58,7 +58,7 @@ async function keepAlive(
     if (once && ttlMs === null) throw noLease(id);
     while (ttlMs !== null) {
       printer.line(`lease ${id} keepalived with TTL(${inSeconds(ttlMs)})`);
-      await printer.entry("LeaseKeepAlive", { id, ttlMs });
+      await printer.printJsonLine("LeaseKeepAlive", { id, ttlMs });
       if (once) return;
       const pauseMs = Math.min(ttlMs * RENEWAL_FRACTION, PAUSE_MAX_MS);
       await sleep(pauseMs);
@@ -66,7 +66,7 @@ async function keepAlive(
       ttlMs = await retryDuringOutage(context, () => client.keepLeaseAlive(id, { timeoutMs }));
     }
     printer.line(`lease ${id} expired or revoked.`);
-    await printer.entry("LeaseKeepAlive", { id, ttlMs });
+    await printer.printJsonLine("LeaseKeepAlive", { id, ttlMs });
   });
 }
 
@@ -114,25 +114,25 @@ async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
 async function timeToLive(
   context: CommandContext,
   id: LeaseId,
-  { keys: isWithKeys }: { readonly keys: boolean },
+  { keys: includesKeys }: { readonly keys: boolean },
 ): Promise<void> {
   const { printer } = context;
   const leaseInfo = await sendRequest(context, { isWrite: false }, (client) =>
-    client.timeToLive(id, { keys: isWithKeys }),
+    client.timeToLive(id, { keys: includesKeys }),
   );
   const { ttlMs, grantedTtlMs, keys } = leaseInfo;
   if (ttlMs === null) printer.line(`lease ${id} already expired`);
   else {
     const times = `TTL(${inSeconds(grantedTtlMs)}s), remaining(${Math.floor(ttlMs / 1_000)}s)`;
     const names = keys.map(printer.isHex ? hexText : textOfBytes).join(" ");
-    const attached = isWithKeys ? `, attached keys([${names}])` : "";
+    const attached = includesKeys ? `, attached keys([${names}])` : "";
     printer.line(`lease ${id} granted with ${times}${attached}`);
   }
   printer.document("LeaseTimeToLive", {
     id,
     ttlMs,
     grantedTtlMs,
-    ...(isWithKeys ? { keys: keys.map(jsonBytes) } : {}),
+    ...(includesKeys ? { keys: keys.map(jsonBytes) } : {}),
   });
 }
 

@@ -149,7 +149,7 @@ async function runWithLock(
     const marker = `QUORATE_LOCK_KEY=${key}`;
     const child = await ChildCommand.start(words, { environment, input: null, isDetached, marker });
     started.resolve(child);
-    context.interrupts.leaveToCommand();
+    context.interrupts.removeHandlers();
     // Forward an interrupt that arrived while the child was starting.
     if (interrupted.aborted) child.signal("SIGTERM");
     const lost = heldLock.signal;

@@ -20,7 +20,7 @@ async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Pro
   const text = new RecordText(printer);
   await sendRequest(context, { isWrite: false }, async (client) => {
     for await (const { key } of client.range(keys, { keysOnly: true })) {
-      if (printer.format === "json") await printer.entry("Key", { key: jsonBytes(key) });
+      if (printer.format === "json") await printer.printJsonLine("Key", { key: jsonBytes(key) });
       else await text.key(key);
     }
   });

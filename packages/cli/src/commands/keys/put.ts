@@ -75,11 +75,11 @@ async function put(
 ): Promise<void> {
   const key = parseKey(keyText, flags);
   const ifRevision = requiredRevision(flags);
-  const choices = parsePutFlags(flags);
+  const putOptions = parsePutFlags(flags);
   const value = await resolveValue(context, valueText, flags);
   const began = performance.now();
   const result = await sendRequest(context, { isWrite: true }, (client) =>
-    client.put(key, value, { ifRevision, ...choices }),
+    client.put(key, value, { ifRevision, ...putOptions }),
   );
   const tookMs = performance.now() - began;
   const { printer } = context;

@@ -49,13 +49,13 @@ After an interruption, run the command again with the --to-rev that it printed.
 const SHOWN_KEYS_MAX = 10;
 const JSON_SKIPS_MAX = 1000;
 
-const COUNTS = {
+const COUNT_FIELD_BY_ACTION = {
   create: "created",
   change: "changed",
   delete: "deleted",
   skip: "skipped",
 } as const satisfies Record<RevertAction, keyof RevertSummary>;
-const ACTIONS = Object.keys(COUNTS) as RevertAction[];
+const ACTIONS = Object.keys(COUNT_FIELD_BY_ACTION) as RevertAction[];
 
 const REASONS: Readonly<Record<SkipReason, string>> = {
   lock: "a lock or an election",
@@ -78,9 +78,9 @@ class RevertRun {
   readonly #progress: ProgressLine;
   readonly #abort = new AbortController();
   /** Null until the preview is confirmed. */
-  #confirmed: RevertPreview | null = null;
+  #confirmedPreview: RevertPreview | null = null;
   #skips: readonly RevertStep[] = [];
-  #written = 0;
+  #writtenCount = 0;
 
   constructor(context: CommandContext, keyText: string, flags: RevertFlags) {
     this.#context = context;
@@ -96,7 +96,7 @@ class RevertRun {
     printResult(printer, result, this.#skips);
     if (countWrites(result) > 0 && !this.#context.options.quiet) await this.#printUndoHint(result);
     if (result.failed === 0) return 0;
-    const retryCommand = printer.hints.rewrite(this.#commandTo(result.toRevision));
+    const retryCommand = printer.hints.rewrite(this.#revertCommand(result.toRevision));
     printer.error(`not every key was reverted. To preview the rest: ${retryCommand}\n`);
     return exitCodeOf("conditionFalse");
   }
@@ -107,7 +107,7 @@ class RevertRun {
     printer.note(
       (await isSoonCompacted(this.#context, keys, previewRevision))
         ? `revision ${previewRevision} is already compacted, so another revert cannot undo this one`
-        : printer.hints.rewrite(`to undo this: ${this.#commandTo(previewRevision)}`),
+        : printer.hints.rewrite(`to undo this: ${this.#revertCommand(previewRevision)}`),
     );
   }
 
@@ -122,7 +122,7 @@ class RevertRun {
             ...point,
             signal: this.#abort.signal,
             confirm: (preview) => this.#confirm(preview),
-            onProgress: (done) => (this.#written = countWrites(done)),
+            onProgress: (done) => (this.#writtenCount = countWrites(done)),
           })
           .catch((error: unknown) => {
             this.#abort.signal.throwIfAborted();
@@ -157,17 +157,17 @@ class RevertRun {
     // this point.
     const interrupt = interrupts.claim();
     interrupt.addEventListener("abort", () => this.#abort.abort(interrupt.reason));
-    this.#confirmed = preview;
-    this.#progress.show(() => `reverting: ${this.#written} of ${total} keys`);
+    this.#confirmedPreview = preview;
+    this.#progress.show(() => `reverting: ${this.#writtenCount} of ${total} keys`);
     return true;
   }
 
   #explain(error: unknown): unknown {
-    if (this.#confirmed !== null) {
-      const { toRevision } = this.#confirmed;
+    if (this.#confirmedPreview !== null) {
+      const { toRevision } = this.#confirmedPreview;
       return withNextStep(error, {
-        why: `at least ${this.#written} of ${countWrites(this.#confirmed)} keys were reverted`,
-        try: [`${this.#commandTo(toRevision)}   (previews the rest)`],
+        why: `at least ${this.#writtenCount} of ${countWrites(this.#confirmedPreview)} keys were reverted`,
+        try: [`${this.#revertCommand(toRevision)}   (previews the rest)`],
       });
     }
     const cause = error instanceof CommandError ? error.cause : null;
@@ -192,7 +192,7 @@ class RevertRun {
    * The revert command to suggest. It uses a revision, because a relative time such as `10m ago`
    * would shift. It omits -y, because the preview may have changed by then.
    */
-  #commandTo(revision: number): string {
+  #revertCommand(revision: number): string {
     return this.#command("revert", `--to-rev ${revision} `);
   }
 
@@ -248,7 +248,7 @@ function describeCounts(summary: RevertSummary, tense: "planned" | "done"): stri
 /** Lists the first keys of each action. */
 function printPreview(printer: Printer, preview: RevertPreview): void {
   for (const action of ACTIONS) {
-    printFirstSteps(printer, preview.steps(action), preview[COUNTS[action]]);
+    printFirstSteps(printer, preview.steps(action), preview[COUNT_FIELD_BY_ACTION[action]]);
   }
 }
 

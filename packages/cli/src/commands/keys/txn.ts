@@ -50,7 +50,7 @@ async function txn(
   const { printer, stdin } = context;
   const isInteractive = interactive || (file === "-" && stdin.isTTY === true);
   const transaction = await readTransaction(decodeLines(await openInput(context, file)), {
-    announce: (part) => (isInteractive ? printer.line(part) : undefined),
+    showPrompt: (part) => (isInteractive ? printer.line(part) : undefined),
     mustReachEnd: !isInteractive,
   });
   if (transaction.success.length === 0 && transaction.failure.length > 0) {

@@ -82,7 +82,7 @@ async function print(
 ): Promise<void> {
   if (printer.format === "json") {
     const fields = { revision: jsonCount(revision), ...eventFields(event, prevKv) };
-    await printer.entry("WatchEvent", fields);
+    await printer.printJsonLine("WatchEvent", fields);
     return;
   }
   const text = new RecordText(printer);

@@ -33,14 +33,14 @@ export interface StoppedNode {
 }
 
 /** Finds processes of nodes that have data but no `run.json`, by querying the nodes themselves. */
-async function findLostProcesses(cluster: LocalCluster): Promise<void> {
-  const lost = cluster
+async function adoptUntrackedProcesses(cluster: LocalCluster): Promise<void> {
+  const untracked = cluster
     .nodes()
     .filter(
       ({ run, dataDirectory, trouble }) =>
         run === null && trouble === null && !isDataEmpty(dataDirectory),
     );
-  if (lost.length > 0) await adoptUnrecorded(cluster, lost);
+  if (untracked.length > 0) await adoptUnrecorded(cluster, untracked);
 }
 
 /** Stops all nodes concurrently: SIGTERM, then SIGKILL after `graceMs`. */
@@ -49,7 +49,7 @@ export async function stopAll(
   graceMs: number | null,
   reason: string,
 ): Promise<StoppedNode[]> {
-  await findLostProcesses(cluster);
+  await adoptUntrackedProcesses(cluster);
   const stopped = await Promise.all(
     cluster
       .nodes()

@@ -182,16 +182,16 @@ function killFields(
   };
 }
 
-const WARM_UP_MS = 500;
+const ROLES_TIMEOUT_MS = 500;
 
 /**
  * Resolves when every running node has reported its state. Then the roles of the killed nodes are
  * known, and the streams that will report the next leader are open before the kill.
  */
-async function warmUp(monitor: ClusterMonitor): Promise<void> {
+async function waitForRoles(monitor: ClusterMonitor): Promise<void> {
   const areAllRolesKnown = (report: ClusterReport): true | null =>
     report.nodes.every((node) => node.localState !== "running" || node.role !== null) ? true : null;
-  await monitor.until(areAllRolesKnown, WARM_UP_MS, null);
+  await monitor.until(areAllRolesKnown, ROLES_TIMEOUT_MS, null);
 }
 
 async function signalAndReport(
@@ -203,13 +203,13 @@ async function signalAndReport(
   const ids = await resolveNodes(context, {
     cluster,
     selectors,
-    states: ["running", "paused"],
+    eligibleStates: ["running", "paused"],
     monitor,
   });
   if (ids.length === 0) {
     throw new CommandError("failed", "no node is running", { try: ["quorate start"] });
   }
-  await warmUp(monitor);
+  await waitForRoles(monitor);
   const before = monitor.report();
   const signalledAt = performance.now();
   const killed = signalNodes(kill, ids, before);

@@ -5,7 +5,7 @@ import { formatLogLine } from "@quorate/wire/text";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { LogFollower } from "../../local-cluster/folders/node-log.ts";
+import { LogTailer } from "../../local-cluster/folders/node-log.ts";
 import { realPathOf } from "../../local-cluster/folders/state-directory.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { SELECTOR_HELP } from "../../target/local-nodes.ts";
@@ -28,7 +28,7 @@ interface LogsOptions {
 interface NodeLog {
   readonly id: string;
   readonly path: string;
-  readonly follower: LogFollower;
+  readonly reader: LogTailer;
 }
 
 function printLine(context: CommandContext, line: string, prefix: string, isRaw: boolean): void {
@@ -44,7 +44,7 @@ function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolea
   const signal = context.interrupts.claim();
   const printNew = (log: NodeLog): void => {
     const prefix = isRaw ? "" : prefixOf(context, log, logs);
-    log.follower.readNew((line) => printLine(context, line, prefix, isRaw));
+    log.reader.readNew((line) => printLine(context, line, prefix, isRaw));
   };
   return new Promise((resolve) => {
     // Watch the folder, because rotation renames the log and starts a new file.
@@ -64,7 +64,7 @@ function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolea
 
 function openLog(cluster: LocalCluster, id: string): NodeLog {
   const path = cluster.node(id).logPath;
-  return { id, path, follower: new LogFollower(path) };
+  return { id, path, reader: new LogTailer(path) };
 }
 
 async function printLogs(
@@ -82,7 +82,9 @@ async function printLogs(
     .filter((log) => realPathOf(log.path) !== null);
   for (const log of shown) {
     const prefix = isRaw ? "" : prefixOf(context, log, shown);
-    for (const line of log.follower.newest(options.lines)) printLine(context, line, prefix, isRaw);
+    for (const line of log.reader.readLastLines(options.lines)) {
+      printLine(context, line, prefix, isRaw);
+    }
   }
   if (options.follow) await follow(context, shown, isRaw);
 }

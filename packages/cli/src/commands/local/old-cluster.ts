@@ -8,7 +8,7 @@ import {
   deleteSetAside,
   findSetAside,
   isSuperseded,
-  putBack,
+  undoSetAside,
   setAside,
 } from "../../local-cluster/set-aside.ts";
 import { confirm } from "../../input/confirm.ts";
@@ -113,7 +113,7 @@ export async function deleteOrRestoreOld(
     if (countInitializedNodes(current.file) > 0) return false;
     current.delete();
   }
-  putBack(old);
+  undoSetAside(old);
   return true;
 }
 

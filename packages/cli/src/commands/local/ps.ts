@@ -43,8 +43,8 @@ function ps(context: CommandContext, options: PsOptions): void {
   const { printer } = context;
   const found = clustersToShow(context, options);
   const { clusters, unreadable } = found;
-  const isNone = clusters.length + unreadable.length === 0;
-  if (isNone) {
+  const hasNoClusters = clusters.length + unreadable.length === 0;
+  if (hasNoClusters) {
     printer.note(printer.hints.rewrite("There is no local cluster. Start one: quorate up"));
   } else printer.table(tableOf(context, found));
   for (const { name, location, file } of clusters) {

@@ -72,9 +72,9 @@ function printNotDown(
   for (const node of [...named, ...paused]) {
     context.printer.line(context.printer.hints.rewrite(describeNotDown(node)));
   }
-  const starts = describeStarts(cluster.nodes());
-  if (starts !== "") {
-    context.printer.line(context.printer.hints.rewrite(`${starts}   (quorate status)`));
+  const startProgress = describeStarts(cluster.nodes());
+  if (startProgress !== "") {
+    context.printer.line(context.printer.hints.rewrite(`${startProgress}   (quorate status)`));
   }
   if (named.length + paused.length === 0) context.printer.line("No node is down.");
 }
@@ -96,14 +96,14 @@ async function waitForCatchUp(
 }
 
 /**
- * Starts nodes that are down, and reports their catch-up. `held` is the cluster's lock, which is
+ * Starts nodes that are down, and reports their catch-up. `clusterLock` is the cluster's lock, which is
  * released as soon as the processes are spawned.
  */
 export async function startNodes(
   context: CommandContext,
   cluster: LocalCluster,
   ids: readonly NodeId[],
-  options: StartOptions & { readonly held: ClusterLock },
+  options: StartOptions & { readonly clusterLock: ClusterLock },
 ): Promise<void> {
   const { printer } = context;
   const signal = context.interrupts.claim();
@@ -112,8 +112,8 @@ export async function startNodes(
     launchNodes(cluster, down, {
       detachIfSlow: !options.wait,
       signal,
-      reason: "quorate start",
-      onSpawned: () => options.held.release(),
+      rollbackReason: "quorate start",
+      onSpawned: () => options.clusterLock.release(),
     }),
   );
   printLaunched(context, cluster, launched);
@@ -133,11 +133,11 @@ async function start(
   options: StartOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  using held = await lock(context, cluster.name, null);
+  using clusterLock = await lock(context, cluster.name, null);
   const ids = selectByLastRole(cluster, selectors.length === 0 ? ["all"] : selectors, "down");
   const isNothingToDo = ids.every((id) => cluster.node(id).state !== "down");
   if (isNothingToDo) printNotDown(context, cluster, ids);
-  await startNodes(context, cluster, ids, { ...options, held });
+  await startNodes(context, cluster, ids, { ...options, clusterLock });
 }
 
 export function addStartCommand({ program, runAction }: CommandLine): void {

@@ -41,10 +41,10 @@ export async function selectLocalNodes(
   context: CommandContext,
   cluster: LocalCluster,
   selectors: readonly string[],
-  states: readonly LocalNodeState[],
+  eligibleStates: readonly LocalNodeState[],
 ): Promise<NodeId[]> {
   await using monitor = needsRoles(selectors) ? new ClusterMonitor(targetOf(cluster)) : null;
-  return await resolveNodes(context, { cluster, selectors, states, monitor });
+  return await resolveNodes(context, { cluster, selectors, eligibleStates, monitor });
 }
 
 async function stopNodes(
@@ -92,7 +92,7 @@ async function restart(
   const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
   await checkApp(cluster.file.app, safeDepth(cluster.nodes()));
   await stopNodes(context, cluster, ids, options.grace);
-  await startNodes(context, cluster, ids, { ...options, held: clusterLock });
+  await startNodes(context, cluster, ids, { ...options, clusterLock: clusterLock });
 }
 
 export function addStopCommand({ program, runAction }: CommandLine): void {

@@ -36,7 +36,11 @@ import {
   UnusableBackupError,
   restoreLocally,
 } from "../../restore/local-restore.ts";
-import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/resolve-target.ts";
+import {
+  CLUSTER_NAME_DEFAULT,
+  connectAsOwner,
+  addClusterNameToHints,
+} from "../../target/resolve-target.ts";
 import { lock, targetOf } from "../../target/local-nodes.ts";
 import {
   handleFailedRestore,
@@ -178,8 +182,8 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
           totalMs: waitMs === false ? null : waitMs,
           detachIfSlow: waitMs === false,
           signal,
-          reason: "quorate up",
-          areNew: isNew,
+          rollbackReason: "quorate up",
+          areNodesNew: isNew,
           onSpawned: () => releaseLockIfSafe(startup),
         },
       ),
@@ -218,13 +222,13 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
     totalMs: leftMs,
   };
   try {
-    const { found } = await withStartProgress(
+    const { result } = await withStartProgress(
       context,
       cluster,
       () => monitor.untilOrStalled(check, limits, signal),
       isNew,
     );
-    if (found !== null) return found;
+    if (result !== null) return result;
     throw notReadyError(cluster, monitor.report(), performance.now() - startedAtMs);
   } catch (error) {
     const ids = cluster.nodes().map(({ id }) => id);
@@ -411,7 +415,7 @@ async function runUp(
   backup: BackupArgument | null,
 ): Promise<void> {
   const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
-  nameInHints(context, name);
+  addClusterNameToHints(context, name);
   const settings = requestedSettings(options, backup);
   if (options.fresh) {
     if (backup !== null) checkTlsRequirement(backup, options.secure);

@@ -61,7 +61,7 @@ async function launchJoining(
 ): Promise<LaunchedNode> {
   cluster.addNode(node);
   try {
-    const options = { signal, reason: "quorate add-node", areNew: true };
+    const options = { signal, rollbackReason: "quorate add-node", areNodesNew: true };
     const [launched] = await launchNodes(cluster, [node.id], options);
     if (launched === undefined) throw new Error(`${node.id} was not started`);
     const listeningMessage = `${node.id} is listening on ${addressOf(node)} (pid ${launched.run.pid})`;
@@ -132,10 +132,10 @@ async function waitForPromotion(
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
   const stallMs = totalMs === null ? scaleIfSlow(STALL_TIMEOUT_MS) : Infinity;
-  const { found } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
+  const { result } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
   const report = monitor.report();
   const tookMs = performance.now() - began;
-  if (found?.kind !== "voter") throw notPromotedError(id, admissionProgress(report, id), tookMs);
+  if (result?.kind !== "voter") throw notPromotedError(id, admissionProgress(report, id), tookMs);
   const took = formatDuration(tookMs);
   const { printer } = context;
   printer.line(

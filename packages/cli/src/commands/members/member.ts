@@ -18,7 +18,7 @@ import type { Painter } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
-import { DEFAULT_RULE, noReplyError } from "../../target/unreachable.ts";
+import { DEFAULT_ENDPOINT_SOURCE, noReplyError } from "../../target/unreachable.ts";
 import { ADD_AND_WAIT, addLocalNode, nextFreeId } from "./add-node.ts";
 import { lock } from "../../target/local-nodes.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
@@ -113,7 +113,7 @@ async function replaceLocal(
     });
   }
   const { cluster: local, rule } = resolveTarget(context);
-  if (local === null && rule !== DEFAULT_RULE) {
+  if (local === null && rule !== DEFAULT_ENDPOINT_SOURCE) {
     throw new CommandError("usage", `name the node that replaces ${name}`, {
       why: ["only in a local cluster can this command start the new node itself"],
       try: [

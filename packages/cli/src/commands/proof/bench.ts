@@ -97,7 +97,7 @@ async function withLoad(
     const pool = new ClientPool(target.endpoints, {
       connections: Math.min(conns, clients),
       timeoutMs: context.options.timeoutMs,
-      isSpread: isReadOnly,
+      spreadsAcrossNodes: isReadOnly,
     });
     try {
       await run({ context, pool, keys, plan: { clients, total, ratePerSecond: rate, signal } });
@@ -117,7 +117,7 @@ async function benchKeys(
   const value = Buffer.alloc(valSize, "v");
   await withLoad(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
     // Open every connection, and give the reads a key to find.
-    const first = keys.at(0);
+    const first = keys.keyAt(0);
     await pool.clientFor(0).put(first, value);
     await Promise.all(pool.all.map((client) => client.get(first)));
     const load = new Load(plan);
@@ -125,7 +125,7 @@ async function benchKeys(
       load.run((number, client) =>
         isRead(number, readShare)
           ? pool.clientFor(client).get(first, { consistency })
-          : pool.clientFor(client).put(keys.at(number), value),
+          : pool.clientFor(client).put(keys.keyAt(number), value),
       ),
     );
     report(context, { workload, flags, result });
@@ -144,10 +144,10 @@ async function benchWatch(
   const { loadWatches } = await import("../../bench/watch-load.ts");
   const { watchers, valSize } = flags;
   await withLoad(context, flags, false, async ({ pool, keys, plan }) => {
-    const watchPlan = { ...plan, watchers, key: keys.at(0), valueBytes: valSize };
+    const watchPlan = { ...plan, watchers, key: keys.keyAt(0), valueBytes: valSize };
     const { deliveries, ...result } = await loadWatches(pool, watchPlan);
-    const more = { watchers, deliveries: latencyFields(deliveries) };
-    report(context, { workload: "watch", flags, result, more });
+    const extraFields = { watchers, deliveries: latencyFields(deliveries) };
+    report(context, { workload: "watch", flags, result, more: extraFields });
     context.printer.line(`delivery to watchers: ${describeLatencies(deliveries)}`);
   });
 }
@@ -163,7 +163,7 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   progress.show(() => `${kind}, ${victim}: ${writeStalls.count} of ${rounds} rounds`);
   const signal = context.interrupts.claim();
   const keys = new BenchKeys(prefix, prefix.length + 1, 1);
-  const plan = { rounds, kind, victim, key: keys.at(0), signal } as const;
+  const plan = { rounds, kind, victim, key: keys.keyAt(0), signal } as const;
   await withKeys(context, targetOf(cluster), keys, async () => {
     try {
       await measureFailover(context, cluster, plan, writeStalls);
@@ -193,7 +193,8 @@ async function withProgress(
   using progress = new ProgressLine(stderr, options.quiet);
   const beganMs = performance.now();
   progress.show(
-    () => `${load.done} of ${total} requests in ${formatDuration(performance.now() - beganMs)}`,
+    () =>
+      `${load.completedCount} of ${total} requests in ${formatDuration(performance.now() - beganMs)}`,
   );
   return await run();
 }
@@ -232,12 +233,12 @@ function report({ printer }: CommandContext, { workload, flags, result, more }: 
 }
 
 function describeLatencies(latencies: Latencies): string {
-  const [p50, p99, max] = [0.5, 0.99, 1].map((share) => formatDuration(latencies.at(share)));
+  const [p50, p99, max] = [0.5, 0.99, 1].map((share) => formatDuration(latencies.quantile(share)));
   return `p50 ${p50}, p99 ${p99}, max ${max}`;
 }
 
 function latencyFields(latencies: Latencies): Record<string, JsonValue> {
-  const quantileUs = (share: number): number => Math.round(latencies.at(share) * 1_000);
+  const quantileUs = (share: number): number => Math.round(latencies.quantile(share) * 1_000);
   return {
     p50Us: quantileUs(0.5),
     p90Us: quantileUs(0.9),
@@ -351,7 +352,7 @@ class BenchKeys {
     });
   }
 
-  at(number: number): string {
+  keyAt(number: number): string {
     return this.#prefix + String(number).padStart(this.#digits, "0");
   }
 

@@ -100,11 +100,11 @@ function faultsArgument(text: string): readonly string[] {
  */
 function chooseFaults(flags: VerifyFlags, target: FaultTarget): FaultKind[] {
   const kinds = (flags.faults ?? Object.keys(FAULTS)).flatMap((name) => FAULTS[name]?.() ?? []);
-  if (flags.faults === null) return kinds.filter((kind) => kind.isPossible(target) === true);
+  if (flags.faults === null) return kinds.filter((kind) => kind.checkSupported(target) === true);
   for (const kind of kinds) {
-    const trueOrReason = kind.isPossible(target);
+    const trueOrReason = kind.checkSupported(target);
     if (trueOrReason === true) continue;
-    const supportedKinds = kinds.filter((other) => other.isPossible(target) === true);
+    const supportedKinds = kinds.filter((other) => other.checkSupported(target) === true);
     const names =
       supportedKinds.length === 0 ? "none" : supportedKinds.map(({ name }) => name).join(",");
     throw new CommandError("failed", `${kind.name} is not possible here`, {
@@ -140,7 +140,7 @@ async function requireAccess({ options }: CommandContext, target: Target): Promi
 /** Finds all members and waits until they have caught up, so that the run starts without faults. */
 async function openTarget(context: CommandContext, selected: Target): Promise<TargetConnection> {
   const { nodes } = await observeTarget(context, selected);
-  if (selected.credentialsRule !== undefined) await requireAccess(context, selected);
+  if (selected.credentialsSource !== undefined) await requireAccess(context, selected);
   const endpoints = nodes.map(({ address }) => address);
   const monitor = new ClusterMonitor({ ...selected, endpoints }, STATUS_UPDATES_PER_SECOND);
   const client = connect({
@@ -151,12 +151,12 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Ta
   const close = async (): Promise<void> => {
     await Promise.all([monitor.close(), client.close()]);
   };
-  const { found } = await monitor.untilOrStalled(
+  const { result } = await monitor.untilOrStalled(
     (report) => (isSettled(report) ? true : null),
     { stallMs: scaleIfSlow(STALL_TIMEOUT_MS), totalMs: null },
     null,
   );
-  if (found === null) {
+  if (result === null) {
     const lastReport = monitor.report();
     await close();
     throw new CommandError("failed", "the cluster is not healthy: the run was not started", {
@@ -164,10 +164,13 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Ta
       try: [...repairCommands(lastReport.nodes), "quorate why"],
     });
   }
-  const allowsCuts = monitor
+  const allowsNetworkFaults = monitor
     .report()
     .nodes.every(({ answer }) => answer.kind === "answered" && answer.status.faultsAllowed);
-  return { target: { nodes, cluster: selected.cluster, allowsCuts, monitor, client }, close };
+  return {
+    target: { nodes, cluster: selected.cluster, allowsNetworkFaults, monitor, client },
+    close,
+  };
 }
 
 /** The requested rate, lowered if the run would exceed the checker's limit on operations. */
@@ -252,7 +255,7 @@ async function runVerify(
       onFault: (record, stage) => {
         activeFaultText =
           stage === "tried" && record.event.kind === "happened" ? record.event.text : "";
-        line.above(() => printer.note(faultLine(record, stage)));
+        line.printAbove(() => printer.note(faultLine(record, stage)));
       },
       onPhase: (phase) => line.show(phaseText(phase, durationMs, () => activeFaultText)),
     });

@@ -28,7 +28,7 @@ export async function retireKey(
   const key = retireClusterKey(file.key);
   if (previous === null) {
     printer.line(`${file.path} has only CA ${signer.id}; nothing was changed.`);
-    printSteps(printer, [`quorate key status${file.argument}`]);
+    printSteps(printer, [`quorate key status${file.commandArgument}`]);
   } else {
     users = isForced
       ? await usersIfKnown(context, file, target)
@@ -41,7 +41,7 @@ export async function retireKey(
       ...(isLocal
         ? []
         : [copyKeyInstruction(file, "every host, which trusts the old CA until then")]),
-      `quorate key status${file.argument} --wait`,
+      `quorate key status${file.commandArgument} --wait`,
     ]);
   }
   const result = { isChanged: previous !== null, retired: previous?.id ?? null, users };
@@ -57,8 +57,8 @@ async function checkSafeToRetire(
   file: KeyFile,
   target: Target | null,
 ): Promise<AffectedUsers> {
-  const { key, argument } = file;
-  const forceCommand = `quorate key retire${argument} --force`;
+  const { key, commandArgument } = file;
+  const forceCommand = `quorate key retire${commandArgument} --force`;
   if (target === null) {
     throw new CommandError("usage", `where is cluster ${key.clusterId}?`, {
       why: ["retire first checks that every member has the new CA"],
@@ -73,7 +73,7 @@ async function checkSafeToRetire(
       why: membersWithoutNewCa.map(
         ({ id, security, problem }) => `${id} ${problem ?? `uses CA ${security?.signer}`}`,
       ),
-      try: [`copy ${file.path} there`, `quorate key status${argument} --wait`, forceCommand],
+      try: [`copy ${file.path} there`, `quorate key status${commandArgument} --wait`, forceCommand],
     });
   }
   const users = await readUsers(context, file, target);

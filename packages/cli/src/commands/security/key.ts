@@ -114,9 +114,9 @@ async function rotate(context: CommandContext, keyPath: string | undefined): Pro
 function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
   return [
     ...(isLocal ? [] : [copyKeyInstruction(file, "every host, in any order")]),
-    `quorate key status${file.argument} --wait`,
+    `quorate key status${file.commandArgument} --wait`,
     `${credentialsStep("USER")}   (for each user with a certificate)`,
-    `quorate key retire${file.argument}`,
+    `quorate key retire${file.commandArgument}`,
   ];
 }
 
@@ -225,7 +225,7 @@ function nextSteps(
   members: readonly MemberSecurity[],
   users: AffectedUsers | null,
 ): string[] {
-  const { key, argument } = file;
+  const { key, commandArgument } = file;
   // Never advise copying this file to members with a newer key: that would undo a rotation, or
   // trust a retired CA again.
   const idsWithNewerKey = members.filter((member) => hasNewerKey(member, key)).map(({ id }) => id);
@@ -238,17 +238,17 @@ function nextSteps(
   const idsWithoutKey = members.filter((member) => !usesKey(member, key)).map(({ id }) => id);
   if (idsWithoutKey.length > 0) return [copyKeyInstruction(file, idsWithoutKey.join(", "))];
   if (key.previous !== null) {
-    return [...(users?.onlyOld ?? []).map(credentialsStep), `quorate key retire${argument}`];
+    return [...(users?.onlyOld ?? []).map(credentialsStep), `quorate key retire${commandArgument}`];
   }
   if (members.some(({ security }) => security?.mode === "optional")) {
-    return [`quorate secure${argument === "" ? "" : ` --credentials${argument}`}`];
+    return [`quorate secure${commandArgument === "" ? "" : ` --credentials${commandArgument}`}`];
   }
   const expiresSoon = key.signer.expiresAtMs - Date.now() < ROTATE_WITHIN_MS;
-  return expiresSoon ? [`quorate key rotate${argument}`] : [];
+  return expiresSoon ? [`quorate key rotate${commandArgument}`] : [];
 }
 
 function hasNewerKey({ security }: MemberSecurity, { signer, previous }: ClusterKey): boolean {
   if (security?.trusted.includes(signer.id) !== true) return false;
-  const hasRetired = previous !== null && !security.trusted.includes(previous.id);
-  return security.signer !== signer.id || hasRetired;
+  const hasRetiredOldCa = previous !== null && !security.trusted.includes(previous.id);
+  return security.signer !== signer.id || hasRetiredOldCa;
 }

@@ -43,9 +43,9 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
     isReady || mayAlreadyRequireTls
       ? await sendRequestTo(context, target, { isWrite: false }, (client) => client.auth.info())
       : null;
-  const wasRequired = access?.isTlsRequired === true;
-  if (!wasRequired) printMembers(printer, members);
-  const isChanged = !wasRequired && isReady && !dryRun;
+  const wasTlsRequired = access?.isTlsRequired === true;
+  if (!wasTlsRequired) printMembers(printer, members);
+  const isChanged = !wasTlsRequired && isReady && !dryRun;
   if (isChanged) {
     const change = [{ kind: "requireTls" }] as const;
     await sendRequestTo(context, target, { isWrite: true }, (client) =>
@@ -53,11 +53,11 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
     );
   }
   printer.document("SecureResult", {
-    isTlsRequired: wasRequired || isChanged,
+    isTlsRequired: wasTlsRequired || isChanged,
     isChanged,
     members: members.map((member) => ({ ...memberFields(member), ...plaintextFields(member) })),
   });
-  if (access === null || !(wasRequired || isReady)) throw lockoutError(members, anyReplied);
+  if (access === null || !(wasTlsRequired || isReady)) throw lockoutError(members, anyReplied);
   printOutcome(printer, access, isChanged);
 }
 

@@ -115,7 +115,7 @@ async function launch(
   // Release the lock as soon as the process is spawned, because a node with a lot of data is slow
   // to start and must not block other actions meanwhile.
   const onSpawned = (): void => clusterLock.release();
-  await launchNodes(cluster, [id], { signal: null, reason: ACTION_SOURCE, onSpawned });
+  await launchNodes(cluster, [id], { signal: null, rollbackReason: ACTION_SOURCE, onSpawned });
   return cluster.node(id).pid;
 }
 
@@ -218,7 +218,7 @@ async function resolveDashOptions(
 
 async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
   const options = await resolveDashOptions(context, flags);
-  context.interrupts.leaveToCommand();
+  context.interrupts.removeHandlers();
   // Ink takes a quarter of a second to load, so only this command loads it.
   const { runDash } = await import("../../dash/index.ts");
   for (;;) {

@@ -41,9 +41,9 @@ export function fitsScreen(): boolean {
 export async function playStory(
   context: CommandContext,
   story: Story,
-  isStepped: boolean,
+  waitsForEnter: boolean,
 ): Promise<number> {
-  const outcome = await play(context, story, isStepped);
+  const outcome = await play(context, story, waitsForEnter);
   if (outcome instanceof CommandError) throw outcome;
   if (typeof outcome === "number" && outcome !== 0) return outcome;
   const { printer } = context;
@@ -60,13 +60,13 @@ export async function playStory(
   return 0;
 }
 
-export function playTour(context: CommandContext, isStepped: boolean): Promise<number> {
-  return playStory(context, slowTour, isStepped);
+export function playTour(context: CommandContext, waitsForEnter: boolean): Promise<number> {
+  return playStory(context, slowTour, waitsForEnter);
 }
 
 /** Alternates between the menu and the chosen story, until the user quits. */
 export async function offerCourse(context: CommandContext): Promise<number> {
-  context.interrupts.leaveToCommand();
+  context.interrupts.removeHandlers();
   const stories = COURSE.flatMap((chapter) => chapter.stories);
   for (let selected = 0; ;) {
     const menu = new CourseMenu(COURSE, selected);
@@ -81,11 +81,11 @@ export async function offerCourse(context: CommandContext): Promise<number> {
 async function play(
   context: CommandContext,
   story: Story,
-  isStepped: boolean,
+  waitsForEnter: boolean,
 ): Promise<PlaybackResult> {
-  context.interrupts.leaveToCommand();
-  let outcome = await playOnce(context, story, isStepped);
-  while (outcome === "tour") outcome = await playOnce(context, slowTour, isStepped);
+  context.interrupts.removeHandlers();
+  let outcome = await playOnce(context, story, waitsForEnter);
+  while (outcome === "tour") outcome = await playOnce(context, slowTour, waitsForEnter);
   return outcome;
 }
 
@@ -96,14 +96,14 @@ async function play(
 async function playOnce(
   context: CommandContext,
   story: Story,
-  isStepped: boolean,
+  waitsForEnter: boolean,
 ): Promise<PlaybackResult | "tour"> {
   const options = dashDefaults(context);
   await using daemons = await Daemons.reserve();
   const quit = new AbortController();
   const recording = new FilmEditor(story.name, story.question);
   const runner = new RecordingStoryRunner(daemons, recording, quit.signal);
-  const player = new StoryPlayer(recording, { isStepped, endsByItself: story === slowTour });
+  const player = new StoryPlayer(recording, { waitsForEnter, endsByItself: story === slowTour });
   const runFailure = runner.run(story).then(
     () => {
       recording.isComplete = true;
@@ -128,7 +128,7 @@ async function playOnce(
   // arrives. Wait briefly for that event, so that the kill is not reported as a failure.
   const killedId = await Promise.race([daemons.killedFromOutside, sleep(NODE_EXIT_WAIT_MS, null)]);
   if (killedId !== null) {
-    await daemons.slowDown();
+    await daemons.restartInSlowMode();
     return await openLiveDash(context, story, daemons, {
       title: `You have killed ${killedId}, so the cluster is yours`,
       texts: [

@@ -74,7 +74,7 @@ async function report(
   withFileErrors(file, "written", () =>
     writePrivateFile(toFsPath(file), reportPage(run, episodes)),
   );
-  const durationMs = Math.round(run.last.atMs - run.last.startMs);
+  const durationMs = Math.round(run.finalState.atMs - run.finalState.startMs);
   context.printer.line(
     `✓ Wrote ${file}, covering ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,
   );
@@ -114,7 +114,7 @@ export function addReportCommand({ program, runAction }: CommandLine): void {
 
 /** Renders a self-contained page without scripts. All text from nodes and users is escaped. */
 export function reportPage(run: RunSummary, episodes: readonly Episode[]): string {
-  const { clusterName, startMs, atMs, cluster } = run.last;
+  const { clusterName, startMs, atMs, cluster } = run.finalState;
   const title = escapeMarkup(`Quorate: ${clusterName}`);
   const events = cluster.feed
     .filter((line) => line.committed === null && line.atMs >= startMs)
@@ -135,7 +135,7 @@ ${faultSection(run)}
 <h2>Elections: ${run.elections.length}</h2>
 ${eventTable(run.elections, startMs)}
 ${sequenceSection(episodes, startMs)}
-${run.moments.map((moment) => momentSection(moment, startMs)).join("")}
+${run.statesToDraw.map((moment) => momentSection(moment, startMs)).join("")}
 <details><summary>The last ${events.length} events</summary>${eventTable(events, startMs)}</details>
 </body></html>
 `;
@@ -147,11 +147,12 @@ function legend(colours: Readonly<Record<string, string>>): string {
     .join(" &nbsp; ")}</p>`;
 }
 
-function faultSection({ faults, last }: RunSummary): string {
+function faultSection({ faults, finalState }: RunSummary): string {
   if (faults.length === 0) return "";
   const rows = faults.map(({ fromMs, toMs, text }) => {
-    const length = toMs === last.atMs ? "until the end" : `for ${formatDuration(toMs - fromMs)}`;
-    return `<tr><td>${formatDuration(fromMs - last.startMs)}</td><td>${length}</td><td>${escapeMarkup(text)}</td></tr>`;
+    const length =
+      toMs === finalState.atMs ? "until the end" : `for ${formatDuration(toMs - fromMs)}`;
+    return `<tr><td>${formatDuration(fromMs - finalState.startMs)}</td><td>${length}</td><td>${escapeMarkup(text)}</td></tr>`;
   });
   return `<h2>Faults: ${faults.length}</h2><table>${rows.join("\n")}</table>`;
 }

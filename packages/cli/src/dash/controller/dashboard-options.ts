@@ -7,10 +7,10 @@ import type { TaskOptions } from "../controls/task-runner.ts";
 /** A recording, ready to be stepped through. */
 export interface Replay {
   readonly clusterName: string;
-  readonly past: RewindBuffer;
+  readonly rewindBuffer: RewindBuffer;
   readonly episodes: EpisodeSource;
   /** The moment at which the replay opens. */
-  readonly first: ClusterMoment;
+  readonly initialMoment: ClusterMoment;
   /** A warning that says which part of the recording was loaded, or null if all of it was. */
   readonly warning: string | null;
 }
@@ -23,7 +23,7 @@ export interface DashboardOptions extends TaskOptions {
   readonly hint: (text: string) => string;
   readonly readOnly: boolean;
   /** Whether keyboard input is available. */
-  readonly hasKeys: boolean;
+  readonly hasKeyboard: boolean;
   readonly nowMs: () => number;
   /** Called when the user quits or starts the tour. */
   readonly onQuit: (reason: ExitReason) => void;

@@ -59,13 +59,13 @@ export class Dashboard {
     const { replay, greeting } = options;
     const text = replay?.warning ?? greeting;
     this.#options = options;
-    this.#cluster = replay?.first.cluster ?? emptyCluster(options.nowMs());
-    this.#rewindBuffer = replay?.past ?? new RewindBuffer(MOMENTS_MAX);
+    this.#cluster = replay?.initialMoment.cluster ?? emptyCluster(options.nowMs());
+    this.#rewindBuffer = replay?.rewindBuffer ?? new RewindBuffer(MOMENTS_MAX);
     const message = text === undefined ? null : ({ severity: "info", text } as const);
-    this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
-    const screen = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
-    this.tasks = new TaskRunner(options, screen, (input) => this.dispatch(input));
-    this.player = new Player(options.episodes, screen);
+    this.#ui = { ...INITIAL_UI, frozenMoment: replay?.initialMoment ?? null, message };
+    const uiStore = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
+    this.tasks = new TaskRunner(options, uiStore, (input) => this.dispatch(input));
+    this.player = new Player(options.episodes, uiStore);
   }
 
   get ui(): UiState {
@@ -115,21 +115,23 @@ export class Dashboard {
    */
   animate(passedMs: number, isSlow: boolean): void {
     this.player.animate(passedMs);
-    if (isSlow && this.#ui.frozen === null && this.#ui.page === "nodes") this.#notifyListeners();
+    if (isSlow && this.#ui.frozenMoment === null && this.#ui.page === "nodes") {
+      this.#notifyListeners();
+    }
   }
 
   /** Advances a recording by `passedMs`, if it is playing. */
-  play(passedMs: number): void {
+  advanceRecording(passedMs: number): void {
     if (!this.#ui.isPlaying) return;
     const { moments } = this.#rewindBuffer;
     const atMs = this.#shownMoment().atMs + passedMs;
     const moment = moments[this.#rewindBuffer.indexAt(atMs)] ?? this.#shownMoment();
     const isPlaying = moment !== moments.at(-1);
-    this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
+    this.#setUi({ frozenMoment: isPlaying ? { ...moment, atMs } : moment, isPlaying });
   }
 
   /** Handles the mouse. A click on a node selects it, and a second click opens it. */
-  point(target: MouseTarget): void {
+  handleMouse(target: MouseTarget): void {
     const { view, selected, ui } = this.model();
     if ("key" in target) this.#pressKey(target.key);
     else if (target.nodeId === selected?.id && ui.mode === "browse") this.#pressKey("enter");
@@ -144,7 +146,7 @@ export class Dashboard {
     const view = selectView(cluster, atMs);
     const selected =
       view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null;
-    const focus = this.#options.hasKeys ? selected : null;
+    const focus = this.#options.hasKeyboard ? selected : null;
     return {
       view,
       ui: this.#ui,
@@ -156,7 +158,7 @@ export class Dashboard {
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
       hint: this.#options.hint,
-      hasKeys: this.#options.hasKeys,
+      hasKeyboard: this.#options.hasKeyboard,
     };
   }
 
@@ -187,14 +189,14 @@ export class Dashboard {
   }
 
   #shownMoment(): ClusterMoment {
-    return this.#ui.frozen ?? { atMs: this.#options.nowMs(), cluster: this.#cluster };
+    return this.#ui.frozenMoment ?? { atMs: this.#options.nowMs(), cluster: this.#cluster };
   }
 
   #permissions(): Permissions {
     return {
       readOnly: this.#options.readOnly,
       hasLocalActions: this.#options.localActions !== null,
-      isFrozen: this.#ui.frozen !== null,
+      isFrozen: this.#ui.frozenMoment !== null,
       isReplay: this.#options.replay !== undefined,
     };
   }
@@ -206,10 +208,11 @@ export class Dashboard {
       if (this.#ui.mode === "confirm") this.#runAction("cancel", name);
       return;
     }
-    const { action, changes } = binding;
+    const { action, changesCluster } = binding;
     // The demo load can be stopped even while the screen is frozen.
     const stopsDemoLoad = action === "demoLoad" && this.#ui.isLoadRunning;
-    const refusal = changes && !stopsDemoLoad ? checkChangesAllowed(this.#permissions()) : null;
+    const refusal =
+      changesCluster && !stopsDemoLoad ? checkChangesAllowed(this.#permissions()) : null;
     if (refusal !== null) this.#applyPlan({ kind: "refuse", why: refusal });
     else if (isFaultAction(action)) this.#startFault(action);
     else if (isPlaybackAction(action)) this.#controlPlayback(action, name);
@@ -253,7 +256,12 @@ export class Dashboard {
 
   #navigate(action: ViewAction, key: string, model: ScreenModel): void {
     this.#setUi(
-      navigate(action, { key, model, past: this.#rewindBuffer, shown: this.#shownMoment() }),
+      navigate(action, {
+        key,
+        model,
+        rewindBuffer: this.#rewindBuffer,
+        shownMoment: this.#shownMoment(),
+      }),
     );
     this.player.onViewChange(action, model.ui, this.#shownMoment().atMs);
   }
@@ -287,7 +295,7 @@ export class Dashboard {
     this.#setUi({ mode: "browse", confirmation: null });
     if (task?.kind === "tour") this.#options.onQuit("tour");
     else if (task?.kind === "command") this.tasks.enqueueCommand(task.words);
-    else if (task?.kind === "timeOut") void this.tasks.timeOut(task);
+    else if (task?.kind === "timeOut") void this.tasks.forceElectionTimeout(task);
     else if (task !== null) void this.tasks.runFault(task);
   }
 

@@ -27,7 +27,7 @@ export class EntryReader {
    * Fetches the entries that the dashboard has not cached yet, if any. Call after every change of
    * the dashboard's state.
    */
-  observe(): void {
+  fetchNewEntries(): void {
     const { report, entries } = this.#dashboard.cluster;
     const status = leaderStatus(report);
     // With authentication on, reading the log needs a permission and is audited, so it is never

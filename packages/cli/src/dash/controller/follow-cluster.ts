@@ -13,9 +13,9 @@ export function afterRebuild(ui: UiState): UiState {
   return {
     ...cancelConfirmation(ui, "the cluster was rebuilt"),
     page: ui.page === "history" ? "keys" : ui.page === "compare" ? "nodes" : ui.page,
-    anchor: null,
+    scrollAnchor: null,
     selectedKey: null,
-    mark: null,
+    markedMoment: null,
     sides: new Map(),
     isLoadRunning: false,
   };
@@ -28,7 +28,7 @@ export function afterRebuild(ui: UiState): UiState {
 export function withSelectedNode(ui: UiState, { report }: ClusterState): UiState {
   const { nodes, members } = report;
   const hasRow = (wanted: string | null): boolean => nodes.some(({ id }) => id === wanted);
-  if (hasRow(ui.selectedId) || ui.frozen !== null) return ui;
+  if (hasRow(ui.selectedId) || ui.frozenMoment !== null) return ui;
   if (members.length === 0 || !members.every(({ id }) => hasRow(id))) return ui;
   const selectedId = nodes[0]?.id ?? null;
   if (ui.selectedId === null) return { ...ui, selectedId };

@@ -14,12 +14,12 @@ import { TABS, type UiState } from "../controls/ui-state.ts";
 type UiChange = Partial<UiState>;
 
 /** A key press and its context. */
-export interface Press {
+export interface KeyPress {
   readonly key: string;
   readonly model: ScreenModel;
-  readonly past: RewindBuffer;
+  readonly rewindBuffer: RewindBuffer;
   /** The cluster state that is on the screen, with its time. */
-  readonly shown: ClusterMoment;
+  readonly shownMoment: ClusterMoment;
 }
 
 /** Distance and direction of each movement key. */
@@ -35,8 +35,8 @@ const STEPS: Readonly<Record<string, number>> = {
   home: -Infinity,
 };
 
-export function navigate(action: ViewAction, press: Press): UiChange {
-  const { key, model, past, shown } = press;
+export function navigate(action: ViewAction, press: KeyPress): UiChange {
+  const { key, model, rewindBuffer, shownMoment } = press;
   const { ui } = model;
   const steps = STEPS[key] ?? 1;
   switch (action) {
@@ -45,22 +45,22 @@ export function navigate(action: ViewAction, press: Press): UiChange {
     case "nextNode":
       return select(model, model.selected === model.view.rows.at(-1) ? -Infinity : 1);
     case "page":
-      return { page: TABS[Number(key) - 1] ?? "nodes", anchor: null };
+      return { page: TABS[Number(key) - 1] ?? "nodes", scrollAnchor: null };
     case "inspect":
       return ui.page === "keys" ? openHistory(model) : inspect(ui);
     case "back":
-      if (ui.page === "history") return { page: "keys", anchor: null };
-      return { page: "nodes", anchor: null, filter: "", message: null };
+      if (ui.page === "history") return { page: "keys", scrollAnchor: null };
+      return { page: "nodes", scrollAnchor: null, filter: "", message: null };
     case "help":
-      return { mode: "help", anchor: null };
+      return { mode: "help", scrollAnchor: null };
     case "filter":
       return ui.page === "keys"
         ? { mode: "filter", draft: ui.prefix }
-        : { mode: "filter", page: "events", anchor: null, draft: ui.filter };
+        : { mode: "filter", page: "events", scrollAnchor: null, draft: ui.filter };
     case "applyFilter":
       return ui.page === "keys"
         ? { mode: "browse", prefix: ui.draft, selectedKey: null }
-        : { mode: "browse", filter: ui.draft, anchor: null };
+        : { mode: "browse", filter: ui.draft, scrollAnchor: null };
     case "erase":
       return { draft: graphemesOf(ui.draft).slice(0, -1).join("") };
     case "side":
@@ -68,24 +68,24 @@ export function navigate(action: ViewAction, press: Press): UiChange {
     case "cancel":
       return cancel(ui);
     case "freeze":
-      return freeze(press);
+      return toggleFreeze(press);
     case "step":
-      return freezeAt(past.step(shown, steps));
+      return freezeAt(rewindBuffer.step(shownMoment, steps));
     case "election":
-      return freezeAt(past.findLeaderChange(shown, steps < 0 ? -1 : 1));
+      return freezeAt(rewindBuffer.findLeaderChange(shownMoment, steps < 0 ? -1 : 1));
     case "live":
       return model.permissions.isReplay === true
-        ? freezeAt(past.step(shown, Infinity))
-        : { frozen: null, anchor: null, message: null };
+        ? freezeAt(rewindBuffer.step(shownMoment, Infinity))
+        : { frozenMoment: null, scrollAnchor: null, message: null };
     case "mark":
       return {
-        mark: shown,
+        markedMoment: shownMoment,
         message: { severity: "info", text: "marked; go to another moment and press c to compare" },
       };
     case "compare":
-      return ui.mark === null
+      return ui.markedMoment === null
         ? warn("nothing to compare with; press m to mark a moment first")
-        : { page: "compare", anchor: null, message: null };
+        : { page: "compare", scrollAnchor: null, message: null };
   }
 }
 
@@ -93,7 +93,7 @@ function openHistory(model: ScreenModel): UiChange {
   const { ui, lookups } = model;
   const keys = whyNoContents(model) === null ? (lookups.keys ?? []) : [];
   const selectedKey = keys[rowOfKey(keys, ui.selectedKey)]?.bytes;
-  return selectedKey === undefined ? {} : { page: "history", selectedKey, anchor: null };
+  return selectedKey === undefined ? {} : { page: "history", selectedKey, scrollAnchor: null };
 }
 
 /**
@@ -102,8 +102,8 @@ function openHistory(model: ScreenModel): UiChange {
  */
 function inspect({ page, playback }: UiState): UiChange {
   if (page === "history") return {};
-  if (page !== "sequence" || playback === null) return { page: "node", anchor: null };
-  const playing = { ...playback, elapsed: 0, motion: "playing" } as const;
+  if (page !== "sequence" || playback === null) return { page: "node", scrollAnchor: null };
+  const playing = { ...playback, elapsed: 0, playState: "playing" } as const;
   return { mode: "slow", page: "nodes", playback: playing, isPlaying: false, message: null };
 }
 
@@ -111,20 +111,20 @@ function warn(text: string): UiChange {
   return { message: { severity: "warning", text } };
 }
 
-function freezeAt(frozen: ClusterMoment | null): UiChange {
-  return frozen === null
+function freezeAt(frozenMoment: ClusterMoment | null): UiChange {
+  return frozenMoment === null
     ? warn("no leader change in that direction")
-    : { frozen, isPlaying: false, anchor: null, message: null };
+    : { frozenMoment, isPlaying: false, scrollAnchor: null, message: null };
 }
 
-function freeze({ model: { ui, permissions }, shown }: Press): UiChange {
+function toggleFreeze({ model: { ui, permissions }, shownMoment }: KeyPress): UiChange {
   if (permissions.isReplay === true) return { isPlaying: !ui.isPlaying, message: null };
-  return { frozen: ui.frozen === null ? shown : null, message: null };
+  return { frozenMoment: ui.frozenMoment === null ? shownMoment : null, message: null };
 }
 
 function cancel({ mode }: UiState): UiChange {
   const browseState = { mode: "browse", confirmation: null, draft: "" } as const;
-  if (mode === "help" || mode === "filter") return { ...browseState, anchor: null };
+  if (mode === "help" || mode === "filter") return { ...browseState, scrollAnchor: null };
   return { ...browseState, message: { severity: "info", text: "cancelled" } };
 }
 
@@ -146,7 +146,9 @@ function changeSide({ ui, selected }: ScreenModel, steps: number): UiChange {
 /** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
 function move(model: ScreenModel, steps: number): UiChange {
   const { ui } = model;
-  if (ui.mode === "help") return { anchor: clamp((ui.anchor ?? 0) + steps, 0, HELP_ROWS - 1) };
+  if (ui.mode === "help") {
+    return { scrollAnchor: clamp((ui.scrollAnchor ?? 0) + steps, 0, HELP_ROWS - 1) };
+  }
   if (ui.mode === "partition") return select(model, steps);
   switch (ui.page) {
     case "keys":
@@ -160,8 +162,8 @@ function move(model: ScreenModel, steps: number): UiChange {
     case "log":
     case "node": {
       const { firstLogIndex = 1, lastLogIndex = 0 } = model.selected?.status ?? {};
-      const index = (ui.anchor ?? lastLogIndex) + steps;
-      return { anchor: index >= lastLogIndex ? null : Math.max(firstLogIndex, index) };
+      const index = (ui.scrollAnchor ?? lastLogIndex) + steps;
+      return { scrollAnchor: index >= lastLogIndex ? null : Math.max(firstLogIndex, index) };
     }
     default:
       return select(model, steps);
@@ -176,14 +178,15 @@ function moveInKeys({ ui, lookups }: ScreenModel, steps: number): UiChange {
 
 function moveInHistory({ ui, lookups }: ScreenModel, steps: number): UiChange {
   const changes = lookups.history?.changes ?? [];
-  const row = clamp(rowOfChange(changes, ui.anchor) + steps, 0, changes.length - 1);
-  return { anchor: row === 0 ? null : (changes[row]?.revision ?? null) };
+  const row = clamp(rowOfChange(changes, ui.scrollAnchor) + steps, 0, changes.length - 1);
+  return { scrollAnchor: row === 0 ? null : (changes[row]?.revision ?? null) };
 }
 
 function moveInEvents({ ui, view }: ScreenModel, steps: number): UiChange {
   const lines = filterFeed(view.feed, ui.filter);
-  const position = indexInFeed(lines, ui.anchor) + steps;
+  const position = indexInFeed(lines, ui.scrollAnchor) + steps;
   return {
-    anchor: position >= lines.length - 1 ? null : (lines[Math.max(0, position)]?.number ?? null),
+    scrollAnchor:
+      position >= lines.length - 1 ? null : (lines[Math.max(0, position)]?.number ?? null),
   };
 }

@@ -37,12 +37,12 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
       return { kind: "run", task: { kind: "command", words: ["partition", "--", ...groups] } };
     }
     case "moveLeader":
-      return planMove(selected);
+      return planLeaderTransfer(selected);
     case "timeOut":
       return planTimeOut(selected);
     case "addNode":
     case "removeNode":
-      return planMembers(action, selected.id, context);
+      return planMembershipChange(action, selected.id, context);
     case "tour":
       return {
         kind: "ask",
@@ -66,7 +66,7 @@ function planTimeOut({ id, address, status, local }: NodeRow): Plan {
   return { kind: "run", task: { kind: "timeOut", nodeId: id, address } };
 }
 
-function planMove({ id, condition, lag }: NodeRow): Plan {
+function planLeaderTransfer({ id, condition, lag }: NodeRow): Plan {
   if (condition !== "follower") {
     return refuse(`${id} is not a follower, so it cannot become the leader`);
   }
@@ -84,7 +84,7 @@ function refuse(why: string): Plan {
   return { kind: "refuse", why };
 }
 
-function planMembers(
+function planMembershipChange(
   action: "addNode" | "removeNode",
   id: NodeId,
   { view: { report }, permissions: { hasLocalActions } }: KeyContext,

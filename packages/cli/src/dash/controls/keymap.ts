@@ -78,15 +78,15 @@ export interface Binding {
   /** Description on the help page. */
   readonly help: string;
   /** Whether it changes a node or the store. Disabled in read-only mode and while frozen. */
-  readonly changes: boolean;
+  readonly changesCluster: boolean;
 }
 
 function viewBinding(keys: string, action: KeyAction, footer: string | null, help = ""): Binding {
-  return { keys: keys.split(" "), action, footer, help, changes: false };
+  return { keys: keys.split(" "), action, footer, help, changesCluster: false };
 }
 
 function changeBinding(...args: Parameters<typeof viewBinding>): Binding {
-  return { ...viewBinding(...args), changes: true };
+  return { ...viewBinding(...args), changesCluster: true };
 }
 
 /** All key bindings, by mode. The footer has room for the first few. */

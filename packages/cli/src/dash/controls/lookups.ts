@@ -73,7 +73,7 @@ export function rowOfChange(changes: readonly ShownChange[], revision: number | 
  */
 export class LookupClient {
   readonly #connect: () => QuorateClient;
-  #current: { readonly process: string; readonly client: QuorateClient } | null = null;
+  #current: { readonly processKey: string; readonly client: QuorateClient } | null = null;
   #isClosed = false;
 
   constructor(connect: () => QuorateClient) {
@@ -82,9 +82,9 @@ export class LookupClient {
 
   clientFor({ address, status }: NodeRow): QuorateClient {
     const processKey = [address, status?.bootId].join();
-    if (this.#current?.process !== processKey) {
+    if (this.#current?.processKey !== processKey) {
       void this.#current?.client.close();
-      this.#current = { process: processKey, client: this.#connect() };
+      this.#current = { processKey: processKey, client: this.#connect() };
       if (this.#isClosed) void this.close();
     }
     return this.#current.client;
@@ -106,13 +106,13 @@ export async function lookUp(
   const base = { ...NO_LOOKUPS, nodeId: id };
   try {
     if (ui.page === "history" && ui.selectedKey !== null) {
-      return { ...base, history: await lookUpHistory(client, ui.selectedKey, ui.anchor) };
+      return { ...base, history: await lookUpHistory(client, ui.selectedKey, ui.scrollAnchor) };
     }
     return ui.page === "keys"
       ? { ...base, keys: await lookUpKeys(client, ui, address, previous.keys ?? []) }
       : {
           ...base,
-          entries: await client.inspect(address).log(ROWS, ui.anchor ?? status?.lastLogIndex),
+          entries: await client.inspect(address).log(ROWS, ui.scrollAnchor ?? status?.lastLogIndex),
         };
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;

@@ -10,7 +10,7 @@ import type { KeyAction } from "./keymap.ts";
  * Duration of a step at normal speed: long enough to watch its message travel and to skim its
  * caption.
  */
-const STEP_MS = { least: 2000, perCharacter: 35 } as const;
+const STEP_MS = { min: 2000, perCharacter: 35 } as const;
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 8] as const;
 
@@ -37,13 +37,13 @@ export interface Playback<Shown extends Playable = Episode> {
   /** The fraction of the step's duration that has passed, from 0 to 1. */
   readonly elapsed: number;
   /** `stepping` plays the current step to its end and then pauses. */
-  readonly motion: "playing" | "stepping" | "paused";
+  readonly playState: "playing" | "stepping" | "paused";
   /** A factor; 1 is normal. */
   readonly speed: number;
 }
 
 export function startPlayback<Shown extends Playable>(episode: Shown, speed = 1): Playback<Shown> {
-  return { episode, step: 0, elapsed: 0, motion: "playing", speed };
+  return { episode, step: 0, elapsed: 0, playState: "playing", speed };
 }
 
 export function hasEnded({ episode, step, elapsed }: Playback<Playable>): boolean {
@@ -55,14 +55,14 @@ export function advance<Shown extends Playable>(
   playback: Playback<Shown>,
   passedMs: number,
 ): Playback<Shown> {
-  const { episode, step, motion, speed } = playback;
-  if (motion === "paused") return playback;
+  const { episode, step, playState, speed } = playback;
+  if (playState === "paused") return playback;
   const readingMs = STEP_MS.perCharacter * (episode.steps[step]?.sentence.length ?? 0);
-  const elapsed = playback.elapsed + (passedMs * speed) / Math.max(STEP_MS.least, readingMs);
+  const elapsed = playback.elapsed + (passedMs * speed) / Math.max(STEP_MS.min, readingMs);
   if (elapsed < 1) return { ...playback, elapsed };
-  return motion === "playing" && step < episode.steps.length - 1
+  return playState === "playing" && step < episode.steps.length - 1
     ? { ...playback, step: step + 1, elapsed: 0 }
-    : { ...playback, elapsed: 1, motion: "paused" };
+    : { ...playback, elapsed: 1, playState: "paused" };
 }
 
 /** Moves by `steps`, which may be infinite, and plays only the step that it reaches. */
@@ -72,13 +72,13 @@ export function stepBy<Shown extends Playable>(
 ): Playback<Shown> {
   const last = playback.episode.steps.length - 1;
   const step = Math.max(0, Math.min(playback.step + steps, last));
-  return { ...playback, step, elapsed: 0, motion: "stepping" };
+  return { ...playback, step, elapsed: 0, playState: "stepping" };
 }
 
 /** Pauses or resumes. After the last step, it starts again. */
 function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playback<Shown> {
   if (hasEnded(playback)) return startPlayback(playback.episode, playback.speed);
-  return { ...playback, motion: playback.motion === "playing" ? "paused" : "playing" };
+  return { ...playback, playState: playback.playState === "playing" ? "paused" : "playing" };
 }
 
 /**
@@ -112,7 +112,7 @@ function changeSpeed<Shown extends Playable>(
   return { ...playback, speed: speed ?? playback.speed };
 }
 
-export function stepsOfKey(key: string): number {
+export function stepsForKey(key: string): number {
   return STEPS_BY_KEY[key] ?? 1;
 }
 
@@ -126,7 +126,7 @@ export function movePlayback<Shown extends Playable>(
     case "pausePlayback":
       return togglePause(playback);
     case "stepPlayback":
-      return stepBy(playback, stepsOfKey(key));
+      return stepBy(playback, stepsForKey(key));
     case "playbackSpeed":
       return changeSpeed(playback, key === "-" ? -1 : 1);
     case "restartPlayback":

@@ -2,7 +2,7 @@ import { RequestError } from "@quorate/client/lib";
 import { parseAssignment, runFault } from "./actions.ts";
 import type { LocalActions } from "../../dash-state/local-actions.ts";
 import type { DashInput } from "../../dash-state/store.ts";
-import type { Fault, Screen, StatusMessage, Task } from "./ui-state.ts";
+import type { Fault, UiStore, StatusMessage, Task } from "./ui-state.ts";
 
 /** The operations through which keyboard shortcuts change the cluster. */
 export interface TaskOptions {
@@ -27,14 +27,14 @@ export interface TaskOptions {
 /** Runs the commands, signals and writes that the user has confirmed, and shows their results. */
 export class TaskRunner {
   readonly #options: TaskOptions;
-  readonly #screen: Screen;
+  readonly #uiStore: UiStore;
   readonly #dispatch: (input: DashInput) => void;
   /** Running commands, by what they change. */
   readonly #commands = new Map<"faults" | "members", Promise<void>>();
 
-  constructor(options: TaskOptions, screen: Screen, dispatch: (input: DashInput) => void) {
+  constructor(options: TaskOptions, uiStore: UiStore, dispatch: (input: DashInput) => void) {
     this.#options = options;
-    this.#screen = screen;
+    this.#uiStore = uiStore;
     this.#dispatch = dispatch;
   }
 
@@ -87,7 +87,10 @@ export class TaskRunner {
     await this.refreshLocal();
   }
 
-  async timeOut({ nodeId, address }: Extract<Task, { kind: "timeOut" }>): Promise<void> {
+  async forceElectionTimeout({
+    nodeId,
+    address,
+  }: Extract<Task, { kind: "timeOut" }>): Promise<void> {
     const { expireTimer } = this.#options;
     if (expireTimer === undefined) return;
     try {
@@ -127,7 +130,7 @@ export class TaskRunner {
   }
 
   #showStatus(message: StatusMessage): void {
-    this.#screen.setUi({ message });
+    this.#uiStore.setUi({ message });
   }
 }
 

@@ -37,7 +37,7 @@ export interface UiState {
    * Scroll position: an entry index, an event number, a revision or a line.
    * Null if the page is not scrolled.
    */
-  readonly anchor: number | null;
+  readonly scrollAnchor: number | null;
   /** Words that events must contain, or must not contain if they start with `!`. */
   readonly filter: string;
   /** Prefix filter of the keys page. */
@@ -45,11 +45,11 @@ export interface UiState {
   /** The key that is selected on the keys page, and whose changes the history page lists. */
   readonly selectedKey: Uint8Array | null;
   /** The moment shown while the screen is frozen. */
-  readonly frozen: ClusterMoment | null;
+  readonly frozenMoment: ClusterMoment | null;
   /** Whether a recording is playing. */
   readonly isPlaying: boolean;
   /** The moment that the user has marked, which the compare page compares with the shown moment. */
-  readonly mark: ClusterMoment | null;
+  readonly markedMoment: ClusterMoment | null;
   /** In mode `partition`: each node's side. The default is the first. */
   readonly sides: ReadonlyMap<NodeId, number>;
   /** In mode `confirm`: the task that awaits confirmation. */
@@ -63,7 +63,7 @@ export interface UiState {
    */
   readonly playback: Playback | null;
   /** Why the sequence page has no episode. Null while it is being loaded. */
-  readonly noEpisode: string | null;
+  readonly noEpisodeReason: string | null;
   /**
    * The moment at which an election was last replayed, so that the dashboard does not offer that
    * replay again.
@@ -73,7 +73,7 @@ export interface UiState {
 }
 
 /** Access to the UI state, for the parts of the dashboard that change it asynchronously. */
-export interface Screen {
+export interface UiStore {
   ui(): UiState;
   setUi(changes: Partial<UiState>): void;
 }
@@ -82,19 +82,19 @@ export const INITIAL_UI: UiState = {
   mode: "browse",
   page: "nodes",
   selectedId: null,
-  anchor: null,
+  scrollAnchor: null,
   filter: "",
   prefix: "",
   selectedKey: null,
-  frozen: null,
+  frozenMoment: null,
   isPlaying: false,
-  mark: null,
+  markedMoment: null,
   sides: new Map(),
   confirmation: null,
   draft: "",
   message: null,
   playback: null,
-  noEpisode: null,
+  noEpisodeReason: null,
   replayedAtMs: null,
   isLoadRunning: false,
 };

@@ -5,15 +5,15 @@ import { drawLinks, labelLinks } from "./links.ts";
 import { drawClient, drawNode } from "./node-box.ts";
 import { shorten, shortenLabel } from "./spans.ts";
 import type { Scene, SceneMessage, SceneSide } from "./scene.ts";
-import { arrowOf, cellAlong, drawPath, mark, type Path, pathBetween } from "./path.ts";
+import { arrowOf, cellAlong, drawPath, drawGlyph, type Path, pathBetween } from "./path.ts";
 
 const TONES = { request: "accent", granted: "leader", refused: "bad", lost: "bad" } as const;
 
 /** If a label cannot be placed within this many columns of its arrow, its short form is used. */
-const LABEL_REACH = 9;
+const LABEL_DISTANCE_MAX = 9;
 
 /** The fraction of its path that a lost message travels. */
-export const LOST_AT = 0.6;
+export const LOST_PATH_FRACTION = 0.6;
 
 /** Draws exactly `size.rows` painted lines of `size.columns`; null if the scene does not fit. */
 export function diagramLines(
@@ -35,7 +35,7 @@ export function diagramLines(
   const arrows = scene.messages.flatMap((message) => arrowFor(message, layout));
   for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
   const reservedCells = arrows.flatMap(({ path }) => path.map(cellAt));
-  if (scene.isMoving === true && layout.client !== null) {
+  if (scene.isAnimated === true && layout.client !== null) {
     reservedCells.push(...cellsAround(layout.client));
   }
   // Place labels before arrowheads: the arrowheads move, and would make the labels jump between
@@ -113,10 +113,16 @@ export function messageTone({ from, to, verdict, isRoutine }: SceneMessage): Ton
 /** Draws a message as an arrow that grows from its sender. */
 function drawArrow(canvas: Canvas, { message, path, tone }: Arrow): void {
   const isLost = message.verdict === "lost";
-  const share = Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_AT : 1);
+  const pathFraction =
+    Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_PATH_FRACTION : 1);
   const stroke = isLost ? "dashed" : message.isRoutine === true ? "solid" : "thick";
-  drawPath(canvas, path.slice(0, Math.round(share * path.length)), stroke, tone);
-  mark(canvas, cellAlong(path, share), isLost && message.progress >= 1 ? "✗" : arrowOf(path), tone);
+  drawPath(canvas, path.slice(0, Math.round(pathFraction * path.length)), stroke, tone);
+  drawGlyph(
+    canvas,
+    cellAlong(path, pathFraction),
+    isLost && message.progress >= 1 ? "✗" : arrowOf(path),
+    tone,
+  );
 }
 
 /**
@@ -131,7 +137,7 @@ function labelArrow(
   const prefix = message.verdict === "lost" ? "lost: " : "";
   const short = prefix + (message.shortLabel ?? message.label);
   const attempts = [
-    { text: prefix + message.label, reach: LABEL_REACH },
+    { text: prefix + message.label, reach: LABEL_DISTANCE_MAX },
     ...[canvas.width - 2, 24, 14, 8].map((width) => ({
       text: shortenLabel(short, width),
       reach: Infinity,

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "@quorate/wire";
 import { type Canvas, cellsOf, type Point } from "./canvas.ts";
-import { LOST_AT, messageTone } from "./draw.ts";
+import { LOST_PATH_FRACTION, messageTone } from "./draw.ts";
 import type { SceneMessage } from "./scene.ts";
 import { shorten, shortenLabel } from "./spans.ts";
 
@@ -72,8 +72,9 @@ export function drawLane(canvas: Canvas, { x, y }: Point, width: number, lane: L
     trackWidth - 1,
   );
   const distance = trackWidth - 1 - cellsOf(label).length;
-  const share = Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_AT : 1);
-  const trail = "─".repeat(Math.round(share * distance));
+  const pathFraction =
+    Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_PATH_FRACTION : 1);
+  const trail = "─".repeat(Math.round(pathFraction * distance));
   const tip = isLost && message.progress >= 1 ? "✗" : isIncoming ? "◄" : "►";
   const arrow = isIncoming ? tip + label + trail : trail + label + tip;
   canvas.write({ x, y }, "╌".repeat(trackWidth), "frame");

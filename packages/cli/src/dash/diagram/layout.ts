@@ -80,11 +80,11 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
   // ring for all nodes.
   for (const groups of scene.sides.length > 0 ? [groupsOf(scene), singleGroup] : [singleGroup]) {
     const fitting: Layout[] = [];
-    for (const box of scene.isMoving === true ? ANIMATED_BOXES : BOXES) {
+    for (const box of scene.isAnimated === true ? ANIMATED_BOXES : BOXES) {
       // Do not shrink to one-row boxes just to unhide links: they have no room for the node's role.
       if (fitting.length > 0 && box.height === 1) break;
       const layout = place(groups, area, box, scene);
-      if (layout !== null && (layout.hiddenLinks === 0 || scene.isMoving === true)) return layout;
+      if (layout !== null && (layout.hiddenLinks === 0 || scene.isAnimated === true)) return layout;
       if (layout !== null && fitting.push(layout) > SHRINKS_MAX) break;
     }
     if (fitting[0] !== undefined) return fitting[0];
@@ -104,10 +104,10 @@ function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene)
   const boxes = new Map<NodeId, Rect>();
   let hiddenLinkCount = 0;
   for (const [at, { ids }] of groups.entries()) {
-    const ring = layOutRing(regions[at] ?? area, ids.length, box, scene.isMoving === true);
+    const ring = layOutRing(regions[at] ?? area, ids.length, box, scene.isAnimated === true);
     if (ring === null) return null;
     for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
-    hiddenLinkCount += hiddenLinks(ring);
+    hiddenLinkCount += countHiddenLinks(ring);
   }
   const layout = {
     boxes,
@@ -116,7 +116,7 @@ function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene)
     hiddenLinks: hiddenLinkCount,
   };
   if (!scene.hasClient) return layout;
-  if (scene.isMoving === true) {
+  if (scene.isAnimated === true) {
     const region = regions[groups.findIndex((group) => servesClient(group, scene))] ?? area;
     return { ...layout, client: placeClientInMiddle(region, [...boxes.values()]) };
   }
@@ -154,11 +154,11 @@ function placeClientInMiddle(area: Rect, nodeBoxes: readonly Rect[]): Rect | nul
 /** Divides the width: each side gets room for one box, and a share of the rest by its size. */
 function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[] {
   const dividerWidth = box.height > 2 ? 3 : 1;
-  const spare = area.width + dividerWidth - groups.length * (box.width + dividerWidth);
+  const spareWidth = area.width + dividerWidth - groups.length * (box.width + dividerWidth);
   const total = groups.reduce((sum, group) => sum + weightOf(group), 0);
   let x = area.x;
   return groups.map((group) => {
-    const width = box.width + Math.floor((spare * weightOf(group)) / total);
+    const width = box.width + Math.floor((spareWidth * weightOf(group)) / total);
     const region = { ...area, x, width, side: group.side };
     x += width + dividerWidth;
     return region;
@@ -173,19 +173,19 @@ function weightOf({ ids }: Group): number {
   return ids.length <= 2 ? ids.length / 2 : ids.length;
 }
 
-function layOutRing(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[] | null {
+function layOutRing(area: Rect, count: number, box: BoxSize, isAnimated: boolean): Rect[] | null {
   if (area.width < box.width || area.height < box.height) return null;
   // Limit the height, so that a few nodes are not spread to the edges of a large area.
   const height = Math.min(
     area.height,
-    Math.max(2, count) * (box.height + (isWide ? FLIGHT_ROWS : box.gap.y)),
+    Math.max(2, count) * (box.height + (isAnimated ? FLIGHT_ROWS : box.gap.y)),
   );
   const roundedRingWidth = Math.min(
     area.width,
     Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)),
   );
   let fallback: Rect[] | null = null;
-  for (const width of isWide
+  for (const width of isAnimated
     ? [Math.min(area.width, 4 * box.width)]
     : [roundedRingWidth, area.width]) {
     const extent = { x: width - box.width, y: height - box.height };
@@ -199,7 +199,7 @@ function layOutRing(area: Rect, count: number, box: BoxSize, isWide: boolean): R
         height: box.height,
       }));
       if (!rects.every((rect, at) => isClear(rect, rects.slice(0, at), box.gap))) continue;
-      if (hiddenLinks(rects) === 0) return rects;
+      if (countHiddenLinks(rects) === 0) return rects;
       fallback ??= rects;
     }
   }
@@ -289,7 +289,7 @@ function placeClientInCorner(
   const gap = { x: box.gap.x, y: Math.min(1, box.gap.y) };
   const free = spots.filter((spot) => isClear(spot, nodeBoxes, gap));
   const unobstructedSpot = free.find(
-    (spot) => leader !== undefined && !isHidden(spot, leader, nodeBoxes),
+    (spot) => leader !== undefined && !isLineObstructed(spot, leader, nodeBoxes),
   );
   return unobstructedSpot ?? free[0] ?? null;
 }
@@ -305,15 +305,16 @@ function isClear(rect: Rect, others: readonly Rect[], gap: Point): boolean {
 }
 
 /** Whether the line between the middles of `from` and `to` passes behind another of `boxes`. */
-function isHidden(from: Rect, to: Rect, boxes: readonly Rect[]): boolean {
+function isLineObstructed(from: Rect, to: Rect, boxes: readonly Rect[]): boolean {
   const [start, end] = [middleOf(from), middleOf(to)];
   return boxes.some((box) => box !== from && box !== to && crosses(start, end, box));
 }
 
 /** How many of the links between `boxes` pass behind a third box. */
-function hiddenLinks(boxes: readonly Rect[]): number {
-  return boxes.flatMap((from, at) => boxes.slice(at + 1).filter((to) => isHidden(from, to, boxes)))
-    .length;
+function countHiddenLinks(boxes: readonly Rect[]): number {
+  return boxes.flatMap((from, at) =>
+    boxes.slice(at + 1).filter((to) => isLineObstructed(from, to, boxes)),
+  ).length;
 }
 
 function middleOf({ x, y, width, height }: Rect): Point {

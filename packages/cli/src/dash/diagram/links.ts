@@ -6,10 +6,10 @@ import {
   arrowInto,
   cellAlong,
   drawPath,
-  label,
+  drawLabel,
   spotsBeside,
   spotsOn,
-  mark,
+  drawGlyph,
   type Path,
   pathBetween,
   type Stroke,
@@ -43,7 +43,7 @@ export interface Line extends LineStyle {
   readonly to: Rect;
 }
 
-const RANKS = { idle: 0, traffic: 1, vote: 2, weak: 3, cut: 4, oneWayCut: 5 } as const;
+const RANKS = { idle: 0, traffic: 1, vote: 2, impaired: 3, cut: 4, oneWayCut: 5 } as const;
 
 const IDLE: LineStyle = { rank: RANKS.idle, stroke: "dotted", tone: "frame", labels: [] };
 
@@ -61,10 +61,10 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
     const [from, to] = ends.map(({ id }) => layout.boxes.get(id));
     if (style === null || from === undefined || to === undefined) return [];
     // A message in flight between the two nodes is drawn instead of the line.
-    const isInUse = scene.messages.some((one) =>
+    const hasMessageInFlight = scene.messages.some((one) =>
       ends.every(({ id }) => id === one.from || id === one.to),
     );
-    return isInUse ? [] : [{ ...style, to, path: pathBetween(from, to) }];
+    return hasMessageInFlight ? [] : [{ ...style, to, path: pathBetween(from, to) }];
   });
   lines.sort((left, right) => left.rank - right.rank);
   for (const { path, stroke, tone } of lines) drawPath(canvas, path, stroke, tone);
@@ -74,10 +74,10 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
 /** Adds arrowheads and labels where there is room. */
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
   for (const { path, to, labels, tone, towards, rank } of lines.toReversed()) {
-    const spots = [...spotsOn(path), ...(rank >= RANKS.weak ? spotsBeside(path) : [])];
+    const spots = [...spotsOn(path), ...(rank >= RANKS.impaired ? spotsBeside(path) : [])];
     // Draw the arrowhead first, so that the label cannot take its cell.
-    if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
-    label(canvas, spots, labels, tone);
+    if (towards !== undefined) drawGlyph(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
+    drawLabel(canvas, spots, labels, tone);
   }
 }
 
@@ -103,16 +103,16 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   const boxHeight = boxes.get(a.id)?.height ?? 0;
   return (
     faultStyle(pair) ??
-    (scene.isMoving === true ? null : voteStyle(pair)) ??
+    (scene.isAnimated === true ? null : voteStyle(pair)) ??
     trafficStyle(pair, boxHeight) ??
     idleStyle(pair, scene)
   );
 }
 
-function idleStyle({ a, b, forward, back }: Pair, { nodes, isMoving }: Scene): LineStyle | null {
+function idleStyle({ a, b, forward, back }: Pair, { nodes, isAnimated }: Scene): LineStyle | null {
   // In the animated view, omit links between followers: they carry no messages, and would distract
   // from the messages in flight.
-  if (isMoving === true && a.role === "follower" && b.role === "follower") return null;
+  if (isAnimated === true && a.role === "follower" && b.role === "follower") return null;
   if (a.role === "unknown" || b.role === "unknown") return null;
   return (forward ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
 }
@@ -151,7 +151,7 @@ function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
           .map((link) => `→${link.to} ${describeImpairment(link, lossSuffix)}`)
           .join(" ");
   return {
-    rank: RANKS.weak,
+    rank: RANKS.impaired,
     stroke: impairedLinks.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
     ...(forward?.isReplicating === true ? { towards: b } : {}),

@@ -42,18 +42,18 @@ const NOTES: Partial<Readonly<Record<NodeCondition, string>>> = {
   connecting: "connecting",
 };
 
-function toSceneNode(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNode {
+function toSceneNode(row: NodeRow, view: ClusterView, isFocused: boolean): SceneNode {
   const status = currentStatus(row);
   const role = roleOf(row, view);
   const baseNode = {
     id: row.id,
     role,
-    member: memberOf(view.report.members.find(({ id }) => id === row.id)),
+    member: membershipOf(view.report.members.find(({ id }) => id === row.id)),
     term: row.status?.currentTerm ?? null,
     lastIndex: row.status?.lastLogIndex ?? null,
     commitIndex: row.status?.commitIndex ?? null,
     note: NOTES[row.condition] ?? noteOf(row, role),
-    isFocus,
+    isFocused,
   };
   if (status === null) return { ...baseNode, votedFor: null, votes: null, electionTimer: null };
   // Show the election timer only for voters: a non-voter does nothing when its timer expires.
@@ -88,7 +88,7 @@ function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
   return status.storageState === "ok" ? null : `disk ${status.storageState}`;
 }
 
-function memberOf(member: MemberStatus | undefined): SceneNode["member"] {
+function membershipOf(member: MemberStatus | undefined): SceneNode["member"] {
   if (member === undefined) return "voter";
   if (member.incoming === true) return "joining";
   if (member.role === "voter") return "voter";

@@ -8,7 +8,7 @@ import type { SceneNode, NodeInternals } from "./scene.ts";
 interface RoleStyle {
   readonly glyph: string;
   /** Alternative names for the role, longest first. The first that fits is used. */
-  readonly words: readonly string[];
+  readonly labels: readonly string[];
   readonly tone: Tone;
   /** Six box-drawing characters: the four corners, then the horizontal and the vertical edge. */
   readonly frame: string;
@@ -19,25 +19,25 @@ const DOUBLE = "╔╗╚╝═║";
 const DASHED = "╭╮╰╯╌╎";
 
 const ROLE_STYLES: Readonly<Record<SceneNode["role"], RoleStyle>> = {
-  leader: { glyph: "★", words: ["LEADER"], tone: "leader", frame: DOUBLE },
+  leader: { glyph: "★", labels: ["LEADER"], tone: "leader", frame: DOUBLE },
   deposedLeader: {
     glyph: "☆",
-    words: ["deposed LEADER", "old LEADER", "LEADER"],
+    labels: ["deposed LEADER", "old LEADER", "LEADER"],
     tone: "bad",
     frame: DOUBLE,
   },
-  follower: { glyph: "●", words: ["follower"], tone: "plain", frame: ROUND },
+  follower: { glyph: "●", labels: ["follower"], tone: "plain", frame: ROUND },
   preCandidate: {
     glyph: "◔",
-    words: ["pre-candidate", "pre-vote", "pre"],
+    labels: ["pre-candidate", "pre-vote", "pre"],
     tone: "warning",
     frame: ROUND,
   },
-  candidate: { glyph: "◐", words: ["candidate", "cand"], tone: "warning", frame: ROUND },
-  killed: { glyph: "✗", words: ["killed"], tone: "bad", frame: DASHED },
-  down: { glyph: "✗", words: ["down"], tone: "bad", frame: DASHED },
-  paused: { glyph: "‖", words: ["paused"], tone: "warning", frame: DASHED },
-  unknown: { glyph: "?", words: ["unknown"], tone: "dim", frame: DASHED },
+  candidate: { glyph: "◐", labels: ["candidate", "cand"], tone: "warning", frame: ROUND },
+  killed: { glyph: "✗", labels: ["killed"], tone: "bad", frame: DASHED },
+  down: { glyph: "✗", labels: ["down"], tone: "bad", frame: DASHED },
+  paused: { glyph: "‖", labels: ["paused"], tone: "warning", frame: DASHED },
+  unknown: { glyph: "?", labels: ["unknown"], tone: "dim", frame: DASHED },
 };
 
 const MEMBER_GLYPHS = { voter: "●", learner: "◇", joining: "+", leaving: "-" } as const;
@@ -50,7 +50,7 @@ const TIMER_LEVELS = "▁▂▃▄▅▆▇";
 export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   if (rect.height < 3) return drawChip(canvas, node, rect);
   const { frame, tone } = ROLE_STYLES[node.role];
-  const edge = tone === "plain" ? (node.isFocus ? "accent" : "dim") : tone;
+  const edge = tone === "plain" ? (node.isFocused ? "accent" : "dim") : tone;
   drawFrame(canvas, rect, frame, edge);
   drawTitle(canvas, node, rect);
   if (node.workings !== undefined) return drawInternals(canvas, node, node.workings, rect);
@@ -149,8 +149,8 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
   const termLabels = termNumber === null ? [] : [` term ${termNumber} `, ` T${termNumber} `];
   const term =
     termLabels.find((text) => text.length + nameWidth + 7 <= width) ?? termLabels[1]?.trim() ?? "";
-  const title = `${node.isFocus ? "▸" : " "}${shortenName(node, width - term.length - 4)} `;
-  canvas.write({ x: x + 1, y }, title, node.isFocus ? "accent" : "bold");
+  const title = `${node.isFocused ? "▸" : " "}${shortenName(node, width - term.length - 4)} `;
+  canvas.write({ x: x + 1, y }, title, node.isFocused ? "accent" : "bold");
   canvas.write({ x: x + width - 1 - term.length, y }, term, termStyle(node));
 }
 
@@ -167,18 +167,18 @@ export function termStyle({ role, term }: SceneNode): CellStyle {
 function bodyRows(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
   const role = roleSpans(node, width, rows === 1 || node.note !== null);
   const [detail, log] = [detailSpans(node, width), logSpans(node, width)];
-  const body = node.isLogFirst === true ? [role, log, detail] : [role, detail, log];
+  const body = node.prefersLogToNote === true ? [role, log, detail] : [role, detail, log];
   const timer = timerSpans(node, width - 6, "dim");
   return [...body, timer.length === 0 ? [] : [["timer ", "dim"] as const, ...timer]].slice(0, rows);
 }
 
-export function roleSpans(node: SceneNode, width: number, hasTally: boolean): Span[] {
-  const { glyph, words, tone } = ROLE_STYLES[node.role];
+export function roleSpans(node: SceneNode, width: number, showsVoteCount: boolean): Span[] {
+  const { glyph, labels, tone } = ROLE_STYLES[node.role];
   if (node.role === "follower" && node.member !== "voter") {
     return [[`${MEMBER_GLYPHS[node.member]} ${node.member}`, tone]];
   }
-  const tally = hasTally && node.votes !== null ? ` ${formatVoteCount(node.votes)}` : "";
-  const texts = words.map((word) => `${glyph} ${word}${tally}`);
+  const tally = showsVoteCount && node.votes !== null ? ` ${formatVoteCount(node.votes)}` : "";
+  const texts = labels.map((word) => `${glyph} ${word}${tally}`);
   return [[texts.find((text) => text.length <= width) ?? texts.at(-1) ?? "", tone]];
 }
 
@@ -233,7 +233,7 @@ function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect
   const level = Math.round(Math.min(1, Math.max(0, node.electionTimer ?? 0)) * 6);
   const isLow = (node.electionTimer ?? 1) < TIMER_LOW;
   const title: Span[] = [
-    [`${node.isFocus ? "▸" : " "}${mark}`, tone],
+    [`${node.isFocused ? "▸" : " "}${mark}`, tone],
     [`${name} `, tone === "plain" ? "bold" : tone],
     [term, termStyle(node)],
   ];

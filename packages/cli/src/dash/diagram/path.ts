@@ -85,7 +85,12 @@ export function cellAlong(path: Path, share: number): Point | null {
 }
 
 /** Writes one glyph, unless other text is there. */
-export function mark(canvas: Canvas, cell: Point | null, glyph: string, style: CellStyle): void {
+export function drawGlyph(
+  canvas: Canvas,
+  cell: Point | null,
+  glyph: string,
+  style: CellStyle,
+): void {
   if (cell !== null && canvas.isFree(cell, 1)) canvas.write(cell, glyph, style);
 }
 
@@ -107,7 +112,7 @@ export function spotsBeside(path: Path): Point[] {
 }
 
 /** Writes the first of `texts` that fits on one of `spots` without touching other text. */
-export function label(
+export function drawLabel(
   canvas: Canvas,
   spots: readonly Point[],
   texts: readonly string[],

@@ -14,7 +14,7 @@ export interface Scene {
    * Whether this is the animated view of a cluster in slow mode (`up --slow`). Node boxes then stay
    * in place when a client appears.
    */
-  readonly isMoving?: boolean;
+  readonly isAnimated?: boolean;
   /** The old and the new voters, while the newest leader is in a joint configuration (Raft §6). */
   readonly joint?: { readonly old: readonly NodeId[]; readonly new: readonly NodeId[] } | null;
 }
@@ -50,10 +50,10 @@ export interface SceneNode {
   /** A few words, such as "no trace". */
   readonly note: string | null;
   /** Whether a small box shows its log rather than its note. */
-  readonly isLogFirst?: boolean;
+  readonly prefersLogToNote?: boolean;
   /** Whether it is selected, or the subject of the current step. */
-  readonly isFocus: boolean;
-  /** The terms of the node's latest entries. Used in a replay, where `workings` (below) is absent. */
+  readonly isFocused: boolean;
+  /** The terms of the node's latest entries. Used in a replay, where `internals` is absent. */
   readonly logTail?: NodeStatus["logTail"] | undefined;
   /** The node's internal Raft state: its log, election timer and progress towards a majority. */
   readonly workings?: NodeInternals;
@@ -75,7 +75,7 @@ export interface NodeInternals {
   readonly tally: Tally | null;
 }
 
-export interface Majority {
+export interface QuorumCount {
   readonly count: number;
   readonly needed: number;
 }
@@ -84,7 +84,7 @@ export interface Majority {
  * A node's progress towards a majority. In a joint configuration, `count` and `needed` are those of
  * C_old.
  */
-export interface Tally extends Majority {
+export interface Tally extends QuorumCount {
   /**
    * What is counted: a candidate's votes, the replicas of an entry that a leader knows of, or the
    * confirmations of its leadership for a read.
@@ -93,7 +93,7 @@ export interface Tally extends Majority {
   /** The entry whose copies are counted. */
   readonly index?: number;
   /** Only in a joint configuration: the count in C_new. */
-  readonly inNew?: Majority;
+  readonly inNewConfig?: QuorumCount;
 }
 
 export interface SceneEntry {

@@ -3,27 +3,27 @@
  * exported functions return alternative wordings, longest first, so that the caller can pick one
  * that fits.
  */
-import type { Majority, Scene, Tally } from "./scene.ts";
+import type { QuorumCount, Scene, Tally } from "./scene.ts";
 import type { Span } from "./spans.ts";
 
 export const SINGULAR = { votes: "vote", copies: "copy", confirmations: "confirmation" } as const;
 
-function progressSquares({ count, needed }: Majority): Span[] {
+function progressSquares({ count, needed }: QuorumCount): Span[] {
   return [
     ["■".repeat(count), "good"],
     ["□".repeat(Math.max(0, needed - count)), "dim"],
   ];
 }
 
-function majorityText({ count, needed }: Majority): string {
+function majorityText({ count, needed }: QuorumCount): string {
   return count < needed ? `, needs ${needed}` : ": majority";
 }
 
 export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[][] {
-  const { count, of, inNew, index } = tally;
+  const { count, of, inNewConfig, index } = tally;
   const subject =
     of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
-  if (inNew === undefined) {
+  if (inNewConfig === undefined) {
     const countText = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
     // The text says "known", because more nodes on the screen may hold the entry than have
     // acknowledged it to the leader.
@@ -49,8 +49,8 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     [`${oldName} `, "bold"],
     ...progressSquares(tally),
     [`${showsMajority ? ` ${count}${majorityText(tally)};` : ""} ${newName} `, "bold"],
-    ...progressSquares(inNew),
-    [showsMajority ? ` ${inNew.count}${majorityText(inNew)}` : "", "bold"],
+    ...progressSquares(inNewConfig),
+    [showsMajority ? ` ${inNewConfig.count}${majorityText(inNewConfig)}` : "", "bold"],
   ];
   const oldConfigLabel = `${of === "copies" ? "known " : ""}${of}${subject} in C_old`;
   return [
@@ -77,7 +77,7 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
  * collecting a majority, the line lists the old and new voters of the joint configuration, if there
  * is one.
  */
-export function countingVariants({ nodes, joint = null }: Scene): Span[][] {
+export function tallyLineVariants({ nodes, joint = null }: Scene): Span[][] {
   const counts = nodes.flatMap(({ id, workings: internals }) => {
     const tally = internals?.tally ?? null;
     return tally === null ? [] : [{ id, variants: tallyVariants(tally, joint) }];

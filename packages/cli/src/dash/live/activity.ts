@@ -29,11 +29,11 @@ export interface Activity {
  * Whether this event is a heartbeat, or a reply to one, that only repeats the previous message and
  * leaves the node's state unchanged.
  */
-export function isIdle(event: TraceEvent): boolean {
+export function isIdleHeartbeat(event: TraceEvent): boolean {
   const { before, after, detail, detailBefore, previous } = event;
   // A heartbeat with a new ReadIndex round number still counts as a repeat, unless a read is
   // waiting for that round. Only the leader's events show whether one is waiting.
-  const hasPendingRead = (detail?.round ?? detailBefore?.round ?? null) !== null;
+  const hasPendingRead = (detail?.readRound ?? detailBefore?.readRound ?? null) !== null;
   if (!isMessageEvent(event) || !repeatsPrevious(event.fact.message, previous, hasPendingRead)) {
     return false;
   }

@@ -1,7 +1,7 @@
 import { majorityOf } from "@quorate/node/playback";
 import type { Configuration, EntryId, NodeId } from "@quorate/wire";
-import type { Majority, Tally } from "../diagram/scene.ts";
-import { type Activity, isIdle, type LiveEvent } from "./activity.ts";
+import type { QuorumCount, Tally } from "../diagram/scene.ts";
+import { type Activity, isIdleHeartbeat, type LiveEvent } from "./activity.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 
 /**
@@ -16,9 +16,9 @@ const RECENT_MESSAGE_DELAYS = 12;
  */
 export interface LiveContext extends Activity, ObservedFacts {
   /** The events that are recent enough to narrate. */
-  readonly recent: readonly LiveEvent[];
-  readonly states: ReadonlyMap<NodeId, LiveEvent>;
-  readonly running: readonly LiveEvent[];
+  readonly recentEvents: readonly LiveEvent[];
+  readonly stateByNode: ReadonlyMap<NodeId, LiveEvent>;
+  readonly runningNodes: readonly LiveEvent[];
   /** The leaders that are running, highest term first. */
   readonly leaders: readonly LiveEvent[];
   /**
@@ -31,15 +31,15 @@ export interface LiveContext extends Activity, ObservedFacts {
 export function createLiveContext(activity: Activity, observed: ObservedFacts): LiveContext {
   const { nowMs, nodes } = observed;
   const events = activity.events.filter(({ atMs }) => atMs <= nowMs);
-  const states = new Map<NodeId, LiveEvent>();
-  for (const event of events) states.set(event.nodeId, event);
-  const running = nodes.flatMap(({ id, absence }) =>
-    absence === null ? (states.get(id) ?? []) : [],
+  const stateByNode = new Map<NodeId, LiveEvent>();
+  for (const event of events) stateByNode.set(event.nodeId, event);
+  const runningNodes = nodes.flatMap(({ id, absence }) =>
+    absence === null ? (stateByNode.get(id) ?? []) : [],
   );
-  const leaders = running
+  const leaders = runningNodes
     .filter(({ after }) => after.role === "leader")
     .toSorted((one, other) => other.after.term - one.after.term);
-  const [newest] = (running.length > 0 ? running : [...states.values()])
+  const [newest] = (runningNodes.length > 0 ? runningNodes : [...stateByNode.values()])
     .filter(({ configuration }) => configuration.voters.length > 0)
     .toSorted((a, b) => b.after.lastIndex - a.after.lastIndex)
     .toSorted((a, b) => lastTermOf(b) - lastTermOf(a));
@@ -47,9 +47,9 @@ export function createLiveContext(activity: Activity, observed: ObservedFacts): 
     ...activity,
     ...observed,
     events,
-    recent: events.filter((one) => isRecent(one.atMs, observed) && !isIdle(one)),
-    states,
-    running,
+    recentEvents: events.filter((one) => isRecent(one.atMs, observed) && !isIdleHeartbeat(one)),
+    stateByNode,
+    runningNodes,
     leaders,
     configuration: (leaders[0] ?? newest)?.configuration ?? null,
   };
@@ -67,7 +67,10 @@ function lastTermOf({ detail }: LiveEvent): number {
  * The current state of the node that produced `event`, if it is running and is the leader of that
  * event's term.
  */
-export function stillLeading(event: LiveEvent, { leaders }: LiveContext): LiveEvent | undefined {
+export function stateIfStillLeader(
+  event: LiveEvent,
+  { leaders }: LiveContext,
+): LiveEvent | undefined {
   return leaders.find(
     ({ nodeId, after }) => nodeId === event.nodeId && after.term === event.after.term,
   );
@@ -83,7 +86,7 @@ export function hasEntry({ detail }: LiveEvent, { index, term }: EntryId): boole
 }
 
 /** The nodes that a leader knows to have stored its entry `index`. */
-export function knownCopies({ nodeId, detail }: LiveEvent, index: number): NodeId[] {
+export function knownHoldersOf({ nodeId, detail }: LiveEvent, index: number): NodeId[] {
   const { peers = [], durableIndex = 0 } = detail ?? {};
   const replicas = [{ id: nodeId, matchIndex: durableIndex }, ...peers];
   return replicas.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);
@@ -101,7 +104,7 @@ export function confirmers(
   detail: LiveEvent["detail"],
   context: LiveContext,
 ): readonly NodeId[] | null {
-  const { requestIds = [], confirmedBy = null } = detail?.round ?? {};
+  const { requestIds = [], confirmedBy = null } = detail?.readRound ?? {};
   return requestIds.some((id) => isClientRead(id, context)) ? confirmedBy : null;
 }
 
@@ -110,13 +113,13 @@ export function countVoters(
   { voters, votersOutgoing }: Configuration,
   ids: readonly NodeId[],
 ): Omit<Tally, "of"> {
-  const countIn = (group: readonly NodeId[]): Majority => ({
+  const countIn = (group: readonly NodeId[]): QuorumCount => ({
     count: group.filter((id) => ids.includes(id)).length,
     needed: majorityOf(group.length),
   });
   return votersOutgoing.length === 0
     ? countIn(voters)
-    : { ...countIn(votersOutgoing), inNew: countIn(voters) };
+    : { ...countIn(votersOutgoing), inNewConfig: countIn(voters) };
 }
 
 /** Whether `peer` may be running, and the link between the two is cut in neither direction. */

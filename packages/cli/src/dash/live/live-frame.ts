@@ -1,7 +1,7 @@
 import type { Scene } from "../diagram/scene.ts";
 import type { Activity } from "./activity.ts";
 import { entriesBetween, namedEntries } from "./entries.ts";
-import { movingScene } from "./moving-scene.ts";
+import { animatedScene } from "./moving-scene.ts";
 import { chooseSentence } from "./narration/sentence.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 import { type LiveContext, createLiveContext } from "./live-context.ts";
@@ -19,7 +19,7 @@ export interface LiveFrame {
 /** Builds the frame for the time `observed.nowMs`. Later events are ignored. Pure. */
 export function buildLiveFrame(activity: Activity, observed: ObservedFacts): LiveFrame {
   const context = createLiveContext(activity, observed);
-  const scene = movingScene(context);
+  const scene = animatedScene(context);
   return {
     scene,
     sentence: chooseSentence(context, scene),
@@ -34,19 +34,19 @@ export function buildLiveFrame(activity: Activity, observed: ObservedFacts): Liv
  * visible reason.
  */
 function needsLogs(context: LiveContext): boolean {
-  const { states, running, recent } = context;
-  const minCommitIndex = Math.min(...running.map(({ after }) => after.commitIndex));
+  const { stateByNode, runningNodes, recentEvents } = context;
+  const minCommitIndex = Math.min(...runningNodes.map(({ after }) => after.commitIndex));
   const entries = [
-    ...[...states.values()].flatMap((event) =>
+    ...[...stateByNode.values()].flatMap((event) =>
       entriesBetween(event, Math.min(minCommitIndex, event.after.commitIndex)),
     ),
-    ...recent.flatMap((event) =>
+    ...recentEvents.flatMap((event) =>
       entriesBetween(event, event.before.commitIndex, event.after.commitIndex),
     ),
   ];
   return (
     namedEntries(entries, context).length > 0 ||
-    running.some(({ detail }) => (detail?.snapshot?.index ?? 0) > minCommitIndex) ||
-    recent.some(({ fact }) => fact.kind === "snapshot")
+    runningNodes.some(({ detail }) => (detail?.snapshot?.index ?? 0) > minCommitIndex) ||
+    recentEvents.some(({ fact }) => fact.kind === "snapshot")
   );
 }

@@ -40,7 +40,7 @@ export class LiveTraces {
     this.#tailer = new TraceTailer(nowMs);
   }
 
-  get isFollowing(): boolean {
+  get isPolling(): boolean {
     return this.#nodes.size > 0;
   }
 
@@ -66,7 +66,7 @@ export class LiveTraces {
 
   /** The animated frame for the time of `view`. Null unless the cluster runs in slow mode. */
   at(view: ClusterView, selectedId: NodeId | null): LiveFrame | null {
-    if (!this.isFollowing) return null;
+    if (!this.isPolling) return null;
     const nodes = [...this.#nodes.values()];
     // Ignore a trace that can no longer be read, or that belongs to an earlier process. The node's
     // status is then used instead.

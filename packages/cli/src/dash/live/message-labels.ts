@@ -140,7 +140,7 @@ function isBookkeeping(
 }
 
 function isReadRound({ term, round }: AppendEntriesReply, context: LiveContext): boolean {
-  return context.recent.some(
+  return context.recentEvents.some(
     ({ fact, detail }) =>
       fact.kind === "send" &&
       fact.message.type === "AppendEntries" &&

@@ -14,7 +14,7 @@ import type { SceneMessage } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
 import { appendedBy, committedBy, namedEntries } from "./entries.ts";
 import { messageLabels } from "./message-labels.ts";
-import { type LiveContext, stillLeading } from "./live-context.ts";
+import { type LiveContext, stateIfStillLeader } from "./live-context.ts";
 
 /** Durations, as multiples of the message delay. */
 const DURATION_FACTORS = {
@@ -23,9 +23,9 @@ const DURATION_FACTORS = {
   /** After this long, a message that has not arrived is overdue. */
   overdue: 1.5,
   /** Messages older than this, plus any injected link delay, are no longer drawn. */
-  missed: 3,
+  maxAge: 3,
   /** How long an arrow between the client and the leader takes to move. */
-  client: 0.4,
+  clientTravel: 0.4,
   /** How long that arrow stays on screen. */
   clientShown: 4,
 } as const;
@@ -42,7 +42,7 @@ type MessageTraceEvent = LiveEvent & TraceEvent<MessageFact>;
 export function messagesInFlight(context: LiveContext): SceneMessage[] {
   const { events, nodes, nowMs, messageDelayMs, links } = context;
   const maxAgeMs =
-    DURATION_FACTORS.missed * messageDelayMs +
+    DURATION_FACTORS.maxAge * messageDelayMs +
     Math.max(0, ...links.map(({ delayMs }) => delayMs ?? 0));
   const messageEvents: MessageTraceEvent[] = events
     .filter(({ atMs, arrivesAtMs }) => nowMs - (arrivesAtMs ?? atMs) < maxAgeMs)
@@ -123,7 +123,7 @@ function unconfirmedArrow(
   tripMs: number,
   context: LiveContext,
 ): SceneMessage | null {
-  const { nowMs, messageDelayMs, readUntilMs, states } = context;
+  const { nowMs, messageDelayMs, readUntilMs, stateByNode } = context;
   const arrow = arrowOf(
     send,
     Math.min(UNCONFIRMED_PROGRESS, (nowMs - send.atMs) / tripMs),
@@ -131,7 +131,7 @@ function unconfirmedArrow(
   );
   const dueMs = send.atMs + tripMs + (DURATION_FACTORS.overdue - 1) * messageDelayMs;
   if (nowMs < dueMs) return arrow;
-  if (!states.has(arrow.to ?? "") || (readUntilMs?.get(send.fact.peer) ?? nowMs) < dueMs) {
+  if (!stateByNode.has(arrow.to ?? "") || (readUntilMs?.get(send.fact.peer) ?? nowMs) < dueMs) {
     return null;
   }
   const shortLabel = "not received";
@@ -148,13 +148,13 @@ function unconfirmedArrow(
  * client, so a reply is labelled "reply ready" and stays near the leader.
  */
 export function clientMessages(context: LiveContext): SceneMessage[] {
-  const { recent, nowMs, messageDelayMs } = context;
-  for (const event of recent.toReversed()) {
+  const { recentEvents, nowMs, messageDelayMs } = context;
+  for (const event of recentEvents.toReversed()) {
     const ageInDelays = (nowMs - event.atMs) / messageDelayMs;
     if (ageInDelays > DURATION_FACTORS.clientShown) break;
-    if (stillLeading(event, context) === undefined) continue;
+    if (stateIfStillLeader(event, context) === undefined) continue;
     const { nodeId, fact, term } = event;
-    const progress = Math.min(1, ageInDelays / DURATION_FACTORS.client);
+    const progress = Math.min(1, ageInDelays / DURATION_FACTORS.clientTravel);
     const label =
       fact.kind === "read"
         ? "read"

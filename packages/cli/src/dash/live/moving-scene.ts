@@ -19,7 +19,7 @@ const UNKNOWN = {
 const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
 
 /** Builds the animated diagram's scene from the nodes' Raft event traces. */
-export function movingScene(context: LiveContext): Scene {
+export function animatedScene(context: LiveContext): Scene {
   const { links, configuration } = context;
   const nodes = context.nodes.map((node) => toSceneNode(node, context));
   const ids = nodes.map(({ id }) => id);
@@ -38,15 +38,15 @@ export function movingScene(context: LiveContext): Scene {
     ),
     messages: [...clientArrows, ...messagesInFlight(context)],
     hasClient: clientArrows.length > 0,
-    isMoving: true,
+    isAnimated: true,
     joint: isJoint ? { old: votersOutgoing, new: voters } : null,
   };
 }
 
 function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
   const { id, absence, reported } = node;
-  const { states, configuration, selectedId } = context;
-  const state = states.get(id)?.after ?? reported ?? UNKNOWN;
+  const { stateByNode, configuration, selectedId } = context;
+  const state = stateByNode.get(id)?.after ?? reported ?? UNKNOWN;
   const { term, lastIndex, commitIndex } = state;
   const role =
     absence ??
@@ -57,7 +57,8 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
   return {
     id,
     role,
-    member: configuration === null ? (reported?.member ?? "voter") : memberOf(id, configuration),
+    member:
+      configuration === null ? (reported?.member ?? "voter") : membershipOf(id, configuration),
     term,
     votedFor,
     votes,
@@ -65,14 +66,14 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
     lastIndex,
     commitIndex,
     note: role === "deposedLeader" ? "outdated" : noteOf(node, context),
-    isFocus: id === selectedId,
+    isFocused: id === selectedId,
     workings: internals,
   };
 }
 
 /** Whether a later term is known to have had a leader. */
-function isOutdated(term: number | null, { states }: LiveContext): boolean {
-  return [...states.values()].some(({ after, detail }) => {
+function isOutdated(term: number | null, { stateByNode }: LiveContext): boolean {
+  return [...stateByNode.values()].some(({ after, detail }) => {
     const knowsLeader =
       after.role === "leader" ||
       (after.role === "follower" && typeof detail?.leaderId === "string");
@@ -83,7 +84,7 @@ function isOutdated(term: number | null, { states }: LiveContext): boolean {
   });
 }
 
-function memberOf(id: NodeId, { voters, votersOutgoing }: Configuration): SceneNode["member"] {
+function membershipOf(id: NodeId, { voters, votersOutgoing }: Configuration): SceneNode["member"] {
   if (!voters.includes(id)) return votersOutgoing.includes(id) ? "leaving" : "learner";
   return votersOutgoing.length === 0 || votersOutgoing.includes(id) ? "voter" : "joining";
 }
@@ -108,7 +109,7 @@ function nodeInternals(
   context: LiveContext,
 ): NodeInternals {
   const { id, absence, timer = null, reportedLog = NO_LOG } = node;
-  const state = context.states.get(id);
+  const state = context.stateByNode.get(id);
   const logEnd = state?.detail ?? reportedLog;
   // One input to the Raft core can produce several trace events, and `detail` is the state after
   // all of them. Drop the entries that were appended after this event.

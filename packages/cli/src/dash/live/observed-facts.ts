@@ -5,7 +5,7 @@ import { ENTRIES_SHOWN, type LogEnd, type LoggedEntry } from "../../playback/nod
 import { liveScene } from "../diagram/live-scene.ts";
 import type { SceneLink, SceneNode, NodeInternals } from "../diagram/scene.ts";
 
-const ABSENCES = ["killed", "down", "paused", "unknown"] as const;
+const UNAVAILABLE_REASONS = ["killed", "down", "paused", "unknown"] as const;
 
 /**
  * What the nodes' Raft event traces do not show: the current time, and the state of the processes
@@ -23,13 +23,13 @@ export interface ObservedFacts {
    * Set in a lab scenario in which leaders commit an older term's entry by counting replicas, in
    * violation of Raft §5.4.2.
    */
-  readonly lacksCommitRule?: boolean;
+  readonly commitsOldTermEntries?: boolean;
 }
 
 export interface ObservedNode {
   readonly id: NodeId;
   /** Why the node is unavailable. Null if it is running and replies. */
-  readonly absence: (typeof ABSENCES)[number] | null;
+  readonly absence: (typeof UNAVAILABLE_REASONS)[number] | null;
   readonly note?: string | null;
   readonly timer?: NodeInternals["timer"];
   /** The node and its log according to its status. Used only if the node has no trace. */
@@ -50,7 +50,7 @@ export function observedFacts(view: ClusterView, selectedId: NodeId | null): Obs
 
 function observedNode(reported: SceneNode, row: NodeRow | undefined): ObservedNode {
   const { id, role, electionTimer } = reported;
-  const absence = ABSENCES.find((one) => one === role) ?? null;
+  const absence = UNAVAILABLE_REASONS.find((one) => one === role) ?? null;
   const node = { id, absence, reported, note: role === "deposedLeader" ? null : reported.note };
   const status = row?.status ?? null;
   if (status === null) return node;

@@ -3,7 +3,7 @@ import { isMessageEvent, isTransition } from "../../playback/trace-event.ts";
 import type { Tally } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
 import { entriesBetween, committedBy, namedEntries } from "./entries.ts";
-import { confirmers, countVoters, knownCopies, type LiveContext } from "./live-context.ts";
+import { confirmers, countVoters, knownHoldersOf, type LiveContext } from "./live-context.ts";
 
 /**
  * A node's progress towards a majority: of votes, of replicas of an entry, or of leadership
@@ -15,7 +15,7 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   if (after.role !== "leader" || detail === undefined) return null;
   const confirmedBy = confirmers(detail, context);
   if (confirmedBy !== null) return confirmationsTally(state, confirmedBy);
-  const leaderEvents = context.recent.filter(
+  const leaderEvents = context.recentEvents.filter(
     (one) => one.nodeId === nodeId && one.after.term === after.term,
   );
   const pending = entriesBetween(state, after.commitIndex);
@@ -23,7 +23,7 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   const win = leaderEvents.find((event) => isTransition(event, "won"));
   if (
     awaitedEntry !== undefined &&
-    (awaitedEntry.term === after.term || context.lacksCommitRule === true)
+    (awaitedEntry.term === after.term || context.commitsOldTermEntries === true)
   ) {
     return copiesTally(state, awaitedEntry.index);
   }
@@ -54,7 +54,7 @@ function lastMajority(
     const committed = committedBy(event);
     if (namedEntries(committed, context).length > 0) return copiesTally(state, after.commitIndex);
     const earlierConfirmers = confirmers(detailBefore, context);
-    if (fact.kind === "receive" && earlierConfirmers !== null && detail?.round === null) {
+    if (fact.kind === "receive" && earlierConfirmers !== null && detail?.readRound === null) {
       return confirmationsTally(event, [...earlierConfirmers, fact.peer]);
     }
   }
@@ -75,7 +75,7 @@ function votersOf({ before }: LiveEvent, leaderEvents: readonly LiveEvent[]): No
 }
 
 function copiesTally(state: LiveEvent, index: number): Tally {
-  return { of: "copies", index, ...countVoters(state.configuration, knownCopies(state, index)) };
+  return { of: "copies", index, ...countVoters(state.configuration, knownHoldersOf(state, index)) };
 }
 
 function confirmationsTally({ nodeId, configuration }: LiveEvent, from: readonly NodeId[]): Tally {

@@ -51,7 +51,7 @@ export class TraceTailer {
   }
 
   /** Each node's events. */
-  get lanes(): EventsByNode {
+  get eventsByNode(): EventsByNode {
     return new Map(this.records.map(({ nodeId, events }) => [nodeId, events]));
   }
 
@@ -99,7 +99,7 @@ export class TraceTailer {
   }
 
   async #fetchEntryContents(id: NodeId, inspector: Inspector): Promise<void> {
-    const { after, detail } = this.lanes.get(id)?.at(-1) ?? {};
+    const { after, detail } = this.eventsByNode.get(id)?.at(-1) ?? {};
     if (after === undefined) return;
     const state = [
       after.lastIndex,

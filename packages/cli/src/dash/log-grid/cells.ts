@@ -1,6 +1,6 @@
 import type { CellStyle } from "../diagram/canvas.ts";
 import type { SceneEntry } from "../diagram/scene.ts";
-import type { Sign } from "./legend.ts";
+import type { LegendSymbol } from "./legend.ts";
 import { type GridLog, isConflict } from "./logs.ts";
 
 /**
@@ -12,9 +12,9 @@ export type Detail = "all" | "commands" | "terms";
 export interface Cell {
   readonly text: string;
   /** The cell's colour. */
-  readonly ink: CellStyle;
+  readonly style: CellStyle;
   /** The symbols in this cell that the legend must explain. */
-  readonly signs: readonly Sign[];
+  readonly legendSymbols: readonly LegendSymbol[];
 }
 
 const KIND_NAMES = {
@@ -28,8 +28,8 @@ const KIND_NAMES = {
 const OUTCOMES = { applied: "✓", duplicate: " skipped", refused: " refused" } as const;
 
 /** The cell that stands for a run of omitted entries. */
-export const FOLDED: Cell = { text: "…", ink: "dim", signs: ["folded"] };
-const UNKNOWN: Cell = { text: "?", ink: "dim", signs: ["unknown"] };
+export const FOLDED: Cell = { text: "…", style: "dim", legendSymbols: ["folded"] };
+const UNKNOWN: Cell = { text: "?", style: "dim", legendSymbols: ["unknown"] };
 
 /** Whether the entry is a user's command or a step of a membership change. */
 export function isNamed({ name, kind }: SceneEntry): boolean {
@@ -44,16 +44,18 @@ export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
   const isBookkeeping = !isNamed(entry) && kind !== "bare";
   const conflicts = isConflict(log, entry);
   const isLabelled = detail === "all" || (detail === "commands" && !isBookkeeping);
-  const [label, ...signs] = isLabelled ? labelOf(entry, isCommitted) : NO_LABEL;
+  const [label, ...legendSymbols] = isLabelled ? labelOf(entry, isCommitted) : NO_LABEL;
   const text = `${term}${conflicts ? "!" : ""}${label}`;
-  if (conflicts) signs.push("conflict");
-  else if (isBookkeeping) signs.push("bookkeeping");
-  if (conflicts) return { text, ink: "bad", signs };
-  if (isBookkeeping || log.isStale || stage === "duplicate") return { text, ink: "dim", signs };
-  return { text, ink: { term, fill: isCommitted ? "solid" : "open" }, signs };
+  if (conflicts) legendSymbols.push("conflict");
+  else if (isBookkeeping) legendSymbols.push("bookkeeping");
+  if (conflicts) return { text, style: "bad", legendSymbols };
+  if (isBookkeeping || log.isStale || stage === "duplicate") {
+    return { text, style: "dim", legendSymbols };
+  }
+  return { text, style: { term, fill: isCommitted ? "solid" : "open" }, legendSymbols };
 }
 
-type Label = readonly [text: string, ...signs: Sign[]];
+type Label = readonly [text: string, ...signs: LegendSymbol[]];
 
 const NO_LABEL: Label = [""];
 

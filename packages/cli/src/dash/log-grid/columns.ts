@@ -47,11 +47,11 @@ export function latestColumns(
   const { lastIndex, step } = window;
   const detail = step > 1 || width < WORDS_MIN_WIDTH ? "terms" : window.detail;
   const columns: Column[] = [];
-  let spare = width - END_WIDTH;
+  let spareWidth = width - END_WIDTH;
   for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
     const column = columnAt(logs, to - step + 1, to, { detail, isPadded: false });
-    spare -= column.width + 1;
-    if (spare < (column.from > 1 ? FOLD_WIDTH : 0)) break;
+    spareWidth -= column.width + 1;
+    if (spareWidth < (column.from > 1 ? FOLD_WIDTH : 0)) break;
     columns.unshift(column);
   }
   return withFolds(logs, columns);

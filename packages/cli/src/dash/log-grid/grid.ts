@@ -2,19 +2,19 @@
 import { Canvas, cellsOf, type Point } from "../diagram/canvas.ts";
 import type { Paint } from "../text/paint.ts";
 import { type Column, gridWidth } from "./columns.ts";
-import type { Sign } from "./legend.ts";
+import type { LegendSymbol } from "./legend.ts";
 import type { GridLog } from "./logs.ts";
 
 /**
  * Screen lines per log. 1: no horizontal borders. 2: adjacent logs share a border. 3: each log has
  * its own top and bottom border.
  */
-export type Pitch = 1 | 2 | 3;
+export type LinesPerLog = 1 | 2 | 3;
 
 interface Grid {
   readonly logs: readonly GridLog[];
   readonly columns: readonly Column[];
-  readonly pitch: Pitch;
+  readonly linesPerLog: LinesPerLog;
 }
 
 interface PlacedColumn extends Column {
@@ -23,13 +23,13 @@ interface PlacedColumn extends Column {
 }
 
 /** The grid's height in lines, including the heading with the log indexes. */
-export function gridHeight(logCount: number, pitch: Pitch): number {
-  return 1 + logCount * pitch + (pitch === 2 ? 1 : 0);
+export function gridHeight(logCount: number, linesPerLog: LinesPerLog): number {
+  return 1 + logCount * linesPerLog + (linesPerLog === 2 ? 1 : 0);
 }
 
 /** The line on which the entries of log number `row` are. */
-export function lineOfLog(row: number, pitch: Pitch): number {
-  return row * pitch + (pitch === 1 ? 1 : 2);
+export function lineOfLog(row: number, linesPerLog: LinesPerLog): number {
+  return row * linesPerLog + (linesPerLog === 1 ? 1 : 2);
 }
 
 /** The line of indexes, and one line for each log. */
@@ -38,49 +38,53 @@ export function gridLines(
   columns: readonly Column[],
   width: number,
   paint: Paint,
-): { readonly lines: readonly string[]; readonly signs: ReadonlySet<Sign> } {
+): { readonly lines: readonly string[]; readonly legendSymbols: ReadonlySet<LegendSymbol> } {
   const canvas = new Canvas(width, gridHeight(logs.length, 1));
-  const signs = drawGrid(canvas, 0, { logs, columns, pitch: 1 });
-  return { lines: canvas.lines(paint), signs };
+  const legendSymbols = drawGrid(canvas, 0, { logs, columns, linesPerLog: 1 });
+  return { lines: canvas.lines(paint), legendSymbols };
 }
 
 /** Draws the grid from the top of the canvas. Returns the symbols that it used, for the legend. */
-export function drawGrid(canvas: Canvas, left: number, { logs, columns, pitch }: Grid): Set<Sign> {
+export function drawGrid(
+  canvas: Canvas,
+  left: number,
+  { logs, columns, linesPerLog }: Grid,
+): Set<LegendSymbol> {
   let end = left;
   const placedColumns = columns.map((column) => {
     end += column.width + 1;
     return { ...column, x: end - column.width - 1 };
   });
   drawIndexes(canvas, placedColumns, left + gridWidth(columns));
-  const signs = new Set<Sign>();
+  const legendSymbols = new Set<LegendSymbol>();
   const borders = logs.map((log, row) => {
-    const y = lineOfLog(row, pitch);
+    const y = lineOfLog(row, linesPerLog);
     const occupied = placedColumns.filter(({ from }) => from <= log.lastIndex);
     const borderXs = occupied.length === 0 ? [] : [left];
     const lastSnapshotColumn = occupied.findLast(({ cells }) => cells[row] === null);
     if (lastSnapshotColumn !== undefined) {
       borderXs.push(rightBorder(lastSnapshotColumn));
       drawSnapshot(canvas, { x: left + 1, y }, rightBorder(lastSnapshotColumn) - left - 1, log);
-      signs.add("snapshot");
+      legendSymbols.add("snapshot");
     }
     for (const column of occupied) {
       const cell = column.cells[row] ?? null;
       if (cell === null) continue;
       const padding = " ".repeat(column.width - cellsOf(cell.text).length);
-      canvas.write({ x: column.x + 1, y }, cell.text + padding, cell.ink);
+      canvas.write({ x: column.x + 1, y }, cell.text + padding, cell.style);
       borderXs.push(rightBorder(column));
-      for (const sign of cell.signs) signs.add(sign);
+      for (const symbol of cell.legendSymbols) legendSymbols.add(symbol);
     }
     for (const x of borderXs) canvas.write({ x, y }, "│", "dim");
-    for (const sign of drawMarks(canvas, y, log, placedColumns)) signs.add(sign);
+    for (const symbol of drawMarks(canvas, y, log, placedColumns)) legendSymbols.add(symbol);
     return borderXs;
   });
-  for (const [row, borderXs] of pitch === 1 ? [] : borders.entries()) {
-    const [above = [], below = []] = pitch === 2 ? [borders[row - 1], borders[row + 1]] : [];
-    drawEdge(canvas, lineOfLog(row, pitch) - 1, above, borderXs);
-    drawEdge(canvas, lineOfLog(row, pitch) + 1, borderXs, below);
+  for (const [row, borderXs] of linesPerLog === 1 ? [] : borders.entries()) {
+    const [above = [], below = []] = linesPerLog === 2 ? [borders[row - 1], borders[row + 1]] : [];
+    drawEdge(canvas, lineOfLog(row, linesPerLog) - 1, above, borderXs);
+    drawEdge(canvas, lineOfLog(row, linesPerLog) + 1, borderXs, below);
   }
-  return signs;
+  return legendSymbols;
 }
 
 function rightBorder({ x, width }: PlacedColumn): number {
@@ -122,23 +126,23 @@ function drawMarks(
   y: number,
   log: GridLog,
   columns: readonly PlacedColumn[],
-): Sign[] {
+): LegendSymbol[] {
   const { commitIndex, lastIndex } = log;
   const [first, last] = [columns[0], columns.at(-1)];
   if (first === undefined || last === undefined) return [];
-  const signs: Sign[] = [];
+  const legendSymbols: LegendSymbol[] = [];
   const committed = columns.findLast(
     ({ from, to }) => from <= lastIndex && Math.min(to, lastIndex) <= commitIndex,
   );
   const commitX = committed === undefined ? first.x : rightBorder(committed);
   if (lastIndex > 0 && commitIndex <= last.to) {
     canvas.write({ x: commitX, y }, "┃", log.isStale ? "dim" : "leader");
-    signs.push("commit");
+    legendSymbols.push("commit");
   }
   const x = nextMarkColumn(log, columns, commitX);
-  if (x === null) return signs;
+  if (x === null) return legendSymbols;
   canvas.write({ x, y }, "▷", "accent");
-  return [...signs, "next"];
+  return [...legendSymbols, "next"];
 }
 
 /** The x position of the nextIndex mark. Null if the entry at nextIndex has no column of its own. */

@@ -4,7 +4,7 @@ import type { Paint, Tone } from "../text/paint.ts";
  * The symbols in the log grid, with those that most need explaining first. Each has an id, a
  * symbol, a colour, and a long and a short meaning.
  */
-const SIGNS = [
+const LEGEND_SYMBOLS = [
   ["conflict", "!", "bad", "conflicts with the leader", "conflict"],
   ["commit", "┃", "leader", "committed up to here", "committed"],
   ["next", "▷", "accent", "nextIndex: the leader sends this next", "nextIndex"],
@@ -19,19 +19,23 @@ const SIGNS = [
   ["bookkeeping", "grey:", "dim", "bookkeeping", "bookkeeping"],
 ] as const;
 
-export type Sign = (typeof SIGNS)[number][0];
+export type LegendSymbol = (typeof LEGEND_SYMBOLS)[number][0];
 
-/** Every sign, for the help page. */
+/** Every symbol, for the help page. */
 export const LOG_SYMBOLS: readonly (readonly [symbol: string, tone: Tone, meaning: string])[] =
-  SIGNS.filter(([sign]) => sign !== "timer").map(([, symbol, tone, long]) => [symbol, tone, long]);
+  LEGEND_SYMBOLS.filter(([id]) => id !== "timer").map(([, symbol, tone, long]) => [
+    symbol,
+    tone,
+    long,
+  ]);
 
-/** Explains `signs` in at most `rows` lines, in fewer words if necessary. */
+/** Explains `legendSymbols` in at most `rows` lines, in fewer words if necessary. */
 export function legendLines(
-  signs: ReadonlySet<Sign>,
+  legendSymbols: ReadonlySet<LegendSymbol>,
   { columns, rows }: { readonly columns: number; readonly rows: number },
   paint: Paint,
 ): string[] {
-  const used = SIGNS.filter(([sign]) => signs.has(sign));
+  const used = LEGEND_SYMBOLS.filter(([id]) => legendSymbols.has(id));
   for (let longCount = used.length; ; longCount--) {
     const lines: string[][] = [];
     let freeColumns = 0;
@@ -52,7 +56,11 @@ export function legendLines(
 }
 
 /** A legend of one line, for the bottom border of a panel of `columns`. */
-export function legendFooter(signs: ReadonlySet<Sign>, columns: number, paint: Paint): string {
-  const [line] = legendLines(signs, { columns: columns - 5, rows: 1 }, paint);
+export function legendFooter(
+  legendSymbols: ReadonlySet<LegendSymbol>,
+  columns: number,
+  paint: Paint,
+): string {
+  const [line] = legendLines(legendSymbols, { columns: columns - 5, rows: 1 }, paint);
   return line === undefined ? "" : ` ${line} `;
 }

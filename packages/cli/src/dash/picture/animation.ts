@@ -20,12 +20,11 @@ interface Layer {
 /**
  * An SVG that plays `frames` in a loop. It uses only CSS, because an `<img>` runs no scripts. Each
  * piece of text is stored once, however many frames show it.
- *
- * @param still The index of the frame for readers who prefer reduced motion.
+ * @param stillFrameIndex The frame for readers who prefer reduced motion.
  */
 export function renderAnimatedSvg(
   frames: readonly Frame[],
-  still: number,
+  stillFrameIndex: number,
   columns: number,
   title: string,
 ): string {
@@ -39,12 +38,12 @@ export function renderAnimatedSvg(
   const groups = splitIntoLayers(frames).map((layer, at) => {
     if (layer.frames.size === frames.length) return renderPieces(layer.pieces);
     rules.push(`@keyframes k${at}{${keyframesOf(layer.frames, startPercents)}}`);
-    const hidden = layer.frames.has(still) ? "" : ' visibility="hidden"';
+    const hidden = layer.frames.has(stillFrameIndex) ? "" : ' visibility="hidden"';
     return `<g style="animation-name:k${at}"${hidden}>${renderPieces(layer.pieces)}</g>`;
   });
   const rows = Math.max(...frames.map(({ lines }) => lines.length));
   return svgDocument(
-    [`<style>\n${rules.join("\n")}\n</style>`, ...shareText(groups)],
+    [`<style>\n${rules.join("\n")}\n</style>`, ...deduplicateText(groups)],
     { columns, rows },
     title,
   );
@@ -60,7 +59,7 @@ const SHARED_TEXT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
  * Deduplicates text elements. Scrolling text appears in many rows, so it is defined once in
  * `<defs>` and placed with `<use>`.
  */
-function shareText(groups: readonly string[]): string[] {
+function deduplicateText(groups: readonly string[]): string[] {
   const uses = Map.groupBy(groups.join("").matchAll(SHARED_TEXT), ([, x, , rest]) => `${x}${rest}`);
   const shared = [...uses].filter(([, { length }]) => length > 1);
   const ids = new Map(shared.map(([text], at) => [text, `t${at}`]));

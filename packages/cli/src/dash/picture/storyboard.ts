@@ -11,7 +11,7 @@ import type { Frame } from "./animation.ts";
 
 /** The recording around an election, and how to draw it. */
 export interface StoryboardInput {
-  readonly past: RewindBuffer;
+  readonly rewindBuffer: RewindBuffer;
   readonly election: Episode;
   /** The base screen model. Each frame overrides its cluster state and UI state. */
   readonly model: ScreenModel;
@@ -54,28 +54,29 @@ const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
  * off.
  */
 export function storyboard(input: StoryboardInput): { frames: Frame[]; still: number } {
-  const { past, election } = input;
+  const { rewindBuffer, election } = input;
   // End the "before" part when the election starts, because later statuses would reveal its result
   // too early.
   const startMs = election.atMs - (election.steps.at(-1)?.offsetMs ?? 0);
   // There may be no leaderless moment, if the next leader was elected between two status updates.
-  const leaderlessMoment = past.moments.find(
+  const leaderlessMoment = rewindBuffer.moments.find(
     ({ atMs, cluster }) =>
       atMs >= startMs &&
       atMs <= election.atMs + REAL_TIME_FRAME_MS &&
       cluster.report.leader === null,
   );
-  const electionMoment = leaderlessMoment ?? past.moments[Math.max(0, past.indexAt(election.atMs))];
+  const electionMoment =
+    leaderlessMoment ?? rewindBuffer.moments[Math.max(0, rewindBuffer.indexAt(election.atMs))];
   const afterMs = election.atMs + REAL_TIME_FRAME_MS;
   const chapters = Object.entries({
-    "before, in real time": realTime(past, startMs - 1 - BEFORE_MS, startMs),
+    "before, in real time": realTimeShots(rewindBuffer, startMs - 1 - BEFORE_MS, startMs),
     "no leader":
       leaderlessMoment === undefined
         ? []
         : [{ moment: leaderlessMoment, ui: {}, durationMs: NO_LEADER_FRAME_MS }],
     "the election, in slow motion":
-      electionMoment === undefined ? [] : slowMotion(input, electionMoment),
-    "after, in real time": realTime(past, afterMs, afterMs + AFTER_MS),
+      electionMoment === undefined ? [] : slowMotionShots(input, electionMoment),
+    "after, in real time": realTimeShots(rewindBuffer, afterMs, afterMs + AFTER_MS),
   }).filter(([, shots]) => shots.length > 0);
   const titles = chapters.map(([title]) => title);
   const shots = chapters.flatMap(([title, chapterShots]) =>
@@ -92,24 +93,29 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
 }
 
 /** Evenly spaced shots of the part of this period that was recorded. */
-function realTime(past: RewindBuffer, fromMs: number, toMs: number): Shot[] {
-  const endMs = Math.min(toMs, (past.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
+function realTimeShots(rewindBuffer: RewindBuffer, fromMs: number, toMs: number): Shot[] {
+  const endMs = Math.min(toMs, (rewindBuffer.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
   const shots: Shot[] = [];
   for (let atMs = fromMs; atMs < endMs; atMs += REAL_TIME_FRAME_MS) {
-    const moment = past.moments[past.indexAt(atMs)];
+    const moment = rewindBuffer.moments[rewindBuffer.indexAt(atMs)];
     if (moment !== undefined) shots.push({ moment, ui: {}, durationMs: REAL_TIME_FRAME_MS });
   }
   return shots;
 }
 
-function slowMotion({ election, past }: StoryboardInput, electionMoment: ClusterMoment): Shot[] {
+function slowMotionShots(
+  { election, rewindBuffer }: StoryboardInput,
+  electionMoment: ClusterMoment,
+): Shot[] {
   // The screen's header is drawn from recorded statuses. From the step that wins the election on,
   // use a status with the new leader, or the header would say "no leader" above a diagram that
   // shows one.
   const term = Math.max(
     ...Array.from(election.steps.at(-1)?.states.values() ?? [], (one) => one.term),
   );
-  const electedMoment = past.moments.find(({ cluster }) => cluster.report.leader?.term === term);
+  const electedMoment = rewindBuffer.moments.find(
+    ({ cluster }) => cluster.report.leader?.term === term,
+  );
   const winningStep = election.steps.findIndex(({ states }) =>
     [...states.values()].some((one) => one.role === "leader" && one.term === term),
   );
@@ -149,12 +155,15 @@ function stillShotIndex({ steps }: Episode, shots: readonly Shot[]): number {
 }
 
 /** Renders the screen, leaving the last row free for the caption. */
-function renderShot({ model, past, size, ascii }: StoryboardInput, { moment, ui }: Shot): string[] {
+function renderShot(
+  { model, rewindBuffer, size, ascii }: StoryboardInput,
+  { moment, ui }: Shot,
+): string[] {
   const shown: ScreenModel = {
     ...model,
     view: selectView(moment.cluster, moment.atMs),
-    ui: { ...model.ui, message: null, frozen: moment, ...ui },
-    position: `${past.indexAt(moment.atMs) + 1}/${past.moments.length}`,
+    ui: { ...model.ui, message: null, frozenMoment: moment, ...ui },
+    position: `${rewindBuffer.indexAt(moment.atMs) + 1}/${rewindBuffer.moments.length}`,
   };
   const rows = size.rows - 1;
   const lines = frameLines(shown, { ...size, rows }, { colours: "256", ascii });

@@ -75,8 +75,8 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 }
 
 function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const { mode, page, anchor } = model.ui;
-  if (mode === "help") return helpLines(size, paint, anchor ?? 0);
+  const { mode, page, scrollAnchor } = model.ui;
+  if (mode === "help") return helpLines(size, paint, scrollAnchor ?? 0);
   if (mode === "partition") return partitionEditor(model, size, paint);
   return (mode === "slow" ? slowMotionPage : PAGES[page])(model, size, paint);
 }
@@ -94,7 +94,7 @@ function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
 function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view } = model;
   const texts = [
-    ...view.attempts.map((link) => `✗ ${attemptText(link, view.nowMs)}`),
+    ...view.connectionAttempts.map((link) => `✗ ${attemptText(link, view.nowMs)}`),
     "",
     model.hint("Is the cluster up? quorate up starts one; quorate ps -a lists them."),
   ];
@@ -120,7 +120,8 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   const rows = size.rows - status.length;
   const { columns } = size;
   const hint = `enlarge to ${TABLE_MIN.columns}x${TABLE_MIN.rows} for the table; q quits`;
-  const clock = ui.frozen === null ? "" : `frozen at ${timeOfDay(ui.frozen.atMs, "s")}.`;
+  const clock =
+    ui.frozenMoment === null ? "" : `frozen at ${timeOfDay(ui.frozenMoment.atMs, "s")}.`;
   const texts = [
     ...(ui.mode === "partition"
       ? [`partition: ${effectOfPartition(model)}. Esc cancels.`]
@@ -137,8 +138,8 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
   const facts = {
     state: scene === null ? undefined : sceneState(scene),
     clusterName: model.clusterName,
-    frozenAtMs: model.ui.frozen?.atMs ?? null,
-    position: model.position,
+    frozenAtMs: model.ui.frozenMoment?.atMs ?? null,
+    rewindPosition: model.position,
     isReplay: model.permissions.isReplay === true,
     readOnly: model.permissions.readOnly && model.permissions.isReplay !== true,
   };
@@ -169,7 +170,7 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const { leader } = view.traffic;
   if (!isKnown || leader === null) return [""];
   const keys = `${compactCount(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
-  const commitIndex = Math.max(leader.commitIndex, lastCommitEvent(model));
+  const commitIndex = Math.max(leader.commitIndex, feedCommitIndex(model));
   const text = ` quorum: ${votesText(quorum)} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];
 }
@@ -179,13 +180,13 @@ function votesText(votes: number): string {
 }
 
 /** The highest commit index in the event feed, which can be ahead of the leader's last status. */
-function lastCommitEvent({ view }: ScreenModel): number {
+function feedCommitIndex({ view }: ScreenModel): number {
   return view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
 }
 
 /** Status line, tabs and keys, as the last lines of every screen. */
 function bottomLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  if (!model.hasKeys) {
+  if (!model.hasKeyboard) {
     return model.ui.message === null ? [] : [statusLine(model.ui, size.columns, paint)];
   }
   return [

@@ -69,7 +69,7 @@ const SYMBOLS: readonly Section[] = [
  * The minimum width of the column of keys or symbols. Each section widens it to fit its longest
  * entry.
  */
-const SIGN_COLUMNS = 8;
+const LABEL_MIN_COLUMNS = 8;
 
 /** On screens at least this wide, the symbols and the keys are shown in two panels side by side. */
 const TWO_PANELS_MIN_COLUMNS = 118;
@@ -96,10 +96,10 @@ export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonl
 }
 
 function sectionLines(section: Section, columns: number, paint: Paint): string[] {
-  const width = Math.max(SIGN_COLUMNS, ...section.items.map(([sign]) => widthOf(sign)));
-  const lines = section.items.flatMap(([sign, tone, meaning]) =>
+  const width = Math.max(LABEL_MIN_COLUMNS, ...section.items.map(([label]) => widthOf(label)));
+  const lines = section.items.flatMap(([label, tone, meaning]) =>
     wrapWords([meaning], { columns: columns - width - 2, rows: Infinity }).map(
-      (text, at) => ` ${paint.tone(tone, fit(at === 0 ? sign : "", width))} ${text}`,
+      (text, at) => ` ${paint.tone(tone, fit(at === 0 ? label : "", width))} ${text}`,
     ),
   );
   return ["", ...(section === KEYS ? [] : [paint.tone("bold", ` ${section.title}`)]), ...lines];

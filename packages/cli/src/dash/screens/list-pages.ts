@@ -17,9 +17,9 @@ export function eventsPage(
 ): readonly string[] {
   const filter = ui.mode === "filter" ? ui.draft : ui.filter;
   const lines = filterFeed(view.feed, filter);
-  const shown = lines.slice(0, indexInFeed(lines, ui.anchor) + 1);
+  const shown = lines.slice(0, indexInFeed(lines, ui.scrollAnchor) + 1);
   const caption =
-    ui.anchor === null
+    ui.scrollAnchor === null
       ? "↑↓ scroll, / filter"
       : `${lines.length - shown.length} newer; End shows the latest`;
   const title =
@@ -71,7 +71,7 @@ export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint):
     if (why !== null) return [noteLine(why, columns)];
     const { changes = [], compactRevision = 0 } = lookups.history ?? {};
     const lines = changes
-      .slice(rowOfChange(changes, ui.anchor))
+      .slice(rowOfChange(changes, ui.scrollAnchor))
       .slice(0, rows)
       .map(({ revision, time, user, type, value }) => [
         revision,

@@ -32,13 +32,15 @@ const COMPARED_FIELDS: Readonly<
 export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
   const { view, ui } = model;
   const scale =
-    ui.anchor === null ? view.scale : { ...view.scale, lastIndex: ui.anchor, recentEntries: 0 };
+    ui.scrollAnchor === null
+      ? view.scale
+      : { ...view.scale, lastIndex: ui.scrollAnchor, recentEntries: 0 };
   const logs = logPanel(
     { ...view, scale },
     {
       rows: visibleRows(model, Math.max(1, rows - RESERVED_ROWS)),
       selectedId: model.selected?.id ?? null,
-      hasCommands: true,
+      showsCommands: true,
     },
     columns,
     paint,
@@ -49,7 +51,7 @@ export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint
 /** Why the selected node's keys or entries cannot be shown, or null if they can. */
 export function whyNoContents({ lookups, selected, permissions, ui }: ScreenModel): string | null {
   if (permissions.isReplay === true) return "a recording contains no keys or values";
-  if (ui.frozen !== null && (ui.page === "keys" || ui.page === "history")) {
+  if (ui.frozenMoment !== null && (ui.page === "keys" || ui.page === "history")) {
     return "keys are only shown live; press L to return to the present";
   }
   if (lookups.nodeId !== selected?.id) return LOADING;
@@ -85,7 +87,9 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
   // Entries are always fetched from the live node. If the screen shows a past moment, keep only the
   // entries that were in the node's log then, going by index and term.
   const entries = (lookups.entries ?? [])
-    .filter(({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term)
+    .filter(
+      ({ index, term }) => ui.frozenMoment === null || termIn(status, index, view.scale) === term,
+    )
     .slice(-Math.max(1, rows - 1));
   const lines = entries.map((entry) => [
     entry.index,
@@ -111,7 +115,8 @@ export function comparePage(
   { columns, rows }: ScreenSize,
   paint: Paint,
 ): string[] {
-  const marked = ui.mark === null ? view : selectView(ui.mark.cluster, ui.mark.atMs);
+  const marked =
+    ui.markedMoment === null ? view : selectView(ui.markedMoment.cluster, ui.markedMoment.atMs);
   const [earlierView, laterView] = marked.nowMs <= view.nowMs ? [marked, view] : [view, marked];
   const ids = new Set([...earlierView.rows, ...laterView.rows].map(({ id }) => id));
   const lines = Array.from(ids, (id) => {

@@ -20,7 +20,7 @@ export interface ScreenModel extends KeyContext {
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly hint: (text: string) => string;
   /** Whether keyboard input is available. Without it there is no footer. */
-  readonly hasKeys: boolean;
+  readonly hasKeyboard: boolean;
 }
 
 /** Columns and rows of the terminal. */

@@ -38,7 +38,7 @@ export function nodePage(
   const spareRows = rows - FRAME_ROWS - details.length - peers.length - ENTRIES_MIN_ROWS;
   // If the page does not fit, hide the node's details while the user scrolls the entries.
   const lines = [
-    ...(spareRows < 0 && model.ui.anchor !== null ? [] : details),
+    ...(spareRows < 0 && model.ui.scrollAnchor !== null ? [] : details),
     ...(spareRows > 2 ? [""] : []),
     ...peers,
   ];

@@ -62,7 +62,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   const table = tablePanel(model, allRows, { columns: rightColumns, hasLog: false }, paint);
   const logs = logPanel(
     model.view,
-    { ...allRows, hasCommands: model.hasKeys },
+    { ...allRows, showsCommands: model.hasKeyboard },
     size.columns,
     paint,
   );
@@ -81,7 +81,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
       : tablePanel(
           model,
           allRows,
-          { columns: rightColumns, hasLog: false, spare: spaceBelowTable.rows },
+          { columns: rightColumns, hasLog: false, spareRows: spaceBelowTable.rows },
           paint,
         );
   return [...sideBySide(diagram, column), ...logs];
@@ -89,7 +89,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 
 /** The diagram above the table and the traffic. Null if the screen has too few rows. */
 function tallLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
-  if (size.rows < TALL.rows || !model.hasKeys) return null;
+  if (size.rows < TALL.rows || !model.hasKeyboard) return null;
   const rows = Math.min(TALL.diagramRowsMax, Math.round(size.rows * 0.46));
   const diagram = diagramPanel(model, { ...size, rows }, paint);
   if (diagram === null) return null;
@@ -105,7 +105,7 @@ function compactLayout(
   size: ScreenSize,
   paint: Paint,
 ): readonly string[] | null {
-  if (size.columns < COMPACT.columns || !model.hasKeys) return null;
+  if (size.columns < COMPACT.columns || !model.hasKeyboard) return null;
   const leftColumns = Math.min(
     size.columns - COMPACT.tableColumns,
     Math.round(size.columns * 0.42),
@@ -122,8 +122,8 @@ function compactLayout(
   const diagram = diagramPanel(model, { columns: leftColumns, rows }, paint);
   if (diagram === null) return null;
   const activity = activityPanels(model, { columns, rows: rows - tableHeight }, paint);
-  const spare = rows - tableHeight - activity.length;
-  const table = tablePanel(model, allRows, { columns, hasLog: true, spare }, paint);
+  const spareRows = rows - tableHeight - activity.length;
+  const table = tablePanel(model, allRows, { columns, hasLog: true, spareRows }, paint);
   return sideBySide(diagram, [...table, ...activity]);
 }
 
@@ -141,23 +141,23 @@ function tableRows(model: ScreenModel, maxRows: number): TableRows {
   return { rows: visibleRows(model, maxRows), selectedId: selectedIdOf(model) };
 }
 
-function selectedIdOf({ hasKeys, selected }: ScreenModel): string | null {
-  return hasKeys ? (selected?.id ?? null) : null;
+function selectedIdOf({ hasKeyboard, selected }: ScreenModel): string | null {
+  return hasKeyboard ? (selected?.id ?? null) : null;
 }
 
 function tablePanel(
   { view }: ScreenModel,
   shown: TableRows,
-  layout: { readonly columns: number; readonly hasLog: boolean; readonly spare?: number },
+  layout: { readonly columns: number; readonly hasLog: boolean; readonly spareRows?: number },
   paint: Paint,
 ): readonly string[] {
   const { length } = shown.rows;
   const table = nodeTable(view, shown, { ...layout, columns: layout.columns - 2 }, paint);
   const logCaption = layout.hasLog ? `LOG: ${table.caption}` : "";
   const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : logCaption;
-  const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spare ?? 0) };
+  const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spareRows ?? 0) };
   const footer = layout.hasLog
-    ? legendFooter(table.signs, size.columns, paint)
+    ? legendFooter(table.legendSymbols, size.columns, paint)
     : paint.tone("dim", " LAG entries behind  RTT round trip  ♥ heartbeat interval ");
   return panel({ title: "Nodes", caption, footer }, size, paint, () => table.lines);
 }
@@ -171,18 +171,19 @@ export function diagramPanel(
   const scene = liveScene(model.view, selectedIdOf(model));
   const lines = diagramLines(scene, { columns: size.columns - 2, rows: size.rows - 2 }, paint);
   if (lines === null) return null;
-  const caption = model.hasKeys && model.ui.mode === "browse" ? "e replays the last election" : "";
+  const caption =
+    model.hasKeyboard && model.ui.mode === "browse" ? "e replays the last election" : "";
   const footer = paint.tone("dim", " T term  ━ ▅ election timer ");
   return panel({ title: "Cluster", caption, footer }, size, paint, () => lines);
 }
 
 /** Graphs under load, and otherwise the latest entries. No lines if there is nothing to show. */
 function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const { view, hasKeys, ui } = model;
+  const { view, hasKeyboard, ui } = model;
   if (size.rows < GRAPH_MIN_ROWS) return [];
   if (hasLoad(view.traffic)) return trafficPanels(model, size, paint);
   // Non-interactive output (`--once`) may go into a bug report, so it must not show stored values.
-  if (!hasKeys || view.scale.entries.size === 0) return [];
+  if (!hasKeyboard || view.scale.entries.size === 0) return [];
   const canLoad = !ui.isLoadRunning && checkLoadAllowed(model) === null;
   const heading = {
     title: "Latest entries",
@@ -206,10 +207,10 @@ function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): read
         [readsGraph(traffic), syncGraph(traffic)],
       ]
     : [[rate, commit]];
-  const lines = (isWide ? wide : narrow)
+  const graphRows = (isWide ? wide : narrow)
     .map((graphs) => graphs.filter((graph) => maxValue(graph) > 0))
     .filter(({ length }) => length > 0);
-  return graphGrid(lines, size, paint);
+  return graphGrid(graphRows, size, paint);
 }
 
 /** The latest events below the leadership timeline. */

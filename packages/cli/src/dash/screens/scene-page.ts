@@ -64,11 +64,11 @@ function picture(
   paint: Paint,
 ): readonly string[] {
   const { length } = scene.nodes;
-  // `pitch` is the number of screen lines per log: 2 with horizontal borders, 1 without. With more
-  // than five nodes, the ring is drawn only if the borders fit too.
-  for (const pitch of length > 5 ? ([2] as const) : ([2, 1] as const)) {
-    const logRows = sceneLogsHeight(scene, pitch);
-    if (rows - logRows < ringMinRows(scene, pitch === 1)) continue;
+  // A log takes 2 screen lines with horizontal borders, and 1 without. With more than five nodes,
+  // the ring is drawn only if the borders fit too.
+  for (const linesPerLog of length > 5 ? ([2] as const) : ([2, 1] as const)) {
+    const logRows = sceneLogsHeight(scene, linesPerLog);
+    if (rows - logRows < ringMinRows(scene, linesPerLog === 1)) continue;
     const ring = diagramLines(
       scene,
       { columns, rows: Math.max(0, rows - logRows - extraTextRows) },
@@ -77,7 +77,11 @@ function picture(
     if (ring === null) continue;
     return [
       ...ring,
-      ...sceneLogsPanel(scene, { columns, rows: logRows, pitch, hasLanes: false }, paint),
+      ...sceneLogsPanel(
+        scene,
+        { columns, rows: logRows, linesPerLog, hasMessageLanes: false },
+        paint,
+      ),
     ];
   }
   const height = Math.max(0, rows - extraTextRows);
@@ -85,8 +89,12 @@ function picture(
     const ring = diagramLines(scene, { columns, rows: Math.max(0, height - 1) }, paint);
     if (ring !== null) return [...ring, ...ringFooter(scene, columns, paint)];
   }
-  const pitch = ([3, 2] as const).find((one) => sceneLogsHeight(scene, one) <= height) ?? 1;
-  return sceneLogsPanel(scene, { columns, rows: height, pitch, hasLanes: true }, paint);
+  const linesPerLog = ([3, 2] as const).find((one) => sceneLogsHeight(scene, one) <= height) ?? 1;
+  return sceneLogsPanel(
+    scene,
+    { columns, rows: height, linesPerLog, hasMessageLanes: true },
+    paint,
+  );
 }
 
 /**

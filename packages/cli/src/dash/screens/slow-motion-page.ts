@@ -2,7 +2,7 @@ import { diagramLines } from "../diagram/draw.ts";
 import { printable, timeOfDay } from "../text/format.ts";
 import { episodeScene } from "../slow-motion/episode-scene.ts";
 import { hasEnded, messageProgress, type Playback } from "../controls/playback.ts";
-import { aboveSentence, stepList } from "../slow-motion/step-panels.ts";
+import { pageWithSentence, stepList } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/layout.ts";
 import { sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
@@ -23,7 +23,7 @@ export function slowMotionPage(
   paint: Paint,
 ): readonly string[] {
   if (playback === null) return [];
-  return aboveSentence(playback, size, paint, (available) =>
+  return pageWithSentence(playback, size, paint, (available) =>
     mainPanels(playback, available, paint),
   );
 }
@@ -32,7 +32,7 @@ export function slowMotionPage(
 function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
   const { episode, step } = playback;
   const { rows } = size;
-  const heading = { title: printable(episode.title), caption: motionText(playback) };
+  const heading = { title: printable(episode.title), caption: playStateText(playback) };
   const list = (inner: ScreenSize) => stepList(playback, inner, paint);
   const scene = episodeScene(episode, step, messageProgress(playback));
   const sideListColumns = Math.min(LIST_COLUMNS.max, Math.floor(size.columns * LIST_COLUMNS.share));
@@ -50,7 +50,11 @@ function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonl
     const left = [
       ...panel(heading, { columns, rows: diagramRows }, paint, () => diagram),
       ...(hasLogs
-        ? sceneLogsPanel(scene, { columns, rows: logRows, pitch: 1, hasLanes: false }, paint)
+        ? sceneLogsPanel(
+            scene,
+            { columns, rows: logRows, linesPerLog: 1, hasMessageLanes: false },
+            paint,
+          )
         : []),
     ];
     return left.map((line, row) => line + (right[row] ?? ""));
@@ -58,9 +62,9 @@ function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonl
   return panel(heading, size, paint, list);
 }
 
-function motionText(playback: Playback): string {
+function playStateText(playback: Playback): string {
   if (hasEnded(playback)) return "■ replay ended";
-  return `${playback.motion === "playing" ? "► slow motion" : "‖ replay paused"} ×${playback.speed}`;
+  return `${playback.playState === "playing" ? "► slow motion" : "‖ replay paused"} ×${playback.speed}`;
 }
 
 /** The sequence diagram of an election or a write, above the sentence of the marked step. */
@@ -69,13 +73,13 @@ export function sequencePage(
   size: ScreenSize,
   paint: Paint,
 ): readonly string[] {
-  const { playback, noEpisode } = ui;
+  const { playback, noEpisodeReason } = ui;
   if (playback === null) {
     return panel({ title: "Sequence" }, size, paint, (inner) =>
       wrapWords(
         [
           "",
-          printable(noEpisode ?? "Reading the nodes' traces …"),
+          printable(noEpisodeReason ?? "Reading the nodes' traces …"),
           "",
           "e replays the last election, and W the last write.",
         ],
@@ -84,7 +88,7 @@ export function sequencePage(
     );
   }
   const { episode, step } = playback;
-  return aboveSentence(playback, size, paint, (available) => {
+  return pageWithSentence(playback, size, paint, (available) => {
     const inner = { columns: available.columns - 2, rows: available.rows - 2 };
     const { lines, isComplete } = sequenceLines(episode, step, inner, paint);
     const heading = {

@@ -34,9 +34,9 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
       const [state, isDown] = [states.get(id), current?.down?.includes(id) === true];
       const appearance =
         state === undefined || isDown
-          ? absentNode(episode.absences?.get(id), isDown)
+          ? absentNode(episode.unavailableNodes?.get(id), isDown)
           : tracedNode(state, leaderTerm);
-      return { id, ...appearance, electionTimer: null, isFocus: id === current?.nodeId };
+      return { id, ...appearance, electionTimer: null, isFocused: id === current?.nodeId };
     }),
     links: episode.nodes.flatMap((from) =>
       episode.nodes.filter((to) => to !== from).map((to) => plainLink(from, to)),
@@ -55,7 +55,7 @@ function plainLink(from: NodeId, to: NodeId): SceneLink {
   return { from, to, state: "up", delayMs: null, lossRate: 0, perSecond: null };
 }
 
-type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
+type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocused">;
 
 /**
  * How to draw a node that is down, or for which there is no trace.
@@ -63,7 +63,7 @@ type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
  */
 function absentNode(absence: Unavailability | undefined, isDown: boolean): NodeAppearance {
   const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
-  const figures = { term, lastIndex, commitIndex, isLogFirst: term !== null };
+  const figures = { term, lastIndex, commitIndex, prefersLogToNote: term !== null };
   const lastKnown = { ...figures, member: "voter", votedFor: null, votes: null } as const;
   const note = term === null ? "no trace" : "last reported";
   if (condition === "killed") return { ...lastKnown, role: condition, note };

@@ -35,7 +35,7 @@ interface Capture {
   readonly leaderPeriod: LeaderPeriod | undefined;
   readonly atMs: number;
   /** The addresses of the nodes that were connected when the capture started. */
-  readonly reached: readonly string[];
+  readonly connectedAddresses: readonly string[];
   readonly traces: Promise<Traces>;
 }
 
@@ -60,7 +60,7 @@ export class LiveEpisodes implements EpisodeSource {
    * because they may be gone later: a node that took part may stop, and a busy node of an older
    * release soon discards that part of its trace.
    */
-  observe(): void {
+  onClusterChange(): void {
     this.#forgetOldCluster();
     this.#store.note(this.#options.cluster(), this.#options.nowMs());
     const { leaderPeriods } = this.#options.cluster().timeline;
@@ -123,7 +123,9 @@ export class LiveEpisodes implements EpisodeSource {
     if (capture === null || leaderPeriod === undefined || capture.leaderPeriod !== leaderPeriod) {
       return false;
     }
-    if (this.#connectedAddresses().some((address) => !capture.reached.includes(address))) {
+    if (
+      this.#connectedAddresses().some((address) => !capture.connectedAddresses.includes(address))
+    ) {
       return false;
     }
     return leaderPeriod.id === null
@@ -147,7 +149,7 @@ export class LiveEpisodes implements EpisodeSource {
       .finally(() => {
         this.#nextCaptureMs = nowMs() + Math.max(PAUSE_MIN_MS, 10 * (nowMs() - atMs));
       });
-    this.#capture = { leaderPeriod, atMs, reached: this.#connectedAddresses(), traces };
+    this.#capture = { leaderPeriod, atMs, connectedAddresses: this.#connectedAddresses(), traces };
     return traces;
   }
 
@@ -171,8 +173,8 @@ export class LiveEpisodes implements EpisodeSource {
     return (isBetter ? fullTraceEpisode : recentEpisode) ?? this.#explainMissing(fullTraces, what);
   }
 
-  #fetch(extent: TraceRange): Promise<Traces> {
-    return fetchTraces(this.#options, this.#options.cluster().links.values(), extent);
+  #fetch(range: TraceRange): Promise<Traces> {
+    return fetchTraces(this.#options, this.#options.cluster().links.values(), range);
   }
 
   #explainMissing({ records, problems }: Traces, what: string): string {
@@ -200,7 +202,8 @@ function incompleteness(write: Episode | null): number {
  * that commit takes longer than {@link SETTLING_MS}.
  */
 function endsBeforeCommit({ records }: Traces, leaderPeriod: LeaderPeriod | undefined): boolean {
-  const leaderEvents = records.find(({ nodeId }) => nodeId === leaderPeriod?.id)?.elections ?? [];
+  const leaderEvents =
+    records.find(({ nodeId }) => nodeId === leaderPeriod?.id)?.electionEvents ?? [];
   const has = (transition: "won" | "committed"): boolean =>
     leaderEvents.some(
       (event) => event.term === leaderPeriod?.term && isTransition(event, transition),
@@ -208,8 +211,8 @@ function endsBeforeCommit({ records }: Traces, leaderPeriod: LeaderPeriod | unde
   return has("won") && !has("committed");
 }
 
-function hasSeenResult({ elections }: NodeRecord, term: number): boolean {
-  return elections.some(
+function hasSeenResult({ electionEvents }: NodeRecord, term: number): boolean {
+  return electionEvents.some(
     (event) =>
       event.term >= term &&
       (isTransition(event, "committed") ||
@@ -249,7 +252,7 @@ interface TraceRange {
  * Why a node's trace is missing. The texts are in the past tense, because they are still shown
  * after the node has returned.
  */
-const UNAVAILABLE: Readonly<Record<Exclude<LinkState, "live">, string>> = {
+const MISSING_TRACE_REASONS: Readonly<Record<Exclude<LinkState, "live">, string>> = {
   connecting: "the dashboard had no connection to the node",
   silent: "the node did not respond",
   refused: "the node was down when the traces were read",
@@ -257,13 +260,13 @@ const UNAVAILABLE: Readonly<Record<Exclude<LinkState, "live">, string>> = {
   turnedAway: "the node rejected the dashboard's connection",
 };
 
-const INDIRECT = "the node cannot be reached directly from here";
+const NO_DIRECT_LINK_REASON = "the node cannot be reached directly from here";
 
 /** Reads the traces of all nodes at once, one page per node at a time. */
 async function fetchTraces(
   access: TraceAccess,
   links: Iterable<NodeLink>,
-  extent: TraceRange,
+  range: TraceRange,
 ): Promise<ClusterTraces> {
   const traces = new ClusterTraces();
   const linkByNode = new Map<NodeId, NodeLink>();
@@ -278,7 +281,7 @@ async function fetchTraces(
     Array.from(linkByNode, async ([id, link]) => {
       const problem =
         whyUnreadable(link) ??
-        (await fetchTrace(traces, access, { id, address: link.address }, extent));
+        (await fetchTrace(traces, access, { id, address: link.address }, range));
       if (problem !== null) traces.problems.set(id, problem);
     }),
   );
@@ -286,8 +289,8 @@ async function fetchTraces(
 }
 
 function whyUnreadable({ verdict: linkState, via }: NodeLink): string | null {
-  if (linkState !== "live") return UNAVAILABLE[linkState];
-  return via === undefined ? null : INDIRECT;
+  if (linkState !== "live") return MISSING_TRACE_REASONS[linkState];
+  return via === undefined ? null : NO_DIRECT_LINK_REASON;
 }
 
 /** Returns why the trace could not be read to its end, or null. */
@@ -298,7 +301,7 @@ async function fetchTrace(
   { start, pagesMax, isReached }: TraceRange,
 ): Promise<string | null> {
   let after = start;
-  let wasReached = false;
+  let hasReadWantedEvents = false;
   for (let pages = 0; pages < pagesMax; pages += 1) {
     let page: TracePage;
     try {
@@ -307,20 +310,20 @@ async function fetchTrace(
       if (!(error instanceof RequestError)) throw error;
       return describeFailure(error);
     }
-    if (wasReached && page.isFresh) break;
+    if (hasReadWantedEvents && page.isFresh) break;
     // The page came from a different node, as can happen behind a load balancer.
-    if (!traces.addLine(Buffer.from(page.line).toString(), id)) return INDIRECT;
+    if (!traces.addLine(Buffer.from(page.line).toString(), id)) return NO_DIRECT_LINK_REASON;
     if (!page.hasMore) traces.estimateSkew(nowMs(), id);
-    if (!page.hasMore || wasReached) break;
+    if (!page.hasMore || hasReadWantedEvents) break;
     const record = traces.records.find(({ nodeId }) => nodeId === id);
-    wasReached = record !== undefined && isReached?.(record) === true;
+    hasReadWantedEvents = record !== undefined && isReached?.(record) === true;
     after = page;
   }
   return null;
 }
 
 function describeFailure({ code, message, attempts }: RequestError): string {
-  if (code === "timeout") return UNAVAILABLE.silent;
-  if (code === "unreachable") return UNAVAILABLE.unreachable;
+  if (code === "timeout") return MISSING_TRACE_REASONS.silent;
+  if (code === "unreachable") return MISSING_TRACE_REASONS.unreachable;
   return visibleText(attempts.at(-1)?.error.message ?? message).replace(/\.$/u, "");
 }

@@ -52,10 +52,10 @@ export function stepSentences({
   mode,
   page,
   playback,
-  noEpisode,
+  noEpisodeReason,
 }: UiState): readonly string[] | null {
   if (mode !== "slow" && page !== "sequence") return null;
-  if (playback === null) return noEpisode === null ? null : [printable(noEpisode)];
+  if (playback === null) return noEpisodeReason === null ? null : [printable(noEpisodeReason)];
   const { episode, step } = playback;
   return [
     `${step + 1}/${episode.steps.length}: ${episode.steps[step]?.sentence ?? ""}`,

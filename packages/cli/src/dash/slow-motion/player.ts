@@ -1,7 +1,7 @@
 import type { Episode, EpisodeSource } from "../../playback/episode.ts";
 import { foldEpisode } from "../../playback/folded-steps.ts";
 import type { PlaybackAction, ViewAction } from "../controls/keymap.ts";
-import { type Screen, TABS, type UiState } from "../controls/ui-state.ts";
+import { type UiStore, TABS, type UiState } from "../controls/ui-state.ts";
 import {
   advance,
   movePlayback,
@@ -18,7 +18,7 @@ const READING_TRACES_MESSAGE = { severity: "info", text: "reading the nodes' tra
  */
 export class Player {
   readonly #source: EpisodeSource | undefined;
-  readonly #screen: Screen;
+  readonly #uiStore: UiStore;
   #loading: Promise<void> | null = null;
   /**
    * The load request to run after the one in flight. Only the latest is kept, because reading
@@ -27,9 +27,9 @@ export class Player {
   #queuedLoad: (() => Promise<void>) | null = null;
   #latestRequestId = 0;
 
-  constructor(source: EpisodeSource | undefined, screen: Screen) {
+  constructor(source: EpisodeSource | undefined, uiStore: UiStore) {
     this.#source = source;
-    this.#screen = screen;
+    this.#uiStore = uiStore;
   }
 
   /** Resolves when no episode is being loaded. */
@@ -52,17 +52,17 @@ export class Player {
 
   /** Plays the last episode of this kind at or before `atMs`. */
   replay(kind: Episode["kind"], atMs: number): void {
-    const screen = this.#screen;
+    const uiStore = this.#uiStore;
     this.#load(kind, atMs, (found) => {
-      const { mode, page, playback, replayedAtMs } = screen.ui();
+      const { mode, page, playback, replayedAtMs } = uiStore.ui();
       // If a prompt or the help was opened during the load, do not start the replay: it would
       // receive the keys meant for them.
       if (mode !== "browse" && mode !== "slow") {
-        screen.setUi({ message: null });
+        uiStore.setUi({ message: null });
       } else if (typeof found === "string") {
-        screen.setUi({ message: { severity: "warning", text: found }, noEpisode: found });
+        uiStore.setUi({ message: { severity: "warning", text: found }, noEpisodeReason: found });
       } else {
-        screen.setUi({
+        uiStore.setUi({
           mode: "slow",
           page: page === "sequence" ? "nodes" : page,
           playback: startPlayback(found, playback?.speed),
@@ -72,7 +72,7 @@ export class Player {
         });
       }
     });
-    screen.setUi({ message: READING_TRACES_MESSAGE });
+    uiStore.setUi({ message: READING_TRACES_MESSAGE });
   }
 
   /**
@@ -81,50 +81,53 @@ export class Player {
    * `atMs`.
    */
   onViewChange(action: ViewAction, before: UiState, atMs: number): void {
-    const screen = this.#screen;
-    const { page, frozen, playback } = screen.ui();
+    const uiStore = this.#uiStore;
+    const { page, frozenMoment, playback } = uiStore.ui();
     const isOpened = page === "sequence" && action === "page";
     if (page === before.page && !isOpened && action !== "back") {
-      if (page === "sequence" && frozen !== before.frozen) {
+      if (page === "sequence" && frozenMoment !== before.frozenMoment) {
         this.#showSequence(playback?.episode.kind ?? "election", atMs);
       }
       return;
     }
     this.cancel();
-    if (screen.ui().mode === "slow") return;
-    screen.setUi({ playback: null, noEpisode: null });
+    if (uiStore.ui().mode === "slow") return;
+    uiStore.setUi({ playback: null, noEpisodeReason: null });
     if (isOpened) this.#showSequence("election", atMs);
   }
 
   /** Clears the live sequence page, because its episode belongs to a cluster that has been rebuilt. */
   clearAfterRebuild(): void {
-    const { page, mode, frozen } = this.#screen.ui();
-    if (page !== "sequence" || mode === "slow" || frozen !== null) return;
+    const { page, mode, frozenMoment } = this.#uiStore.ui();
+    if (page !== "sequence" || mode === "slow" || frozenMoment !== null) return;
     this.cancel();
-    const noEpisode = "A node is back with a new data directory. Press 6 to read the traces again.";
-    this.#screen.setUi({ playback: null, noEpisode });
+    const noEpisodeReason =
+      "A node is back with a new data directory. Press 6 to read the traces again.";
+    this.#uiStore.setUi({ playback: null, noEpisodeReason });
   }
 
   /** Discards the result of the request in flight. */
   cancel(): void {
     this.#latestRequestId += 1;
     this.#queuedLoad = null;
-    if (this.#screen.ui().message === READING_TRACES_MESSAGE) this.#screen.setUi({ message: null });
+    if (this.#uiStore.ui().message === READING_TRACES_MESSAGE) {
+      this.#uiStore.setUi({ message: null });
+    }
   }
 
   animate(passedMs: number): void {
-    const { mode, playback } = this.#screen.ui();
-    if (mode !== "slow" || playback === null || playback.motion === "paused") return;
-    this.#screen.setUi({ playback: advance(playback, passedMs) });
+    const { mode, playback } = this.#uiStore.ui();
+    if (mode !== "slow" || playback === null || playback.playState === "paused") return;
+    this.#uiStore.setUi({ playback: advance(playback, passedMs) });
   }
 
   #showSequence(kind: Episode["kind"], atMs: number): void {
-    const screen = this.#screen;
+    const uiStore = this.#uiStore;
     this.#load(kind, atMs, (found) => {
-      const shown = screen.ui().playback?.episode;
-      if (typeof found === "string") screen.setUi({ playback: null, noEpisode: found });
+      const shown = uiStore.ui().playback?.episode;
+      if (typeof found === "string") uiStore.setUi({ playback: null, noEpisodeReason: found });
       else if (found.title !== shown?.title || lengthOf(found) !== lengthOf(shown)) {
-        screen.setUi({ playback: { ...startPlayback(found), motion: "paused" } });
+        uiStore.setUi({ playback: { ...startPlayback(found), playState: "paused" } });
       }
     });
   }
@@ -167,11 +170,11 @@ export function controlPlayback(
     case "unfoldPlayback":
       return { playback: toggleFolding(playback), message: null };
     case "showSequence":
-      return { mode: "browse", page: "sequence", anchor: null, message: null };
+      return { mode: "browse", page: "sequence", scrollAnchor: null, message: null };
     case "leavePlayback": {
       const page = TABS[Number(key) - 1];
       const closed = { mode: "browse", playback: null, message: null } as const;
-      return page === undefined ? closed : { ...closed, page, anchor: null };
+      return page === undefined ? closed : { ...closed, page, scrollAnchor: null };
     }
   }
 }

@@ -61,7 +61,7 @@ class Row {
   }
 
   /** Writes `text` to the right of a span of columns, or to its left if more of it fits there. */
-  beside(left: number, right: number, text: string, tone: Tone): void {
+  putBeside(left: number, right: number, text: string, tone: Tone): void {
     const [roomLeft, roomRight] = [left - 2, this.#cells.length - right - 3];
     const goesRight = roomRight >= Math.min(roomLeft, widthOf(text));
     const fitted = ` ${truncate(text, goesRight ? roomRight : roomLeft)} `;
@@ -81,7 +81,7 @@ class Row {
 
 interface Layout {
   readonly lanes: readonly Lane[];
-  /** The width of one lane, in terminal columns. `columns` is the width of all lanes together. */
+  /** In terminal columns. `columns` is the width of all lanes together. */
   readonly pitch: number;
   readonly columns: number;
   /** Whether each step's sentence is shown to the right of the lanes. */
@@ -142,7 +142,7 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
     widthOf(label) > widthInsideArrow &&
     Math.max(left, layout.columns - right) - 2 > widthInsideArrow
   ) {
-    row.beside(left, right, label, tone);
+    row.putBeside(left, right, label, tone);
     return row;
   }
   const text =
@@ -177,7 +177,7 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
   const row = lifelines(layout);
   const column = columnOf(layout, lane);
   row.put(column, "●", "plain");
-  if (!layout.hasSentences) row.beside(column, column, printable(step.sentence), "dim");
+  if (!layout.hasSentences) row.putBeside(column, column, printable(step.sentence), "dim");
   return [row];
 }
 

@@ -43,7 +43,7 @@ export function buildSequence(episode: Episode): {
     name: printable(id ?? "client"),
     first: (id === null ? null : statesBefore(episode, 0)?.get(id)) ?? null,
     isTraced: id === null || episode.steps.some(({ states }) => states.has(id)),
-    absence: absenceText(id === null ? undefined : episode.absences?.get(id)),
+    absence: absenceText(id === null ? undefined : episode.unavailableNodes?.get(id)),
   }));
   const steps = episode.steps.map((step, at) => {
     const before = statesBefore(episode, at) ?? step.states;

@@ -17,7 +17,7 @@ function wrapped(texts: readonly string[], columns: number, rows = Infinity): re
 }
 
 /** A page of `size`, with the current step's sentence at the bottom. `draw` fills the rows above it. */
-export function aboveSentence(
+export function pageWithSentence(
   playback: Playback,
   size: Size,
   paint: Paint,

@@ -1,5 +1,5 @@
 import { bindingOf } from "../controls/keymap.ts";
-import { stepsOfKey } from "../controls/playback.ts";
+import { stepsForKey } from "../controls/playback.ts";
 import type { ScreenSize } from "../screens/model.ts";
 import { truncate } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
@@ -35,7 +35,7 @@ export class CourseMenu<Story extends Lesson> extends Page<Story> {
   protected pressKey(name: string): void {
     if (name === "q" || name === "escape") this.end(0);
     else if (name === "enter") this.end(this.#stories[this.#selected] ?? 0);
-    else if (bindingOf("slow", name)?.action === "stepPlayback") this.#move(stepsOfKey(name));
+    else if (bindingOf("slow", name)?.action === "stepPlayback") this.#move(stepsForKey(name));
   }
 
   protected body({ columns, rows }: ScreenSize, paint: Paint): readonly string[] {

@@ -21,5 +21,5 @@ export interface FilmStep {
   readonly sentence: string;
   readonly isSimulated: boolean;
   /** Returns the frame to draw when the step's animation has reached `progress`, from 0 to 1. */
-  readonly momentAt: (progress: number) => LiveFrame;
+  readonly frameAt: (progress: number) => LiveFrame;
 }

@@ -34,7 +34,7 @@ export abstract class Page<Result> implements Interactive {
       if (name === "ctrl+c") this.end(0);
       else this.pressKey(name === "\r" ? "enter" : name);
     }
-    this.changed();
+    this.notifyListeners();
   }
 
   lines({ columns, rows }: ScreenSize, style: DrawingStyle): readonly string[] {
@@ -49,7 +49,7 @@ export abstract class Page<Result> implements Interactive {
     return style.ascii ? lines.map(toAscii) : lines;
   }
 
-  protected changed(): void {
+  protected notifyListeners(): void {
     for (const listener of this.#listeners) listener();
   }
 

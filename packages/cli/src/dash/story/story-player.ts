@@ -22,7 +22,7 @@ export const STORY_SCREEN_MIN: ScreenSize = { columns: 60, rows: 20 };
 
 interface PlayerOptions {
   /** Pauses before each new caption. */
-  readonly isStepped: boolean;
+  readonly waitsForEnter: boolean;
   /** Finishes after the last step, instead of waiting for Enter. */
   readonly endsByItself: boolean;
 }
@@ -43,30 +43,30 @@ export class StoryPlayer extends Page<"finished" | "left"> {
 
   animate(passedMs: number): void {
     const before = this.#playback;
-    const { episode: film, motion, step } = before;
-    if (motion === "paused" || film.steps.length === 0) return;
-    const { isStepped, endsByItself } = this.#options;
+    const { episode: film, playState, step } = before;
+    if (playState === "paused" || film.steps.length === 0) return;
+    const { waitsForEnter, endsByItself } = this.#options;
     const next = advance(before, passedMs);
     this.#playback = next;
-    if (isStepped && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
-      this.#playback = { ...before, elapsed: 1, motion: "paused" };
-    } else if (motion === "playing" && hasEnded(next)) {
+    if (waitsForEnter && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
+      this.#playback = { ...before, elapsed: 1, playState: "paused" };
+    } else if (playState === "playing" && hasEnded(next)) {
       // Playback may have caught up with a recording that is still growing. In that case, keep
       // playing.
-      if (!film.isComplete) this.#playback = { ...next, motion };
-      else if (endsByItself && !isStepped) this.end("finished");
+      if (!film.isComplete) this.#playback = { ...next, playState };
+      else if (endsByItself && !waitsForEnter) this.end("finished");
     }
-    this.changed();
+    this.notifyListeners();
   }
 
   protected pressKey(name: string): void {
     if (name === "q" || name === "escape") return this.end("left");
     if (name === "enter" || name === "n") return this.#continue();
     const playback = this.#playback;
-    const { episode: film, elapsed, motion } = playback;
+    const { episode: film, elapsed, playState } = playback;
     const action = bindingOf("slow", name)?.action;
     if (action === "pausePlayback" && elapsed >= 1 && !(hasEnded(playback) && film.isComplete)) {
-      if (motion === "playing") this.#playback = { ...playback, motion: "paused" };
+      if (playState === "playing") this.#playback = { ...playback, playState: "paused" };
       else this.#continue();
     } else if (action !== undefined) this.#playback = movePlayback(action, name, playback);
   }
@@ -75,25 +75,25 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     const { episode: film, step: at } = this.#playback;
     const step = film.steps[at];
     if (step === undefined) return wrapWords([`${film.name}: the nodes are starting…`], size);
-    const moment = step.momentAt(messageProgress(this.#playback));
+    const frame = step.frameAt(messageProgress(this.#playback));
     const { columns, rows } = size;
     const title = `${step.isSimulated ? "SIMULATED · " : ""}${step.caption.title}`;
     if (columns < STORY_SCREEN_MIN.columns || rows + 1 < STORY_SCREEN_MIN.rows) {
-      return wrapWords([title, ...step.caption.texts, moment.sentence], size);
+      return wrapWords([title, ...step.caption.texts, frame.sentence], size);
     }
     const top = [
-      sceneHeader(moment.scene, { name: film.name, right: this.#position() }, columns, paint),
+      sceneHeader(frame.scene, { name: film.name, right: this.#position() }, columns, paint),
       ...captionLines({ ...step.caption, title }, columns, paint),
     ];
-    return [...top, ...sceneLines(moment, { columns, rows: rows - top.length }, paint)];
+    return [...top, ...sceneLines(frame, { columns, rows: rows - top.length }, paint)];
   }
 
   protected keyHints(): string[] {
-    const { motion, episode: film } = this.#playback;
-    const isWaiting = motion === "playing" && hasEnded(this.#playback) && !film.isComplete;
+    const { playState, episode: film } = this.#playback;
+    const isWaiting = playState === "playing" && hasEnded(this.#playback) && !film.isComplete;
     return [
       isWaiting ? "… the nodes work" : "Enter continues",
-      motion === "playing" ? "space pause" : "space play",
+      playState === "playing" ? "space pause" : "space play",
       "←→ step",
       "- slower",
       "+ faster",
@@ -103,9 +103,9 @@ export class StoryPlayer extends Page<"finished" | "left"> {
   }
 
   #position(): string {
-    const { episode: film, step, motion, speed } = this.#playback;
+    const { episode: film, step, playState, speed } = this.#playback;
     const count = film.isComplete ? `/${film.steps.length}` : "";
-    return `${motion === "playing" ? "step" : "■ step"} ${step + 1}${count}${speed === 1 ? "" : ` ${speed}x`}`;
+    return `${playState === "playing" ? "step" : "■ step"} ${step + 1}${count}${speed === 1 ? "" : ` ${speed}x`}`;
   }
 
   #continue(): void {
@@ -115,6 +115,6 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     const next = isLast
       ? { ...playback, elapsed: Math.min(1, playback.episode.steps.length) }
       : stepBy(playback, 1);
-    this.#playback = { ...next, motion: "playing" };
+    this.#playback = { ...next, playState: "playing" };
   }
 }

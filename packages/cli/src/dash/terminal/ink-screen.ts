@@ -24,7 +24,7 @@ export interface InkScreenOptions {
   readonly content: Interactive;
   readonly style: DrawingStyle;
   readonly framesPerSecond: number;
-  readonly hasKeys: boolean;
+  readonly hasKeyboard: boolean;
   readonly hasMouse: boolean;
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
@@ -81,7 +81,7 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
 function App(
   props: InkScreenOptions & { readonly scheduler: FrameScheduler },
 ): ReactElement | null {
-  const { content, scheduler, style, hasKeys, hasMouse, onFrame } = props;
+  const { content, scheduler, style, hasKeyboard, hasMouse, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
   const size = useWindowSize();
   const frames = useRef(0);
@@ -110,7 +110,7 @@ function App(
     scheduler.request();
   }, [scheduler]);
   const suspend = useJobControl(hasMouse, repaintAll);
-  return hasKeys ? createElement(Keys, { content, lines, suspend }) : null;
+  return hasKeyboard ? createElement(Keys, { content, lines, suspend }) : null;
 }
 
 /** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
@@ -153,13 +153,13 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
   const stopJob = useRef<(() => void) | null>(null);
   useEffect(() => {
     let isMounted = true;
-    let isReleased = false;
+    let isTerminalReleased = false;
     const release = async (whileSuspended?: () => void): Promise<void> => {
-      if (isReleased) return;
-      isReleased = true;
+      if (isTerminalReleased) return;
+      isTerminalReleased = true;
       stdout.write((hasMouse ? MOUSE_OFF : "") + SHOW_CURSOR);
       await suspendTerminal(() => whileSuspended?.());
-      isReleased = false;
+      isTerminalReleased = false;
       if (!isMounted) return;
       stdout.write((hasMouse ? MOUSE_ON : "") + HIDE_CURSOR);
       onResumed();

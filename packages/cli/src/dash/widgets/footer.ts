@@ -36,7 +36,7 @@ function footerItems(context: KeyContext): FooterItem[] {
   // While the display is frozen, hide the keys that change the cluster: they are disabled, and the
   // rewind keys need the space.
   return KEYMAP[context.ui.mode]
-    .filter(({ changes }) => !changes || context.ui.frozen === null)
+    .filter(({ changesCluster }) => !changesCluster || context.ui.frozenMoment === null)
     .filter(({ action }) => action !== "timeOut" || hasSlowNode)
     .flatMap((binding) => {
       label += keyLabel(binding.keys[0] ?? "");
@@ -54,7 +54,7 @@ function footerItems(context: KeyContext): FooterItem[] {
 
 function toggleLabel({ action }: Binding, ui: UiState): string | null {
   if (action === "demoLoad" && ui.isLoadRunning) return "stop load";
-  if (action === "pausePlayback" && ui.playback?.motion !== "playing") return "play";
+  if (action === "pausePlayback" && ui.playback?.playState !== "playing") return "play";
   return action === "inspect" && ui.page === "sequence" ? "animate" : null;
 }
 
@@ -75,7 +75,7 @@ function actionLabel(
       return state === "paused" ? "resume" : "pause";
     case "freeze":
       if (permissions.isReplay === true) return ui.isPlaying ? "pause" : "play";
-      return ui.frozen === null ? "freeze" : "live";
+      return ui.frozenMoment === null ? "freeze" : "live";
     default:
       return action === "move" && ui.mode === "browse" && ui.page !== "nodes"
         ? "scroll"
@@ -84,9 +84,11 @@ function actionLabel(
 }
 
 function isDisabled(binding: Binding, context: KeyContext): boolean {
-  const { action, changes } = binding;
+  const { action, changesCluster } = binding;
   if (action === "demoLoad") return checkLoadAllowed(context) !== null;
-  if (!isFaultAction(action)) return changes && checkChangesAllowed(context.permissions) !== null;
+  if (!isFaultAction(action)) {
+    return changesCluster && checkChangesAllowed(context.permissions) !== null;
+  }
   const target =
     action === "killLeader"
       ? (context.view.rows.find((row) => row.condition === "leader") ?? null)

@@ -20,7 +20,7 @@ export interface Graph extends PanelHeading {
   /** The y axis extends at least to this value, so that small values look small. */
   readonly least: number;
   /** Shown if nothing is above zero. */
-  readonly idleText: string;
+  readonly emptyText: string;
 }
 
 interface Size {
@@ -62,7 +62,7 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
     const top = roundUp(Math.max(graph.least, highest));
     const lines = plotLines(graph, top, plot, paint);
     if (highest === 0 && rows > 1) {
-      lines[(rows - 1) >> 1] = paint.tone("dim", centred(graph.idleText, plot.columns));
+      lines[(rows - 1) >> 1] = paint.tone("dim", centred(graph.emptyText, plot.columns));
     }
     return lines.map((line, row) => axisCell(top, row, rows, paint) + line);
   });

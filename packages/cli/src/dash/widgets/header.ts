@@ -9,7 +9,7 @@ export interface HeaderInfo {
   /** Time of the displayed moment while the screen is frozen. */
   readonly frozenAtMs: number | null;
   /** When rewinding, which of the stored past cluster states is displayed, such as "12/40". */
-  readonly position: string;
+  readonly rewindPosition: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;
   /**
@@ -33,7 +33,8 @@ export function headerLine(
   const state = info.state ?? reportedState(view, columns);
   const security = securityParts(view);
   const clock = clockLabel(view, info);
-  const shortClock = info.frozenAtMs === null ? "● LIVE" : `${frozenLabel(info)} ${info.position}`;
+  const shortClock =
+    info.frozenAtMs === null ? "● LIVE" : `${frozenLabel(info)} ${info.rewindPosition}`;
   const shortestClock = info.frozenAtMs === null ? "" : shortClock;
   // Use the first variant that fits. Each drops less important parts.
   const variants: readonly Variant[] = [
@@ -162,7 +163,7 @@ function plural(number: number): string {
 function clockLabel(view: ClusterView, info: HeaderInfo): string {
   return info.frozenAtMs === null
     ? `● LIVE ${timeOfDay(view.nowMs, "s")}`
-    : `${frozenLabel(info)} ${timeOfDay(info.frozenAtMs, "s")} ${info.position}`;
+    : `${frozenLabel(info)} ${timeOfDay(info.frozenAtMs, "s")} ${info.rewindPosition}`;
 }
 
 function frozenLabel({ isReplay }: HeaderInfo): string {

@@ -5,7 +5,7 @@ import type { Paint } from "../text/paint.ts";
 const TITLE = "leaders ";
 const NOW = " now";
 const SPAN_COLUMNS = 5;
-const TIME_SPAN_MS = { least: 30_000, most: 600_000 } as const;
+const TIME_SPAN_MS = { min: 30_000, max: 600_000 } as const;
 
 /**
  * The leadership timeline, with the present at the right. Even the shortest period without a leader
@@ -19,8 +19,8 @@ export function leaderBand(
   const { leaderPeriods } = timeline;
   const available = columns - TITLE.length - SPAN_COLUMNS - NOW.length;
   const shownMs = Math.min(
-    TIME_SPAN_MS.most,
-    Math.max(TIME_SPAN_MS.least, nowMs - (leaderPeriods[0]?.atMs ?? nowMs)),
+    TIME_SPAN_MS.max,
+    Math.max(TIME_SPAN_MS.min, nowMs - (leaderPeriods[0]?.atMs ?? nowMs)),
   );
   let band = "";
   let usedColumns = 0;

@@ -15,7 +15,7 @@ export interface LogRows {
    * Whether to show the entries' commands. Off by default, because a screen captured for a bug
    * report must not contain stored values.
    */
-  readonly hasCommands?: boolean;
+  readonly showsCommands?: boolean;
 }
 
 const INDEX_COLUMNS = 8;
@@ -67,7 +67,7 @@ export function logPanel(
   const heading = {
     title: "Replicated log",
     caption: grid.caption,
-    footer: legendFooter(grid.signs, columns, paint),
+    footer: legendFooter(grid.legendSymbols, columns, paint),
   };
   return panel(heading, { columns, rows: lines.length + 2 }, paint, () => lines);
 }
@@ -78,13 +78,13 @@ export function logPanel(
  */
 export function statusGrid(
   { scale }: ClusterView,
-  { rows, hasCommands = false }: Omit<LogRows, "selectedId">,
+  { rows, showsCommands = false }: Omit<LogRows, "selectedId">,
   width: number,
   paint: Paint,
 ): ReturnType<typeof gridLines> & { readonly caption: string } {
   const logs = statusLogs(rows, scale);
   const step = entriesPerCell(scale, width);
-  const detail = hasCommands ? "commands" : "terms";
+  const detail = showsCommands ? "commands" : "terms";
   const columns = latestColumns(logs, { lastIndex: scale.lastIndex, step, detail }, width);
   const caption = step === 1 ? "a box shows an entry's term" : `a box is ${step} entries`;
   return { ...gridLines(logs, columns, width, paint), caption };

@@ -57,7 +57,7 @@ export function nodeTable(
   const { hasLog } = layout;
   const reserved = hasLog ? Math.max(LOG_MIN_COLUMNS, Math.floor(layout.columns / 5)) : 0;
   const table = columnsThatFit(tableColumns(view.rows), layout.columns - reserved);
-  const logColumns = hasLog ? Math.max(0, layout.columns - usedColumns(table) - 1) : 0;
+  const logColumns = hasLog ? Math.max(0, layout.columns - tableWidth(table) - 1) : 0;
   const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
   const logTitle = hasLog ? "LOG" : "";
   const grid = statusGrid(view, { rows }, logColumns, paint);
@@ -77,12 +77,12 @@ export function nodeTable(
 function columnsThatFit(allColumns: readonly Column[], columns: number): readonly Column[] {
   return DROP_ORDER.reduce(
     (table, title) =>
-      usedColumns(table) <= columns ? table : table.filter((kept) => kept.title !== title),
+      tableWidth(table) <= columns ? table : table.filter((kept) => kept.title !== title),
     allColumns,
   );
 }
 
-function usedColumns(table: readonly Column[]): number {
+function tableWidth(table: readonly Column[]): number {
   return table.reduce((sum, { columns }) => sum + columns + 1, 2);
 }
 

@@ -4,9 +4,9 @@ import { shortenName, noteVariants, roleSpans, termStyle, timerBar } from "../di
 import { leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene } from "../diagram/scene.ts";
 import { type Span, widthOfSpans, writeSpans } from "../diagram/spans.ts";
-import { countingVariants } from "../diagram/tally.ts";
+import { tallyLineVariants } from "../diagram/tally.ts";
 import { gridWidth, mostRelevantColumns } from "../log-grid/columns.ts";
-import { drawGrid, gridHeight, lineOfLog, type Pitch } from "../log-grid/grid.ts";
+import { drawGrid, gridHeight, lineOfLog, type LinesPerLog } from "../log-grid/grid.ts";
 import { legendFooter, legendLines } from "../log-grid/legend.ts";
 import { sceneLogs } from "../log-grid/logs.ts";
 import { printable } from "../text/format.ts";
@@ -17,12 +17,12 @@ interface LogsLayout {
   readonly columns: number;
   readonly rows: number;
   /** The number of screen lines per log. */
-  readonly pitch: Pitch;
+  readonly linesPerLog: LinesPerLog;
   /**
    * Whether each log has its node's role, timer and a lane for messages beside it. Set when the
    * ring diagram of the nodes is not shown above the panel.
    */
-  readonly hasLanes: boolean;
+  readonly hasMessageLanes: boolean;
 }
 
 const NAME_MAX_WIDTH = 10;
@@ -37,46 +37,46 @@ const LANE = { share: 0.25, maxWidth: 46 } as const;
 const GROWTH_STEP = 12;
 
 /** The panel's height: the frame, the grid, and a line for the count of votes or replicas. */
-export function sceneLogsHeight({ nodes }: Scene, pitch: Pitch): number {
-  return FRAME_ROWS + gridHeight(nodes.length, pitch) + 1;
+export function sceneLogsHeight({ nodes }: Scene, linesPerLog: LinesPerLog): number {
+  return FRAME_ROWS + gridHeight(nodes.length, linesPerLog) + 1;
 }
 
 /** The logs of a scene, with a legend in the bottom border and in any spare rows. */
 export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): readonly string[] {
-  const { pitch, hasLanes } = layout;
+  const { linesPerLog, hasMessageLanes } = layout;
   const canvas = new Canvas(layout.columns - 2, Math.max(0, layout.rows - FRAME_ROWS));
-  const isTerse =
-    hasLanes &&
+  const abbreviatesRoles =
+    hasMessageLanes &&
     layout.columns < FULL_ROLES_MIN_COLUMNS &&
     scene.nodes.some(({ lastIndex }) => (lastIndex ?? 0) > SHORT_LOG_MAX_ENTRIES);
-  const left = drawNames(canvas, scene, layout, isTerse);
+  const left = drawNames(canvas, scene, layout, abbreviatesRoles);
   const width =
     canvas.width -
     left -
-    (isTerse ? 0 : 1) -
-    (hasLanes ? Math.floor(canvas.width * LANE.share) : 0);
+    (abbreviatesRoles ? 0 : 1) -
+    (hasMessageLanes ? Math.floor(canvas.width * LANE.share) : 0);
   const logs = sceneLogs(scene);
   const columns = mostRelevantColumns(logs, width);
-  const signs = drawGrid(canvas, left, { logs, columns, pitch });
-  if (hasLanes) {
+  const legendSymbols = drawGrid(canvas, left, { logs, columns, linesPerLog });
+  if (hasMessageLanes) {
     const roundedGridWidth = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
     drawLanes(canvas, scene, left + Math.min(width, Math.max(roundedGridWidth, 2 * GROWTH_STEP)), {
-      pitch,
-      hasTimers: pitch === 1 || isTerse,
+      pitch: linesPerLog,
+      hasTimers: linesPerLog === 1 || abbreviatesRoles,
     });
   }
-  if (hasTimer(scene)) signs.add("timer");
-  const spareRows = Math.max(0, layout.rows - sceneLogsHeight(scene, pitch));
-  const counts = firstFitting(countingVariants(scene), canvas.width - 3);
-  const y = gridHeight(logs.length, pitch) + (spareRows > 2 ? 1 : 0);
+  if (hasTimer(scene)) legendSymbols.add("timer");
+  const spareRows = Math.max(0, layout.rows - sceneLogsHeight(scene, linesPerLog));
+  const counts = firstFitting(tallyLineVariants(scene), canvas.width - 3);
+  const y = gridHeight(logs.length, linesPerLog) + (spareRows > 2 ? 1 : 0);
   writeSpans(canvas, { x: 2, y }, counts, canvas.width - 3);
   const legend = legendLines(
-    signs,
+    legendSymbols,
     { columns: canvas.width - 3, rows: Math.min(3, spareRows + 1) },
     paint,
   );
   const lastLegendLine = legend.pop();
-  const fault = hasLanes ? networkFault(scene) : null;
+  const fault = hasMessageLanes ? networkFault(scene) : null;
   const heading = {
     title: fault === null ? "Logs" : `Logs, ${printable(fault)}`,
     caption:
@@ -94,7 +94,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
  * or else the legend of the timer bars.
  */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
-  const counts = firstFitting(countingVariants(scene), columns - 2);
+  const counts = firstFitting(tallyLineVariants(scene), columns - 2);
   if (counts.length === 0 && hasTimer(scene)) {
     return [legendFooter(new Set(["timer"]), columns, paint)];
   }
@@ -115,8 +115,8 @@ function firstFitting(variants: readonly Span[][], width: number): Span[] {
 function drawNames(
   canvas: Canvas,
   { nodes }: Scene,
-  { pitch, hasLanes }: LogsLayout,
-  isTerse: boolean,
+  { linesPerLog, hasMessageLanes }: LogsLayout,
+  abbreviatesRoles: boolean,
 ): number {
   const nameWidth = Math.min(
     NAME_MAX_WIDTH,
@@ -124,12 +124,14 @@ function drawNames(
   );
   const prefix = canvas.width >= 100 ? "term " : "T";
   const terms = nodes.map(({ term }) => (term === null ? "" : prefix + term));
-  const roleX = nameWidth + (isTerse ? 3 : 4);
-  const termX = roleX + (isTerse ? 1 : ROLE_WIDTH + 1);
-  const left = hasLanes ? termX + Math.max(0, ...terms.map(({ length }) => length)) + 1 : roleX + 1;
+  const roleX = nameWidth + (abbreviatesRoles ? 3 : 4);
+  const termX = roleX + (abbreviatesRoles ? 1 : ROLE_WIDTH + 1);
+  const left = hasMessageLanes
+    ? termX + Math.max(0, ...terms.map(({ length }) => length)) + 1
+    : roleX + 1;
   canvas.write({ x: left - 6, y: 0 }, "index", "dim");
   for (const [row, node] of nodes.entries()) {
-    const y = lineOfLog(row, pitch);
+    const y = lineOfLog(row, linesPerLog);
     canvas.write(
       { x: 2, y },
       shortenName(node, nameWidth),
@@ -137,15 +139,15 @@ function drawNames(
     );
     if (node.lastIndex === null) canvas.write({ x: left + 3, y }, "log unknown", "dim");
     if (node.lastIndex === 0) canvas.write({ x: left + 3, y }, "empty", "dim");
-    if (!hasLanes) continue;
-    if (node.isFocus) canvas.write({ x: 0, y }, "▸", "accent");
-    const role = roleSpans(node, ROLE_WIDTH, false).map(([text, ink]): Span => [
-      isTerse ? text.charAt(0) : text,
-      ink,
+    if (!hasMessageLanes) continue;
+    if (node.isFocused) canvas.write({ x: 0, y }, "▸", "accent");
+    const role = roleSpans(node, ROLE_WIDTH, false).map(([text, style]): Span => [
+      abbreviatesRoles ? text.charAt(0) : text,
+      style,
     ]);
     writeSpans(canvas, { x: roleX, y }, role, ROLE_WIDTH);
     canvas.write({ x: termX, y }, terms[row] ?? "", termStyle(node));
-    if (pitch === 1 || isTerse) continue;
+    if (linesPerLog === 1 || abbreviatesRoles) continue;
     writeSpans(canvas, { x: 2, y: y + 1 }, timerBar(node, left - 2), left - 2);
   }
   return left;
@@ -159,13 +161,13 @@ function drawLanes(
   canvas: Canvas,
   scene: Scene,
   x: number,
-  { pitch, hasTimers }: { readonly pitch: Pitch; readonly hasTimers: boolean },
+  { pitch: linesPerLog, hasTimers }: { readonly pitch: LinesPerLog; readonly hasTimers: boolean },
 ): void {
   const width = Math.min(LANE.maxWidth, canvas.width - x - 1);
-  const lanes = assignLanes(scene.messages, Math.min(2, pitch));
+  const lanes = assignLanes(scene.messages, Math.min(2, linesPerLog));
   canvas.write({ x, y: 0 }, "messages".padEnd(width - 7) + (width > 15 ? "from/to" : ""), "dim");
   for (const [row, node] of scene.nodes.entries()) {
-    const y = lineOfLog(row, pitch);
+    const y = lineOfLog(row, linesPerLog);
     const nodeLanes = lanes.get(node.id) ?? [];
     for (const [line, lane] of nodeLanes.entries()) {
       drawLane(canvas, { x, y: y + line }, width, lane);

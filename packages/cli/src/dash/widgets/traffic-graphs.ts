@@ -25,7 +25,7 @@ export function writesGraph(traffic: Traffic): Graph {
     ...areaGraph(traffic, (sample) => sample.writesPerSecond),
     title: "Writes/s",
     caption: `now ${rateText(traffic.writesPerSecond)}`,
-    idleText: idleText(traffic, "no writes"),
+    emptyText: emptyText(traffic, "no writes"),
   };
 }
 
@@ -35,7 +35,7 @@ export function readsGraph(traffic: Traffic): Graph {
     ...areaGraph(traffic, (sample) => sample.readsPerSecond),
     title: "Reads/s",
     caption: `now ${rateText(traffic.readsPerSecond)}`,
-    idleText: idleText(traffic, "no reads"),
+    emptyText: emptyText(traffic, "no reads"),
   };
 }
 
@@ -50,7 +50,7 @@ export function requestsGraph(traffic: Traffic): Graph {
     ),
     title: "Requests/s",
     caption: `writes ${rateText(writesPerSecond)}  reads ${rateText(readsPerSecond)}`,
-    idleText: idleText(traffic, "no requests"),
+    emptyText: emptyText(traffic, "no requests"),
   };
 }
 
@@ -65,7 +65,7 @@ export function commitGraph(traffic: Traffic): Graph {
     ),
     title: "Commit, ms",
     caption: percentilesText(leader?.commitP50Ms ?? null, leader?.commitP99Ms ?? null),
-    idleText: idleText(traffic, "no commits"),
+    emptyText: emptyText(traffic, "no commits"),
   };
 }
 
@@ -80,7 +80,7 @@ export function syncGraph(traffic: Traffic): Graph {
     ),
     title: "Disk sync, ms",
     caption: percentilesText(leader?.persistP50Ms ?? null, leader?.persistP99Ms ?? null),
-    idleText: idleText(traffic, "no syncs"),
+    emptyText: emptyText(traffic, "no syncs"),
   };
 }
 
@@ -99,7 +99,7 @@ export function roundTripGraph(traffic: Traffic): Graph {
     ...lineGraph(traffic, extreme(Math.max), extreme(Math.min)),
     title: "Round trip, ms",
     caption: `fastest ${latestValueText(extreme(Math.min))}  slowest ${latestValueText(extreme(Math.max))}`,
-    idleText: idleText(traffic, "no round trips"),
+    emptyText: emptyText(traffic, "no round trips"),
   };
 }
 
@@ -109,7 +109,7 @@ export function uncommittedGraph(traffic: Traffic): Graph {
     ...areaGraph(traffic, (sample) => sample.uncommitted),
     title: "Uncommitted entries",
     caption: `now ${rateText(traffic.samples.at(-1)?.uncommitted ?? null)}`,
-    idleText: idleText(traffic, "none"),
+    emptyText: emptyText(traffic, "none"),
   };
 }
 
@@ -140,7 +140,7 @@ function plot(
  * The text of an empty graph: `text`, or "no samples yet" until there are the two samples that a
  * rate needs. Before then, an empty graph does not mean that the cluster is idle.
  */
-function idleText({ samples }: Traffic, text: string): string {
+function emptyText({ samples }: Traffic, text: string): string {
   return samples.some(({ readsPerSecond }) => readsPerSecond !== null) ? text : "no samples yet";
 }
 

@@ -16,7 +16,7 @@ export interface CaptionOptions extends ClipOptions {
    * A second caption, which replaces this one when a node wins an election. It is given in advance
    * because the story cannot pause real nodes at that point.
    */
-  readonly onceElected?: string;
+  readonly captionAfterElection?: string;
 }
 
 /**
@@ -42,11 +42,11 @@ export class FilmEditor implements Film {
   /** Starts recording a new cluster. Nothing of it is shown before the next caption. */
   startRecording(options: RecordingOptions): void {
     this.recording = new StoryRecording(options);
-    this.skip();
+    this.skipToNextCaption();
   }
 
   /** Leaves out everything up to the next caption. */
-  skip(): void {
+  skipToNextCaption(): void {
     this.#caption = null;
     this.#options = {};
   }
@@ -68,11 +68,14 @@ export class FilmEditor implements Film {
   }
 
   /** Adds steps for the events that the recording has read since the last call. */
-  cut(): void {
+  addPendingClips(): void {
     for (const clip of this.recording.takeClips(this.#options)) {
-      const { onceElected } = this.#options;
-      if (onceElected !== undefined && clip.events.some((event) => isTransition(event, "won"))) {
-        this.#addCaptioned(clip, onceElected);
+      const { captionAfterElection } = this.#options;
+      if (
+        captionAfterElection !== undefined &&
+        clip.events.some((event) => isTransition(event, "won"))
+      ) {
+        this.#addCaptioned(clip, captionAfterElection);
       } else this.add(clip);
     }
   }
@@ -86,19 +89,19 @@ export class FilmEditor implements Film {
     this.#addStep(clip, text);
   }
 
-  #addStep({ momentAt }: Clip, newText: string): void {
+  #addStep({ frameAt }: Clip, newText: string): void {
     if (this.#caption === null) return;
     const { isSimulated = false } = this.recording.options;
-    const moment = momentAt(1);
+    const frame = frameAt(1);
     // Captions and checks refer to the logs, so once the logs panel is shown, it stays until the
     // next election.
-    const needsLogs = moment.needsLogs || (this.#needsLogs && leadersIn(moment.scene).length > 0);
+    const needsLogs = frame.needsLogs || (this.#needsLogs && leadersIn(frame.scene).length > 0);
     this.#needsLogs = needsLogs;
     this.steps.push({
       caption: this.#caption,
-      sentence: `${newText} ${moment.sentence}`.trim(),
+      sentence: `${newText} ${frame.sentence}`.trim(),
       isSimulated,
-      momentAt: (progress) => ({ ...momentAt(progress), needsLogs }),
+      frameAt: (progress) => ({ ...frameAt(progress), needsLogs }),
     });
   }
 }

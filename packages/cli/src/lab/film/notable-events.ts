@@ -3,7 +3,7 @@
  * any of them can be dropped.
  */
 import type { AppendEntriesReply } from "@quorate/wire";
-import { isIdle } from "../../dash/live/activity.ts";
+import { isIdleHeartbeat } from "../../dash/live/activity.ts";
 import type { OrderedEvent } from "../../playback/causal-order.ts";
 import {
   type Append,
@@ -28,7 +28,7 @@ interface MessageContext {
    */
   readonly hasRead: boolean;
   /** Whether the log of the message's sender changes later in this batch of events. */
-  readonly leadsToRepair: boolean;
+  readonly senderLogChangesLater: boolean;
 }
 
 export function isPreVote(event: TraceEvent): boolean {
@@ -43,14 +43,17 @@ export function isPreVote(event: TraceEvent): boolean {
  * idle heartbeats, and the endless retries of a message that an injected fault drops.
  * @param seen - the deduplication keys seen so far; new ones are added to it
  */
-export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>): OrderedEvent[] {
+export function selectNotable(
+  orderedEvents: readonly OrderedEvent[],
+  seen: Set<string>,
+): OrderedEvent[] {
   const kept = new Set<OrderedEvent | null | undefined>();
   const isFirst = (key: string): boolean => !seen.has(key) && seen.add(key).has(key);
-  const hasRead = order.some(({ event }) => event.fact.kind === "read");
+  const hasRead = orderedEvents.some(({ event }) => event.fact.kind === "read");
   const lastLogChangeByNode = new Map(
-    order.flatMap(({ event }, at) => (changesLog(event) ? [[event.nodeId, at]] : [])),
+    orderedEvents.flatMap(({ event }, at) => (changesLog(event) ? [[event.nodeId, at]] : [])),
   );
-  for (const [at, one] of order.entries()) {
+  for (const [at, one] of orderedEvents.entries()) {
     const { event, partner } = one;
     if (!isMessageEvent(event)) {
       if (!isPreVote(event)) kept.add(one);
@@ -64,13 +67,13 @@ export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>)
       event,
       arrives,
       hasRead,
-      leadsToRepair: at < (lastLogChangeByNode.get(from) ?? 0),
+      senderLogChangesLater: at < (lastLogChangeByNode.get(from) ?? 0),
     });
     const isNew = keys
       .map((what) => isFirst([from, to, event.fact.message.term, arrives, what].join()))
       .includes(true);
     if (!isNew && !changesNode(receiveEvent)) continue;
-    const cause = order
+    const cause = orderedEvents
       .slice(0, at)
       .findLast(
         (earlier) =>
@@ -78,7 +81,7 @@ export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>)
       );
     kept.add(one).add(partner).add(cause).add(cause?.partner);
   }
-  return order.filter((one) => kept.has(one));
+  return orderedEvents.filter((one) => kept.has(one));
 }
 
 /**
@@ -127,16 +130,16 @@ function dedupKeys(context: MessageContext): string[] {
  * anyway if it changes the receiver's state or if its reply is kept.
  */
 function appendDedupKeys(message: Append, { event, arrives, hasRead }: MessageContext): string[] {
-  if (arrives || isIdle(event)) return [];
+  if (arrives || isIdleHeartbeat(event)) return [];
   if (message.lastIndex > message.prevLogIndex) return [`entry ${message.lastIndex}`];
   return [hasRead ? `round ${message.round}` : `commit ${message.leaderCommit}`];
 }
 
 function replyDedupKeys(
   reply: AppendEntriesReply,
-  { event, hasRead, leadsToRepair }: MessageContext,
+  { event, hasRead, senderLogChangesLater }: MessageContext,
 ): string[] {
-  if (!reply.success) return leadsToRepair ? [`rejected ${reply.prevLogIndex}`] : [];
+  if (!reply.success) return senderLogChangesLater ? [`rejected ${reply.prevLogIndex}`] : [];
   const { previous } = event;
   const confirmsNewRound = hasRead && previous?.type === reply.type && previous.round < reply.round;
   return [`stored ${reply.matchIndex}`, ...(confirmsNewRound ? [`round ${reply.round}`] : [])];

@@ -33,7 +33,7 @@ export class RecordingStoryRunner extends StoryRunner {
   override async begin(setup: ClusterSetup): Promise<void> {
     await this.#flush();
     this.#film.startRecording({ ids: [] });
-    await super.begin({ ...setup, isPlain: setup.preVotes === undefined });
+    await super.begin({ ...setup, isBasicRaft: setup.preVotes === undefined });
     const isSlow = setup.isSlow === true;
     this.#film.startRecording({
       ids: this.daemons.ids,
@@ -48,9 +48,9 @@ export class RecordingStoryRunner extends StoryRunner {
     await this.#setMessageDelay(DELAY_MS);
   }
 
-  override async skip(): Promise<void> {
+  override async skipToNextCaption(): Promise<void> {
     await this.#flush();
-    this.#film.skip();
+    this.#film.skipToNextCaption();
     await this.#setMessageDelay(0);
   }
 
@@ -90,7 +90,7 @@ export class RecordingStoryRunner extends StoryRunner {
     const remove = await super.injectFault(id, fault);
     const holdsPeerMessages =
       fault.kind === "gate" && fault.action === "hold" && fault.message !== "PutReply";
-    if (holdsPeerMessages || fault.kind === "link") recording.hasLateMessages = true;
+    if (holdsPeerMessages || fault.kind === "link") recording.mayDeliverLate = true;
     if (fault.kind !== "link") return remove;
     this.#film.add(recording.delay(id, fault.peer, fault.delayMs));
     return async () => {
@@ -105,13 +105,13 @@ export class RecordingStoryRunner extends StoryRunner {
    * others have already used, so this expires its timer repeatedly until its term is the highest.
    */
   override async campaign(id: NodeId): Promise<void> {
-    if (!this.isPlain) return await super.campaign(id);
+    if (!this.isBasicRaft) return await super.campaign(id);
     // Set the message delays again, because a node loses them when it restarts.
     await this.delayMessages();
     await this.refresh();
     const term = Math.max(...this.nodes.map(({ currentTerm }) => currentTerm));
     while (this.node(id).currentTerm <= term && this.node(id).role !== "leader") {
-      await this.timeOut(id);
+      await this.forceElectionTimeout(id);
       await this.#readUntilIdle();
       await this.refresh();
     }
@@ -122,12 +122,15 @@ export class RecordingStoryRunner extends StoryRunner {
       const { recording } = this.#film;
       if (recording.options.isSlow === true) {
         const timers = this.nodes.map(
-          ({ nodeId, electionTimerLeft: left, electionTimerMs, electionTimeoutMs }) =>
+          ({ nodeId, electionTimerLeft: fractionLeft, electionTimerMs, electionTimeoutMs }) =>
             [
               nodeId,
-              left === null
+              fractionLeft === null
                 ? null
-                : { leftMs: left * (electionTimerMs ?? 0), longestMs: 2 * electionTimeoutMs },
+                : {
+                    leftMs: fractionLeft * (electionTimerMs ?? 0),
+                    longestMs: 2 * electionTimeoutMs,
+                  },
             ] as const,
         );
         recording.sampleTimers(Date.now(), new Map(timers));
@@ -149,7 +152,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   async #setMessageDelay(delayMs: number): Promise<void> {
-    if (this.isPlain && !this.isSlow) await this.delayMessages(delayMs);
+    if (this.isBasicRaft && !this.isSlow) await this.delayMessages(delayMs);
   }
 
   /** Brings the film up to date. */
@@ -161,8 +164,8 @@ export class RecordingStoryRunner extends StoryRunner {
       // alone: the story's next check must see the statuses that it last waited for.
       if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
-      film.cut();
-      film.add(...film.recording.crash(ids.filter((id) => !this.daemons.up.includes(id))));
+      film.addPendingClips();
+      film.add(...film.recording.crash(ids.filter((id) => !this.daemons.runningIds.includes(id))));
     }
     for (const claim of this.#passedChecks.splice(0)) {
       film.add(film.recording.stillClip(`Checked: ${claim}.`));
@@ -184,11 +187,11 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   #readTraces(): Promise<void> {
-    const { follower } = this.#film.recording;
+    const { traceTailer } = this.#film.recording;
     return this.poll("the traces are read", async () => {
       await Promise.all(
-        this.daemons.up.map((id) =>
-          follower.read(id, this.observer.inspect(this.daemons.addressOf(id))),
+        this.daemons.runningIds.map((id) =>
+          traceTailer.read(id, this.inspectionClient.inspect(this.daemons.addressOf(id))),
         ),
       );
       return true;

@@ -19,7 +19,7 @@ export async function addSimulation(
   film.startRecording({
     ids: scenes[0].map(({ nodeId }) => nodeId),
     isSimulated: true,
-    lacksCommitRule: name === "figure-8" && rule === "without-rule",
+    commitsOldTermEntries: name === "figure-8" && rule === "without-rule",
   });
   for (const [at, cues] of parts.entries()) {
     // `parts` holds the events of each phase of the simulation. The first phase only sets the
@@ -40,12 +40,12 @@ async function addCues(film: FilmEditor, cues: readonly SimulatedCue[]): Promise
     else {
       for (const { id, line, bootId, isFresh, entries } of cue.pages) {
         const page = { bootId, position: 0, isFresh, hasMore: false, line: Buffer.from(line) };
-        await recording.follower.read(id, {
+        await recording.traceTailer.read(id, {
           trace: () => Promise.resolve(page),
           log: () => Promise.resolve(entries),
         });
       }
-      film.cut();
+      film.addPendingClips();
     }
   }
 }

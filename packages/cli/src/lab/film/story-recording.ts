@@ -31,23 +31,23 @@ const GAP_MS = 20 * FLIGHT_MS;
  * The fraction of their path that messages have travelled when a step ends, so that a paused
  * picture shows them.
  */
-const FLIGHT_SHOWN = 0.8;
+const FLIGHT_FRACTION_SHOWN = 0.8;
 
 /** A sample of the election timers reflects an event if it was taken at least this long after it. */
-const SAMPLE_MS = 300;
+const SAMPLE_DELAY_MS = 300;
 
 type Timers = ReadonlyMap<NodeId, NodeInternals["timer"]>;
 
 /** One step of the animation, without its caption. */
 export interface Clip {
   readonly events: readonly TraceEvent[];
-  readonly momentAt: (progress: number) => LiveFrame;
+  readonly frameAt: (progress: number) => LiveFrame;
 }
 
 export interface RecordingOptions {
   readonly ids: readonly NodeId[];
   readonly isSimulated?: boolean;
-  readonly lacksCommitRule?: boolean;
+  readonly commitsOldTermEntries?: boolean;
   readonly isSlow?: boolean;
   readonly showsPreVotes?: boolean;
 }
@@ -65,21 +65,21 @@ export interface ClipOptions {
  */
 export class StoryRecording {
   readonly options: RecordingOptions;
-  readonly follower: TraceTailer = new TraceTailer(Date.now, { isWhole: true });
+  readonly traceTailer: TraceTailer = new TraceTailer(Date.now, { isWhole: true });
   /** Whether a message that has not arrived may still do so. Otherwise it is drawn as lost. */
-  hasLateMessages: boolean;
+  mayDeliverLate: boolean;
   readonly #events: LiveEvent[] = [];
   readonly #consumedCounts = new Map<NodeId, number>();
   readonly #seenKeys = new Set<string>();
   readonly #down = new Set<NodeId>();
-  readonly #timers: { readonly wallMs: number; readonly timers: Timers }[] = [];
+  readonly #timerSamples: { readonly wallMs: number; readonly timers: Timers }[] = [];
   #links: readonly SceneLink[] = [];
   #nowMs = 0;
   #wallMs = 0;
 
   constructor(options: RecordingOptions) {
     this.options = options;
-    this.hasLateMessages = options.isSlow === true;
+    this.mayDeliverLate = options.isSlow === true;
   }
 
   /**
@@ -93,7 +93,7 @@ export class StoryRecording {
   }
 
   sampleTimers(wallMs: number, timers: Timers): void {
-    this.#timers.push({ wallMs, timers });
+    this.#timerSamples.push({ wallMs, timers });
   }
 
   /**
@@ -108,26 +108,26 @@ export class StoryRecording {
       waves.flatMap((wave, at) => wave.map((one) => [one, this.#nowMs + (at + 1) * FLIGHT_MS])),
     );
     const clips: Clip[] = [];
-    let before = this.stillClip().momentAt(1);
+    let before = this.stillClip().frameAt(1);
     for (const [at, wave] of waves.entries()) {
       const timeout = wave.find(({ event }) => isTimeout(event));
       if (isSlow && timeout !== undefined) clips.push(this.#countdown(timeout.event.atMs));
       const clip = this.#addWave(dropOverlapping(wave), times);
-      const moment = clip.momentAt(1);
-      const hasNewSentence = clips.length > 0 && moment.sentence !== before.sentence;
+      const frame = clip.frameAt(1);
+      const hasNewSentence = clips.length > 0 && frame.sentence !== before.sentence;
       const causesRejectionOrNewTerm = waves[at + 1]?.some(isRejectionOrNewTerm) === true;
       if (
         showsHeartbeats ||
         hasNewSentence ||
         causesRejectionOrNewTerm ||
-        hasVisibleChange(moment.scene, before.scene)
+        hasVisibleChange(frame.scene, before.scene)
       ) {
         clips.push(clip);
       }
-      before = moment;
+      before = frame;
     }
     this.#nowMs += GAP_MS;
-    this.#wallMs = this.#timers.at(-1)?.wallMs ?? 0;
+    this.#wallMs = this.#timerSamples.at(-1)?.wallMs ?? 0;
     return clips;
   }
 
@@ -165,22 +165,28 @@ export class StoryRecording {
    * therefore in no trace.
    */
   request(to: NodeId, label: string): Clip {
-    const moment = this.stillClip(`A client sends "${label}" to ${to}.`).momentAt(1);
+    const frame = this.stillClip(`A client sends "${label}" to ${to}.`).frameAt(1);
     return {
       events: [],
-      momentAt: (fraction) => {
+      frameAt: (fraction) => {
         const messages = [
-          { from: null, to, label, verdict: "request", progress: fraction * FLIGHT_SHOWN } as const,
+          {
+            from: null,
+            to,
+            label,
+            verdict: "request",
+            progress: fraction * FLIGHT_FRACTION_SHOWN,
+          } as const,
         ];
-        return { ...moment, scene: { ...moment.scene, hasClient: true, messages } };
+        return { ...frame, scene: { ...frame.scene, hasClient: true, messages } };
       },
     };
   }
 
   /** The nodes as they are now, without messages. */
   stillClip(sentence = ""): Clip {
-    const moment = withoutMessages(this.#freeze()(0, this.#wallMs), sentence);
-    return { events: [], momentAt: () => moment };
+    const frame = withoutMessages(this.#createRenderer()(0, this.#wallMs), sentence);
+    return { events: [], frameAt: () => frame };
   }
 
   #takeWaves({ showsHeartbeats = false, showsReads = false }: ClipOptions): OrderedEvent[][] {
@@ -188,17 +194,19 @@ export class StoryRecording {
     const pending = this.#pending().filter(
       ({ event }) => showsReads || !event.fact.kind.startsWith("read"),
     );
-    for (const [id, lane] of this.follower.lanes) this.#consumedCounts.set(id, lane.length);
+    for (const [id, nodeEvents] of this.traceTailer.eventsByNode) {
+      this.#consumedCounts.set(id, nodeEvents.length);
+    }
     const order = showsHeartbeats ? pending : selectNotable(pending, this.#seenKeys);
     return toWaves(order.filter(({ event }) => showsPreVotes || !isPreVote(event)));
   }
 
   #pending(): OrderedEvent[] {
-    const lanes = [...this.follower.lanes].map(
-      ([id, lane]) => [id, lane.slice(this.#consumedCounts.get(id))] as const,
+    const pendingByNode = [...this.traceTailer.eventsByNode].map(
+      ([id, nodeEvents]) => [id, nodeEvents.slice(this.#consumedCounts.get(id))] as const,
     );
     // All nodes share this machine's clock.
-    return causalOrder(new Map(lanes), []).order;
+    return causalOrder(new Map(pendingByNode), []).order;
   }
 
   #addWave(wave: readonly OrderedEvent[], times: ReadonlyMap<OrderedEvent | null, number>): Clip {
@@ -207,43 +215,45 @@ export class StoryRecording {
     for (const { event, partner } of wave) {
       const arrivesAtMs = times.get(partner) ?? null;
       const isDeliveryKnown =
-        event.fact.kind === "send" && (arrivesAtMs !== null || !this.hasLateMessages);
+        event.fact.kind === "send" && (arrivesAtMs !== null || !this.mayDeliverLate);
       this.#events.push({
         ...event,
         atMs: this.#nowMs,
         ...(isDeliveryKnown ? { arrivesAtMs } : {}),
       });
-      const sample = this.#timers.find(({ wallMs }) => wallMs >= event.atMs + SAMPLE_MS);
-      this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + SAMPLE_MS);
+      const sample = this.#timerSamples.find(
+        ({ wallMs }) => wallMs >= event.atMs + SAMPLE_DELAY_MS,
+      );
+      this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + SAMPLE_DELAY_MS);
       if (event.fact.kind === "start" && this.#down.delete(event.nodeId)) {
         sentenceOverride = {
           sentence: `${event.nodeId} restarts as a follower, with the log and the term that are on its disk.`,
         };
       }
     }
-    const [draw, wallMs] = [this.#freeze(), this.#wallMs];
+    const [draw, wallMs] = [this.#createRenderer(), this.#wallMs];
     return {
       events: wave.map(({ event }) => event),
-      momentAt: (fraction) => ({
-        ...draw(fraction * FLIGHT_SHOWN * FLIGHT_MS, wallMs),
+      frameAt: (fraction) => ({
+        ...draw(fraction * FLIGHT_FRACTION_SHOWN * FLIGHT_MS, wallMs),
         ...sentenceOverride,
       }),
     };
   }
 
   #countdown(toMs: number): Clip {
-    const [draw, fromMs] = [this.#freeze(), Math.min(this.#wallMs, toMs)];
+    const [draw, fromMs] = [this.#createRenderer(), Math.min(this.#wallMs, toMs)];
     const sentence =
       "A node that hears from no leader lets its election timer run down. Each timer has a random length: watch the shortest bar.";
     return {
       events: [],
-      momentAt: (fraction) =>
+      frameAt: (fraction) =>
         withoutMessages(draw(0, fromMs + fraction * (toMs - fromMs)), sentence),
     };
   }
 
   /** Returns a function that draws the recording as it is now, whatever is added to it later. */
-  #freeze(): (laterMs: number, wallMs: number) => LiveFrame {
+  #createRenderer(): (laterMs: number, wallMs: number) => LiveFrame {
     const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#down)];
     // Report every trace as unread, so that no message is inferred to be lost. The recording omits
     // events, so a missing receive event proves nothing.
@@ -251,11 +261,11 @@ export class StoryRecording {
     const activity = {
       events: this.#events,
       readUntilMs,
-      entryAt: this.follower.entryAt,
+      entryAt: this.traceTailer.entryAt,
       problem: null,
     };
     return (laterMs, wallMs) => {
-      const timers = this.#timers.findLast((one) => one.wallMs <= wallMs)?.timers;
+      const timers = this.#timerSamples.findLast((one) => one.wallMs <= wallMs)?.timers;
       const nodes = this.options.ids.map((id) =>
         down.has(id)
           ? { id, absence: "killed" as const }
@@ -267,14 +277,14 @@ export class StoryRecording {
         nodes,
         links,
         selectedId: null,
-        lacksCommitRule: this.options.lacksCommitRule === true,
+        commitsOldTermEntries: this.options.commitsOldTermEntries === true,
       });
     };
   }
 }
 
-function withoutMessages(moment: LiveFrame, sentence: string): LiveFrame {
-  return { ...moment, sentence, scene: { ...moment.scene, messages: [], hasClient: false } };
+function withoutMessages(frame: LiveFrame, sentence: string): LiveFrame {
+  return { ...frame, sentence, scene: { ...frame.scene, messages: [], hasClient: false } };
 }
 
 function hasVisibleChange(scene: Scene, before: Scene): boolean {

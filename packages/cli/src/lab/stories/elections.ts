@@ -1,11 +1,11 @@
 import type { Story } from "../story-runner.ts";
 import {
   checkSameState,
-  handOver,
+  transferLeadership,
   logHasPut,
   leadersIn,
   loseElection,
-  nextIndex,
+  nextLogIndex,
   startIdleCluster,
   readX,
   winElection,
@@ -38,7 +38,7 @@ export const splitVote: Story = {
       gateOpeners.push(await lab.gate(id, { message: "PreVote", peer }));
       gateOpeners.push(await lab.gate(id, { action: "hold", message: "RequestVote" }));
       await lab.gate(id, { message: "PreVote", term: 2 });
-      if (lab.isPlain) await lab.timeOut(id);
+      if (lab.isBasicRaft) await lab.forceElectionTimeout(id);
     }
     await lab.until("n1 and n2 are candidates", () =>
       ["n1", "n2"].every((id) => lab.node(id).votedFor === id),
@@ -66,7 +66,7 @@ export const splitVote: Story = {
     await lab.caption(
       "Nobody can win term 1, so the nodes wait for their timers again. Timeouts are random, so one node is usually well ahead. Here we let n3 be first: in term 2, every node has a new vote.",
     );
-    await (lab.isPlain ? lab.campaign("n3") : lab.letCampaign(...lab.daemons.ids));
+    await (lab.isBasicRaft ? lab.campaign("n3") : lab.letCampaign(...lab.daemons.ids));
     await lab.until("a leader is elected", () => lab.daemons.ids.includes(leadersIn(lab.nodes)));
     const winner = leadersIn(lab.nodes);
     await lab.quote(winner, "electionWon");
@@ -90,7 +90,7 @@ export const outdatedCandidate: Story = {
     await lab.caption(
       "A client writes x=2. The copy for n5 is lost, but the other four are a majority, so x=2 is committed.",
     );
-    await lab.gate("n1", { message: "AppendEntries", peer: "n5", index: await nextIndex(lab) });
+    await lab.gate("n1", { message: "AppendEntries", peer: "n5", index: await nextLogIndex(lab) });
     await client.put("x", "2");
     await lab.untilCaughtUp("n1", ["n2", "n3", "n4"]);
     lab.say(
@@ -99,7 +99,7 @@ export const outdatedCandidate: Story = {
     await lab.caption(
       "Another client writes x=3. n1 stores it, but all copies are lost. Then n1 crashes.",
     );
-    await lab.gate("n1", { message: "AppendEntries", index: await nextIndex(lab) });
+    await lab.gate("n1", { message: "AppendEntries", index: await nextLogIndex(lab) });
     await writeWithoutCommit(lab, "3");
     await lab.kill("n1");
     await lab.show();
@@ -107,7 +107,7 @@ export const outdatedCandidate: Story = {
     lab.say("n2 has every committed entry, and campaigns next.");
     await lab.caption(
       "n2 times out next. It has every committed entry, so the others vote for it.",
-      { onceElected: "n2 leads, and brings n5's log up to date." },
+      { captionAfterElection: "n2 leads, and brings n5's log up to date." },
     );
     await winElection(lab, "n2");
     lab.say("n1 now restarts. Its log still contains the uncommitted x=3.");
@@ -166,7 +166,7 @@ export const slowLink: Story = {
       "The link recovers, and n3 catches up. Then we ask n1 to hand over to n3, to show that nothing is lost when n3 leads.",
     );
     await heal();
-    await handOver(lab, "n1", "n3");
+    await transferLeadership(lab, "n1", "n3");
     await lab.show();
     lab.check("n3 is leader, and nothing was lost: x is 2", (await readX(lab, "n3")) === "2");
 

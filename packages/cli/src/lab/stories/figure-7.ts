@@ -1,5 +1,5 @@
 import type { Story } from "../story-runner.ts";
-import { checkSameState, UP_TO_DATE, termAt, winElection } from "./shared-steps.ts";
+import { checkSameState, UP_TO_DATE_DEFINITION, termAt, winElection } from "./shared-steps.ts";
 
 const parseTerms = (digits: string): number[] => Array.from(digits, Number);
 
@@ -34,11 +34,11 @@ export const figure7: Story = {
     lab.say(
       "n1 requests votes. n4 and n5 refuse because their logs are more up to date, but 4 votes of 7 are enough.",
     );
-    lab.explain(UP_TO_DATE);
+    lab.explain(UP_TO_DATE_DEFINITION);
     await lab.caption(
       "n1 asks for votes. n4 and n5 refuse, because their logs are more up to date: a later last term, or the same one and more entries. But 4 votes of 7 are enough.",
       {
-        onceElected:
+        captionAfterElection:
           "Each AppendEntries names the entry before the new ones. A follower that lacks it rejects the message, and n1 steps back (nextIndex) until the logs match. From there, n1's entries overwrite the follower's.",
       },
     );

@@ -1,6 +1,6 @@
 import { asTerms } from "../log-picture.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
-import { leadersIn, termAt, UP_TO_DATE } from "./shared-steps.ts";
+import { leadersIn, termAt, UP_TO_DATE_DEFINITION } from "./shared-steps.ts";
 
 /**
  * Figure 8 of the Raft paper ends at this index. Later entries, which a real leader appends once
@@ -60,7 +60,7 @@ async function playAToC(lab: StoryRunner): Promise<void> {
     "(b) n1 crashes. n5 is elected with the votes of n3, n4 and itself. It appends a different entry 2, which reaches no other node.",
   );
   await lab.caption("(b) n1 crashes. n5 wins term 3 with the votes of n3, n4 and itself.", {
-    onceElected:
+    captionAfterElection:
       "(b) n5 appends a different entry 2, of term 3. Its messages are lost, so no other node gets that entry.",
   });
   await runStepB(lab);
@@ -73,7 +73,7 @@ async function playAToC(lab: StoryRunner): Promise<void> {
   await lab.caption(
     "(c) n5 crashes, and n1 restarts. It cannot win term 3, in which n3 and n4 have already voted, but it wins term 4.",
     {
-      onceElected:
+      captionAfterElection:
         "(c) n1 appends entry 3, whose copies are lost. But its old entry 2 reaches n3, and so is on a majority. n1 still must not commit it, because it is from an earlier term.",
     },
   );
@@ -90,11 +90,11 @@ async function playD(lab: StoryRunner): Promise<void> {
   lab.say(
     "(d) Here is why. n1 crashes and n5 restarts. Its last entry has a higher term than that of any other running node, so they vote for it.",
   );
-  lab.explain(UP_TO_DATE);
+  lab.explain(UP_TO_DATE_DEFINITION);
   await lab.caption(
     "(d) Here is why. n1 crashes, and n5 restarts. It is too late for term 4, but it wins term 5: its last entry, of term 3, is newer than that of any running node.",
     {
-      onceElected:
+      captionAfterElection:
         "(d) n5 overwrites entry 2 with its own, although a majority had it. Had n1 committed that entry, a committed entry would now be lost.",
     },
   );

@@ -5,7 +5,7 @@ import type { StoryRunner, Story } from "../story-runner.ts";
 import {
   addMemberChange,
   leadersIn,
-  nextIndex,
+  nextLogIndex,
   startIdleCluster,
   outcomeOf,
   readX,
@@ -26,12 +26,12 @@ interface Change {
   readonly client: QuorateClient;
   /** The index that the joint entry will get. The new configuration follows it. */
   readonly index: LogIndex;
-  readonly request: () => Promise<string>;
+  readonly requestChange: () => Promise<string>;
 }
 
 async function prepareChange(lab: StoryRunner): Promise<Change> {
   const client = await startIdleCluster(lab, { voters: 3, spares: 1 });
-  await lab.skip();
+  await lab.skipToNextCaption();
   await client.changeMembers(addMemberChange(lab, "n4", true));
   await lab.untilCaughtUp("n1");
   lab.say(
@@ -48,8 +48,8 @@ async function prepareChange(lab: StoryRunner): Promise<Change> {
   } as const;
   return {
     client,
-    index: await nextIndex(lab),
-    request: () => outcomeOf(client.changeMembers(change, LONG_TIMEOUT)),
+    index: await nextLogIndex(lab),
+    requestChange: () => outcomeOf(client.changeMembers(change, LONG_TIMEOUT)),
   };
 }
 
@@ -60,7 +60,7 @@ export const jointConsensus: Story = {
   rule: `A node uses the latest configuration in its log, committed or not. Under old+new, neither the old voters nor the new can decide alone. ${SPLIT_BRAIN_NOTE}`,
   read: "Raft §6 and Figure 11",
   async play(lab) {
-    const { client, index, request } = await prepareChange(lab);
+    const { client, index, requestChange } = await prepareChange(lab);
     lab.say(`We let old+new (entry ${index}) reach only n4. Meanwhile, a client writes x=2.`);
     await lab.caption(
       "n1 appends C_old,new, and we let it reach only n4. A configuration counts as soon as it is in a log. n1 and n4 are a majority of C_new, but not of C_old, so it is not committed.",
@@ -68,7 +68,7 @@ export const jointConsensus: Story = {
     const gateOpeners = await Promise.all(
       ["n2", "n3"].map((peer) => lab.gate("n1", { message: "AppendEntries", peer, index })),
     );
-    const changeOutcome = request();
+    const changeOutcome = requestChange();
     await untilStored(lab, index, "n1", "n4");
     await lab.caption(
       "The cluster accepts writes during the change. But x=2 also needs both majorities, so it waits.",
@@ -107,15 +107,15 @@ interface Crash {
   readonly question: string;
   /** Explains the printed logs. */
   readonly note?: string;
-  readonly why: string;
-  readonly voters: string;
+  readonly explanation: string;
+  readonly expectedVoters: string;
   crashLeader(lab: StoryRunner, change: Change): Promise<void>;
 }
 
 async function crashBeforeReplicating(
   lab: StoryRunner,
   index: LogIndex,
-  request: Change["request"],
+  request: Change["requestChange"],
 ): Promise<void> {
   await lab.gate("n1", { message: "AppendEntries", index });
   void request();
@@ -127,29 +127,33 @@ const CRASHES: readonly Crash[] = [
   {
     when: "before it logs a membership change",
     question: "What if the leader dies before it logs the change?",
-    why: "The change is in no log, so the old voters elect a leader on their own. The change must be requested again.",
-    voters: OLD_VOTERS,
-    async crashLeader(lab, { request }) {
+    explanation:
+      "The change is in no log, so the old voters elect a leader on their own. The change must be requested again.",
+    expectedVoters: OLD_VOTERS,
+    async crashLeader(lab, { requestChange }) {
       await lab.gate("n1", { action: "crash", direction: "from", message: "ChangeMembers" });
       await lab.showRequest("n1", "replace n3");
-      void request();
+      void requestChange();
       await untilCrashed(lab, "n1");
     },
   },
   {
     when: "with old+new only in its own log",
     question: "What if only the dead leader has C_old,new?",
-    why: "The other nodes never received old+new, so the old voters elect a leader on their own. n1's entry will be overwritten.",
-    voters: OLD_VOTERS,
-    crashLeader: (lab, { index, request }) => crashBeforeReplicating(lab, index, request),
+    explanation:
+      "The other nodes never received old+new, so the old voters elect a leader on their own. n1's entry will be overwritten.",
+    expectedVoters: OLD_VOTERS,
+    crashLeader: (lab, { index, requestChange }) =>
+      crashBeforeReplicating(lab, index, requestChange),
   },
   {
     when: "after replicating old+new, before announcing its commit",
     question: "What if the leader dies once every node has C_old,new?",
     note: "n1's row shows its state just before the crash. ",
-    why: "Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
-    voters: NEW_VOTERS,
-    async crashLeader(lab, { index, request }) {
+    explanation:
+      "Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
+    expectedVoters: NEW_VOTERS,
+    async crashLeader(lab, { index, requestChange }) {
       await lab.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });
       const releaseReplies = await lab.gate("n1", {
         action: "hold",
@@ -157,7 +161,7 @@ const CRASHES: readonly Crash[] = [
         message: "AppendEntriesReply",
         index,
       });
-      void request();
+      void requestChange();
       await untilStored(lab, index, ...lab.daemons.ids);
       await lab.caption(
         "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
@@ -170,17 +174,20 @@ const CRASHES: readonly Crash[] = [
   {
     when: "with the new configuration only in its own log",
     question: "What if only the dead leader has C_new?",
-    why: "The other nodes are still in old+new, so a candidate needs 2 of the 3 old voters and 2 of the 3 new. The winner appends the new configuration again. n1's last entry was never committed, and will be overwritten.",
-    voters: NEW_VOTERS,
-    crashLeader: (lab, { index, request }) => crashBeforeReplicating(lab, index + 1, request),
+    explanation:
+      "The other nodes are still in old+new, so a candidate needs 2 of the 3 old voters and 2 of the 3 new. The winner appends the new configuration again. n1's last entry was never committed, and will be overwritten.",
+    expectedVoters: NEW_VOTERS,
+    crashLeader: (lab, { index, requestChange }) =>
+      crashBeforeReplicating(lab, index + 1, requestChange),
   },
   {
     when: "after the new configuration commits",
     question: "What if the leader dies after C_new is committed?",
-    why: "The change is complete: the new voters elect a leader on their own, and n3 has no vote.",
-    voters: NEW_VOTERS,
-    async crashLeader(lab, { request }) {
-      await request();
+    explanation:
+      "The change is complete: the new voters elect a leader on their own, and n3 has no vote.",
+    expectedVoters: NEW_VOTERS,
+    async crashLeader(lab, { requestChange }) {
+      await requestChange();
       await untilVoters(lab, "n1", NEW_VOTERS);
       await lab.kill("n1");
     },
@@ -204,8 +211,8 @@ export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
     await crash.crashLeader(lab, change);
     lab.say(`n1 crashes ${crash.when}.`);
     await lab.show();
-    lab.say((crash.note ?? "") + crash.why);
-    await lab.caption(inPaperTerms(crash.why));
+    lab.say((crash.note ?? "") + crash.explanation);
+    await lab.caption(inPaperTerms(crash.explanation));
     await winElection(lab, "n2");
     await lab.untilCaughtUp("n2");
     lab.say("n1 restarts and follows n2.");
@@ -216,8 +223,8 @@ export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
     await lab.untilCaughtUp("n2");
     await lab.show();
     lab.check(
-      `${crash.voters === OLD_VOTERS ? "the change has left no trace" : "the change is complete"}: the voters are {${crash.voters}}`,
-      ["n1", "n2", "n4"].every((id) => votersAt(lab, id) === crash.voters),
+      `${crash.expectedVoters === OLD_VOTERS ? "the change has left no trace" : "the change is complete"}: the voters are {${crash.expectedVoters}}`,
+      ["n1", "n2", "n4"].every((id) => votersAt(lab, id) === crash.expectedVoters),
     );
     lab.check(
       "there is one leader, and x is still 1",

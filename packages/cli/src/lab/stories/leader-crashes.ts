@@ -5,7 +5,7 @@ import {
   checkSameState,
   logHasPut,
   loseElection,
-  nextIndex,
+  nextLogIndex,
   startIdleCluster,
   outcomeOf,
   termAt,
@@ -21,7 +21,7 @@ interface Crash extends Omit<Story, "name" | "play"> {
   readonly caption: string;
   readonly voters: number;
   /** Whether the crashed leader's entry survives. */
-  readonly isKept: boolean;
+  readonly entrySurvives: boolean;
   /** Installs the message filters (gates), sends the write, and crashes n1. */
   crashLeader(lab: StoryRunner, index: LogIndex, write: () => void): Promise<void>;
 }
@@ -37,7 +37,7 @@ const CRASHES: readonly Crash[] = [
     read: "Raft §8",
     caption: "A client sends x=2. n1 crashes just before it handles the request.",
     voters: 3,
-    isKept: false,
+    entrySurvives: false,
     async crashLeader(lab, _index, write) {
       await lab.gate("n1", { action: "crash", direction: "from", message: "Put" });
       await lab.showRequest("n1", "x=2");
@@ -58,7 +58,7 @@ const CRASHES: readonly Crash[] = [
     caption:
       "A client sends x=2. n1 stores it, but its messages to the followers are lost. Then it crashes.",
     voters: 3,
-    isKept: false,
+    entrySurvives: false,
     async crashLeader(lab, index, write) {
       await lab.gate("n1", { message: "AppendEntries", index });
       write();
@@ -78,7 +78,7 @@ const CRASHES: readonly Crash[] = [
     caption:
       "A client sends x=2. Every node stores it, but the followers' replies are lost, so n1 cannot commit it. Then n1 crashes.",
     voters: 3,
-    isKept: true,
+    entrySurvives: true,
     async crashLeader(lab, index, write) {
       await lab.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
       write();
@@ -101,7 +101,7 @@ const CRASHES: readonly Crash[] = [
     caption:
       "A client sends x=2. It reaches n2 and n3, but not n4 or n5. n1 crashes before any reply reaches it, so nothing is committed.",
     voters: 5,
-    isKept: true,
+    entrySurvives: true,
     async crashLeader(lab, index, write) {
       await lab.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
       for (const peer of ["n4", "n5"]) {
@@ -124,7 +124,7 @@ const CRASHES: readonly Crash[] = [
     caption:
       "A client sends x=2. Every node stores it, and n1 commits it. But n1 crashes before that news reaches the followers or the client.",
     voters: 3,
-    isKept: true,
+    entrySurvives: true,
     async crashLeader(lab, index, write) {
       await lab.gate("n1", { action: "hold", message: "PutReply" });
       await lab.gate("n1", { message: "AppendEntries", commit: index });
@@ -149,7 +149,7 @@ const CRASHES: readonly Crash[] = [
     caption:
       "A client sends x=2. Every node stores, commits and applies it. But n1 crashes before its reply reaches the client.",
     voters: 3,
-    isKept: true,
+    entrySurvives: true,
     async crashLeader(lab, index, write) {
       await lab.gate("n1", { action: "hold", message: "PutReply" });
       write();
@@ -166,7 +166,7 @@ const CRASHES: readonly Crash[] = [
 
 async function play(lab: StoryRunner, crash: Crash): Promise<void> {
   const client = await startIdleCluster(lab, { voters: crash.voters });
-  const index = await nextIndex(lab);
+  const index = await nextLogIndex(lab);
   const term = lab.node("n1").currentTerm;
   let result = "nothing";
   await lab.caption(crash.caption);
@@ -182,9 +182,9 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
     "n2 stops receiving heartbeats and starts an election. Once it is leader, the client retries x=2 there.",
   );
   await lab.caption(
-    `n2 times out, and asks for votes. Its log ${crash.isKept ? "has" : "lacks"} x=2, and no running node has a newer one. The client is still waiting.`,
+    `n2 times out, and asks for votes. Its log ${crash.entrySurvives ? "has" : "lacks"} x=2, and no running node has a newer one. The client is still waiting.`,
     {
-      onceElected: crash.isKept
+      captionAfterElection: crash.entrySurvives
         ? "n2 keeps x=2, and commits an empty entry of its own term (a no-op), which covers all before it. The client retries x=2. The nodes know its serial number, and skip the second copy."
         : "n2 begins its term with an empty entry (a no-op). The client retries x=2 at n2, and this time it is committed.",
     },
@@ -193,7 +193,7 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
   await lab.until("the client gets a reply", () => result !== "nothing");
   lab.check("the retry succeeds", result === "done");
   lab.say("n1 restarts and follows n2.");
-  const losesEntry = !crash.isKept && logHasPut(lab.node("n1"), "x=2");
+  const losesEntry = !crash.entrySurvives && logHasPut(lab.node("n1"), "x=2");
   await lab.caption(
     losesEntry
       ? "n1 restarts and follows n2. Its own x=2 was never committed, and conflicts with n2's log, so it is overwritten."
@@ -203,16 +203,16 @@ async function play(lab: StoryRunner, crash: Crash): Promise<void> {
   if (losesEntry) await lab.quote("n1", "entriesTruncated");
   await lab.untilCaughtUp("n2");
   await lab.show();
-  if (crash.isKept) {
+  if (crash.entrySurvives) {
     lab.say(
       "The second x=2 is the retry. It is in the log, but every node detects the duplicate and skips it.",
     );
   }
   lab.check(
-    crash.isKept
+    crash.entrySurvives
       ? `the crashed leader's entry ${index} survives and is committed`
       : `entry ${index} is the new leader's no-op: only the retry took effect`,
-    lab.nodes.every((node) => (termAt(node, index) === term) === crash.isKept),
+    lab.nodes.every((node) => (termAt(node, index) === term) === crash.entrySurvives),
   );
   const { found } = await client.get("x");
   lab.check(

@@ -10,7 +10,7 @@ import {
   addMemberChange,
   checkSameState,
   leadersIn,
-  nextIndex,
+  nextLogIndex,
   outcomeOf,
   readX,
   SHORT_TIMEOUT,
@@ -35,34 +35,34 @@ export const lostQuorum: Story = {
       "quorate recover refuses while a quorum answers",
       prematurePlan instanceof RecoveryError && prematurePlan.code === "quorum",
     );
-    const { witness, lastRevision } = await loseMajority(lab);
-    await recover(lab, lastRevision);
-    await restartOldMembers(lab, witness);
+    const { lostWriteClient, lostRevision } = await loseMajority(lab);
+    await recover(lab, lostRevision);
+    await restartOldMembers(lab, lostWriteClient);
     await addReplacementNodes(lab);
   },
 };
 
 /**
  * Commits a write on only n2 and n3, and then kills both. Resolves with the client that made this
- * lost write (`witness`), and the write's revision.
+ * lost write, and the write's revision.
  */
 async function loseMajority(
   lab: StoryRunner,
-): Promise<{ witness: QuorateClient; lastRevision: number }> {
+): Promise<{ lostWriteClient: QuorateClient; lostRevision: number }> {
   lab.say(
     "n4 and n5 are spare machines. A client writes x=2. n1 stores it, but is partitioned before it can replicate it.",
   );
   await lab.caption(
     "n4 and n5 are spare machines. A client writes x=2. n1 stores it, but is cut off before any copy arrives.",
   );
-  await lab.gate("n1", { message: "AppendEntries", index: await nextIndex(lab) });
+  await lab.gate("n1", { message: "AppendEntries", index: await nextLogIndex(lab) });
   await writeWithoutCommit(lab, "2");
   await lab.cutOff("n1");
   await lab.caption("n2 is elected, and commits y=1 for another client.");
   await lab.elect("n2");
   lab.say("n2 is elected, and commits y=1 for another client. Then n2 and n3 both fail.");
-  const witness = lab.client("n2");
-  const { revision } = await witness.put("y", "1");
+  const lostWriteClient = lab.client("n2");
+  const { revision } = await lostWriteClient.put("y", "1");
   await lab.untilCaughtUp("n2", ["n2", "n3"]);
   await lab.caption("Now n2 and n3 both fail. n1 alone is no majority, so Raft cannot go on.");
   await lab.kill("n2");
@@ -77,10 +77,10 @@ async function loseMajority(
       (await outcomeOf(client.changeMembers({ kind: "remove", id: "n3" }, SHORT_TIMEOUT))) ===
         "notApplied",
   );
-  return { witness, lastRevision: revision };
+  return { lostWriteClient, lostRevision: revision };
 }
 
-async function recover(lab: StoryRunner, lastRevision: number): Promise<void> {
+async function recover(lab: StoryRunner, lostRevision: number): Promise<void> {
   const { plan, source } = await untilPlanned(lab);
   const { id, lastLogIndex, commitIndex } = source.log;
   const lost = plan.lost.join(",");
@@ -110,12 +110,12 @@ async function recover(lab: StoryRunner, lastRevision: number): Promise<void> {
   const { found, revision } = await lab.client("n1").get("y");
   lab.check("y=1 is lost, although it was acknowledged: only n2 and n3 had it", found === null);
   lab.check(
-    `revisions jump from ${lastRevision} to ${revision}, so no fencing token is handed out twice`,
-    revision > lastRevision,
+    `revisions jump from ${lostRevision} to ${revision}, so no fencing token is handed out twice`,
+    revision > lostRevision,
   );
 }
 
-async function restartOldMembers(lab: StoryRunner, witness: QuorateClient): Promise<void> {
+async function restartOldMembers(lab: StoryRunner, lostWriteClient: QuorateClient): Promise<void> {
   const { daemons } = lab;
   lab.say(
     "n2 and n3 are repaired after all, and start with their old data. They are a majority of the old voters, so they could elect a leader. But they dial n1, whose lineage names theirs as replaced.",
@@ -128,18 +128,18 @@ async function restartOldMembers(lab: StoryRunner, witness: QuorateClient): Prom
     daemons.processOf(id).allowExit();
   }
   await lab.poll("n2 and n3 stop", () =>
-    Promise.resolve(!daemons.up.includes("n2") && !daemons.up.includes("n3")),
+    Promise.resolve(!daemons.runningIds.includes("n2") && !daemons.runningIds.includes("n3")),
   );
   lab.check(
     "n2 and n3 stop by themselves, and keep their data",
-    ["n2", "n3"].every((id) => daemons.isReplaced(id)),
+    ["n2", "n3"].every((id) => daemons.isSuperseded(id)),
   );
-  const readResult: unknown = await witness.get("y").catch((error: unknown) => error);
+  const readResult: unknown = await lostWriteClient.get("y").catch((error: unknown) => error);
   lab.check(
     "the client that wrote y=1 gets historyChanged, and then reads from the new lineage",
     readResult instanceof RequestError &&
       readResult.code === "historyChanged" &&
-      (await witness.get("y")).found === null,
+      (await lostWriteClient.get("y")).found === null,
   );
 }
 

@@ -3,7 +3,7 @@ import {
   addMemberChange,
   checkSameState,
   leadersIn,
-  nextIndex,
+  nextLogIndex,
   startIdleCluster,
   outcomeOf,
   readX,
@@ -61,7 +61,7 @@ export const naiveChange: Story = {
     await lab.show(withJointConsensus, "simulated");
     // The animated version of the simulation has no clients, so the next check is left out of the
     // animation.
-    await lab.skip();
+    await lab.skipToNextCaption();
     lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",
       leadersIn(withJointConsensus) === "n2",
@@ -143,7 +143,7 @@ export const removeLeader: Story = {
   read: "Raft §6, and §4.2.2 of the dissertation",
   async play(lab) {
     const client = await startIdleCluster(lab, { voters: 3 });
-    const index = (await nextIndex(lab)) + 1;
+    const index = (await nextLogIndex(lab)) + 1;
     lab.say(
       `We remove n1. It commits the joint configuration (old+new), then appends the new configuration {n2 n3} as entry ${index}. We keep that entry from reaching n3.`,
     );

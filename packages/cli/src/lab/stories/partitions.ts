@@ -1,7 +1,7 @@
 import type { StoryRunner, Story } from "../story-runner.ts";
 import {
   checkSameState,
-  handOver,
+  transferLeadership,
   logHasPut,
   SHORT_TIMEOUT,
   leadersIn,
@@ -107,7 +107,7 @@ export const tour: Story = {
     await lab.show();
     lab.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
     await lab.start("n5");
-    await handOver(lab, "n4", "n1");
+    await transferLeadership(lab, "n4", "n1");
     await split(lab);
     await electAndHeal(lab);
   },

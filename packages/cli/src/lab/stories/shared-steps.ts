@@ -12,7 +12,7 @@ export const SHORT_TIMEOUT = { timeoutMs: 700 } as const;
 /** Long timeout for a request that stays in flight while the user reads. */
 export const LONG_TIMEOUT = { timeoutMs: 86_400_000 } as const;
 
-export const UP_TO_DATE =
+export const UP_TO_DATE_DEFINITION =
   "One log is more up to date than another if its last entry has a higher term, or the same term and a higher index.";
 
 /**
@@ -24,12 +24,12 @@ export async function startIdleCluster(
   leader: NodeId = "n1",
 ): Promise<QuorateClient> {
   await lab.begin(setup);
-  const initialLeader = leader === setup.longTimeoutNode && !lab.isPlain ? "n2" : leader;
+  const initialLeader = leader === setup.longTimeoutNode && !lab.isBasicRaft ? "n2" : leader;
   await lab.elect(initialLeader);
   await lab.until("the cluster is initialized", () =>
     lab.node(initialLeader).entries.some(({ kind }) => kind === "upgrade"),
   );
-  if (initialLeader !== leader) await handOver(lab, initialLeader, leader);
+  if (initialLeader !== leader) await transferLeadership(lab, initialLeader, leader);
   const client = lab.client(leader);
   await client.put("x", "1");
   // The leader appends a maintenance entry after writes. Wait for it, because stories filter
@@ -47,7 +47,11 @@ export async function startIdleCluster(
   return client;
 }
 
-export async function handOver(lab: StoryRunner, from: NodeId, to: NodeId): Promise<void> {
+export async function transferLeadership(
+  lab: StoryRunner,
+  from: NodeId,
+  to: NodeId,
+): Promise<void> {
   const client = lab.client(from);
   await lab.poll(`${to} takes over`, async () => {
     await lab.refresh();
@@ -107,7 +111,7 @@ export function votersAt(lab: StoryRunner, id: NodeId): string {
 }
 
 /** The index of n1's next entry. */
-export async function nextIndex(lab: StoryRunner): Promise<LogIndex> {
+export async function nextLogIndex(lab: StoryRunner): Promise<LogIndex> {
   await lab.refresh();
   return lab.node("n1").lastLogIndex + 1;
 }
@@ -123,7 +127,7 @@ export function untilStored(
 }
 
 export function untilCrashed(lab: StoryRunner, id: NodeId): Promise<void> {
-  return lab.until(`${id} crashes`, () => !lab.daemons.up.includes(id));
+  return lab.until(`${id} crashes`, () => !lab.daemons.runningIds.includes(id));
 }
 
 export async function readX(
@@ -150,7 +154,7 @@ export async function loseElection(
   lab.say(
     `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares its own last entry with that of ${id}, shown as index@term.`,
   );
-  lab.explain(UP_TO_DATE);
+  lab.explain(UP_TO_DATE_DEFINITION);
   for (const voter of voters) await lab.quote(voter, "voteRefused", "its log ends");
   await lab.gate(id, { message: "PreVote" });
   await lab.refresh();
@@ -164,7 +168,7 @@ export async function winElection(lab: StoryRunner, id: NodeId): Promise<void> {
   await lab.elect(id);
   await lab.quote(id, "electionWon");
   lab.say(`${id} wins: its log is at least as up to date as that of every node that voted for it.`);
-  lab.explain(UP_TO_DATE);
+  lab.explain(UP_TO_DATE_DEFINITION);
 }
 
 export function addMemberChange(lab: StoryRunner, id: NodeId, asLearner: boolean): MembersChange {

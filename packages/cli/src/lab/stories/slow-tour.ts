@@ -62,12 +62,12 @@ async function failover(lab: StoryRunner): Promise<void> {
     { title: "Tour 3/6: The leader dies" },
   );
   await lab.kill(oldLeader);
-  const leader = await untilStableLeader(lab, daemons.up);
+  const leader = await untilStableLeader(lab, daemons.runningIds);
   await lab.caption(
     `Four nodes are still a majority, so x=2 commits without ${oldLeader}. Then we start ${oldLeader} again: it returns as a follower, and ${leader} sends it what it has missed.`,
     { title: "Tour 4/6: Catching up" },
   );
-  await write(lab, daemons.up, "2");
+  await write(lab, daemons.runningIds, "2");
   await lab.show();
   await lab.start(oldLeader);
 }

@@ -3,17 +3,17 @@ import type { QuorateClient } from "@quorate/client/lib";
 import type { StoryRunner, Story } from "../story-runner.ts";
 import { checkSameState, startIdleCluster, readX, votersAt } from "./shared-steps.ts";
 
-const SHORT_LOG = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
+const SHORT_LOG_FLAGS = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
 const FILLER_VALUE = "abcdefghij".repeat(400);
 const CHUNK_BYTES = 256 * 1024;
 
 /** Writes new keys until `isEnough` returns true. */
-async function fill(
+async function writeKeysUntil(
   lab: StoryRunner,
   client: QuorateClient,
   isEnough: () => boolean,
 ): Promise<void> {
-  await lab.skip();
+  await lab.skipToNextCaption();
   await lab.poll("snapshots are taken", async () => {
     const { keyCount } = lab.node("n1");
     for (let at = 0; at < 10; at += 1) await client.put(`k${keyCount + at}`, FILLER_VALUE);
@@ -29,7 +29,7 @@ export const compaction: Story = {
   rule: "Each node snapshots its applied state independently. The snapshot records the index and term of its last entry, and the configuration, so that the log can continue from there.",
   read: "Raft §7 and Figure 12",
   async play(lab) {
-    const client = await startIdleCluster(lab, { voters: 3, flags: SHORT_LOG });
+    const client = await startIdleCluster(lab, { voters: 3, flags: SHORT_LOG_FLAGS });
     await lab.show();
     lab.say(
       "A log cannot grow forever. After every 32 KiB of log, these nodes save all keys and values in a snapshot, and discard all but the last two entries that it covers. We write more keys. A snapshot is identified by its last entry, as index@term.",
@@ -39,13 +39,15 @@ export const compaction: Story = {
     );
     // In the animated version, a single large write triggers the first snapshot, so that the viewer
     // can watch it.
-    if (lab.isPlain) {
+    if (lab.isBasicRaft) {
       await client.put("big", FILLER_VALUE.repeat(9));
       await lab.until("all nodes have a snapshot", () =>
         lab.nodes.every(({ snapshotIndex }) => snapshotIndex > 0),
       );
     }
-    await fill(lab, client, () => lab.nodes.every(({ firstLogIndex }) => firstLogIndex > 8));
+    await writeKeysUntil(lab, client, () =>
+      lab.nodes.every(({ firstLogIndex }) => firstLogIndex > 8),
+    );
     for (const id of lab.daemons.ids) await lab.quote(id, "snapshotTaken");
     await lab.caption(
       "We skip ahead, past many writes. Each node has saved its keys and values in a snapshot, and has discarded most of the entries that it stands for. x=1 is now only in the snapshots.",
@@ -56,7 +58,7 @@ export const compaction: Story = {
     await lab.show();
     const firstSnapshotIndex = lab.node("n3").snapshotIndex;
     lab.say("We keep writing, and a newer snapshot replaces the old one.");
-    await fill(lab, client, () => lab.node("n3").snapshotIndex > firstSnapshotIndex);
+    await writeKeysUntil(lab, client, () => lab.node("n3").snapshotIndex > firstSnapshotIndex);
     await lab.quote("n3", "snapshotTaken");
     await lab.caption(
       "After more writes, a newer snapshot has replaced the old one. We kill n3. It restarts from its snapshot and the entries after it.",
@@ -83,7 +85,7 @@ export const farBehind: Story = {
   async play(lab) {
     const client = await startIdleCluster(lab, {
       voters: 3,
-      flags: SHORT_LOG,
+      flags: SHORT_LOG_FLAGS,
       preVotes: "hidden",
     });
     lab.say(
@@ -91,7 +93,7 @@ export const farBehind: Story = {
     );
     await lab.caption("We kill n3. The other two are a majority, and go on accepting writes.");
     await lab.kill("n3");
-    await fill(lab, client, () => lab.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
+    await writeKeysUntil(lab, client, () => lab.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
     const neededIndex = lab.node("n3").lastLogIndex + 1;
     const { firstLogIndex } = lab.node("n1");
     await lab.caption(

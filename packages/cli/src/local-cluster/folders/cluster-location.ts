@@ -18,23 +18,23 @@ export interface ClusterLocation {
   readonly kind: "own" | "copy" | "unclear";
   readonly original: string | null;
   /** Whether the nodes are in the cluster's own folder, rather than one chosen with `up --dir`. */
-  readonly hasDataInside: boolean;
+  readonly isDataInClusterFolder: boolean;
   /**
    * Whether `cluster.json` records this location. If not, it was moved or written by an older
    * version.
    */
   readonly isRecorded: boolean;
   /** Whether the recorded location could be examined. If not, the original may still be there. */
-  readonly isVerified: boolean;
+  readonly isRecordedPathChecked: boolean;
 }
 
 /** The location of a cluster that is being created. */
 export const NEW_LOCATION: ClusterLocation = {
   kind: "own",
   original: null,
-  hasDataInside: true,
+  isDataInClusterFolder: true,
   isRecorded: true,
-  isVerified: true,
+  isRecordedPathChecked: true,
 };
 
 /** A cluster folder that might be the original. */
@@ -121,7 +121,7 @@ function isDataInside(folder: string, stored: StoredCluster): boolean {
     : stored.home.path === stored.directory;
 }
 
-function candidateAt(stateRoot: string, folder: string, stored: StoredCluster): Candidate {
+function createCandidate(stateRoot: string, folder: string, stored: StoredCluster): Candidate {
   const inferredPath = isDataInside(folder, stored)
     ? resolve(stored.directory)
     : join(stateRoot, originalName(stored));
@@ -136,7 +136,7 @@ function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
     if (name.startsWith(".") || isSameFolder(folder, self.folder)) return [];
     const stored = descriptionAt(folder);
     const isSameCluster = stored !== null && stored.clusterId === self.stored.clusterId;
-    return isSameCluster ? [candidateAt(stateRoot, folder, stored)] : [];
+    return isSameCluster ? [createCandidate(stateRoot, folder, stored)] : [];
   });
 }
 
@@ -154,10 +154,10 @@ function pickOriginal(candidates: readonly Candidate[]): Candidate | null {
   return null;
 }
 
-type Classification = Pick<ClusterLocation, "kind" | "original" | "isVerified">;
+type Classification = Pick<ClusterLocation, "kind" | "original" | "isRecordedPathChecked">;
 
 function classify(stateRoot: string, self: Candidate): Classification {
-  const own: Classification = { kind: "own", original: null, isVerified: true };
+  const own: Classification = { kind: "own", original: null, isRecordedPathChecked: true };
   if (isSameFolder(self.folder, self.home)) return own;
   const clusterAtRecordedPath = tryReadDescription(self.home);
   if (
@@ -168,7 +168,9 @@ function classify(stateRoot: string, self: Candidate): Classification {
   }
   const siblings = findSiblings(stateRoot, self);
   const [first] = siblings;
-  if (first === undefined) return { ...own, isVerified: clusterAtRecordedPath !== "unknown" };
+  if (first === undefined) {
+    return { ...own, isRecordedPathChecked: clusterAtRecordedPath !== "unknown" };
+  }
   const original = pickOriginal([self, ...siblings]);
   if (original === null) return { ...own, kind: "unclear", original: first.folder };
   return original === self ? own : { ...own, kind: "copy", original: original.folder };
@@ -178,7 +180,7 @@ function classify(stateRoot: string, self: Candidate): Classification {
  * Locates data placed by `up --dir`: at the recorded path, or moved along with the cluster's
  * folder.
  */
-function outsideDirectory({ folder, stored, home }: Candidate): string {
+function locateExternalData({ folder, stored, home }: Candidate): string {
   const moved = resolve(folder, relative(home, stored.directory));
   const isAtRecordedPath = isAccessible(join(stored.directory, "nodes"));
   return !isAtRecordedPath && isAccessible(join(moved, "nodes")) ? moved : stored.directory;
@@ -190,11 +192,14 @@ export function locateCluster(
   stored: StoredCluster,
 ): { readonly directory: string; readonly location: ClusterLocation } {
   const folder = join(stateRoot, stored.name);
-  const self = candidateAt(stateRoot, folder, stored);
-  const hasDataInside = isDataInside(folder, stored);
-  const directory = hasDataInside ? folder : outsideDirectory(self);
+  const self = createCandidate(stateRoot, folder, stored);
+  const isDataInClusterFolder = isDataInside(folder, stored);
+  const directory = isDataInClusterFolder ? folder : locateExternalData(self);
   const isRecorded = directory === stored.directory && stored.home?.path === folder;
-  return { directory, location: { ...classify(stateRoot, self), hasDataInside, isRecorded } };
+  return {
+    directory,
+    location: { ...classify(stateRoot, self), isDataInClusterFolder, isRecorded },
+  };
 }
 
 /**

@@ -25,15 +25,18 @@ function remove(path: string): void {
 
 /** The names that this program creates in a folder. All other files are left alone. */
 interface OwnFiles {
-  readonly names: RegExp;
-  readonly folders: Pick<ReadonlyMap<string, OwnFiles>, "get">;
+  readonly filePattern: RegExp;
+  readonly subfolders: Pick<ReadonlyMap<string, OwnFiles>, "get">;
 }
 
-const SNAPSHOT_FILES: OwnFiles = { names: /^reserve$|\.(?:snap|part)$/u, folders: new Map() };
+const SNAPSHOT_FILES: OwnFiles = {
+  filePattern: /^reserve$|\.(?:snap|part)$/u,
+  subfolders: new Map(),
+};
 
 const PRE_RECOVERY_FILES: OwnFiles = {
-  names: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
-  folders: new Map([["snapshots", SNAPSHOT_FILES]]),
+  filePattern: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
+  subfolders: new Map([["snapshots", SNAPSHOT_FILES]]),
 };
 
 /**
@@ -41,16 +44,16 @@ const PRE_RECOVERY_FILES: OwnFiles = {
  * plan's id.
  */
 const RECOVERY_FILES: OwnFiles = {
-  names: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
-  folders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? PRE_RECOVERY_FILES : undefined) },
+  filePattern: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
+  subfolders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? PRE_RECOVERY_FILES : undefined) },
 };
 
 const DATA_FILES: OwnFiles = {
-  names: /^(?:raft\.db.*|waiting\.db.*|lock|replaced\.json|starting\.json.*)$/u,
-  folders: new Map([
+  filePattern: /^(?:raft\.db.*|waiting\.db.*|lock|replaced\.json|starting\.json.*)$/u,
+  subfolders: new Map([
     ["recovery", RECOVERY_FILES],
     ["snapshots", SNAPSHOT_FILES],
-    ["restoring", { names: /^unfinished$|\.snap$/u, folders: new Map() }],
+    ["restoring", { filePattern: /^unfinished$|\.snap$/u, subfolders: new Map() }],
   ]),
 };
 
@@ -59,8 +62,8 @@ const DATA_FILES: OwnFiles = {
  * crash dumps.
  */
 const NODE_FILES: OwnFiles = {
-  names: /^(?:run\.json.*|node\.log.*|core(?:\.\d+)?|report\..+\.json)$/u,
-  folders: new Map([["data", DATA_FILES]]),
+  filePattern: /^(?:run\.json.*|node\.log.*|core(?:\.\d+)?|report\..+\.json)$/u,
+  subfolders: new Map([["data", DATA_FILES]]),
 };
 
 /**
@@ -74,9 +77,10 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
   const kept: string[] = [];
   for (const name of real === null ? [] : listFolder(real)) {
     const childPath = join(path, name);
-    const folder = own.folders.get(name);
-    if (folder !== undefined) kept.push(...removeOwn(childPath, folder, followsLinks));
-    else if (own.names.test(name)) remove(childPath);
+    const subfolderFiles = own.subfolders.get(name);
+    if (subfolderFiles !== undefined) {
+      kept.push(...removeOwn(childPath, subfolderFiles, followsLinks));
+    } else if (own.filePattern.test(name)) remove(childPath);
     else kept.push(childPath);
   }
   if (real !== null) removeIfEmpty(real);
@@ -89,8 +93,8 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
  * Symlinks may be followed only in a cluster folder that is certainly the original. In a copy, they
  * point to the original cluster's data.
  */
-function mayFollowLinks({ kind, isVerified }: ClusterLocation): boolean {
-  return kind === "own" && isVerified;
+function mayFollowLinks({ kind, isRecordedPathChecked }: ClusterLocation): boolean {
+  return kind === "own" && isRecordedPathChecked;
 }
 
 /**
@@ -98,7 +102,7 @@ function mayFollowLinks({ kind, isVerified }: ClusterLocation): boolean {
  * belongs to the original.
  */
 export function ownsData(location: ClusterLocation): boolean {
-  return location.hasDataInside || mayFollowLinks(location);
+  return location.isDataInClusterFolder || mayFollowLinks(location);
 }
 
 function isLink(path: string): boolean {
@@ -108,7 +112,7 @@ function isLink(path: string): boolean {
 /** Whether a node's folder may be deleted: its files name this cluster, or none names another. */
 function mayDelete(location: ClusterLocation, folder: string, ownership: Ownership): boolean {
   if (ownership !== "unknown") return ownership === "ours";
-  return location.hasDataInside || isDataEmpty(join(folder, "data"));
+  return location.isDataInClusterFolder || isDataEmpty(join(folder, "data"));
 }
 
 /**
@@ -136,18 +140,18 @@ export function deleteCluster(
   location: ClusterLocation,
 ): string[] {
   const { directory, clusterId } = cluster;
-  const hasData = ownsData(location);
-  const ids = hasData ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
+  const isDataOwned = ownsData(location);
+  const ids = isDataOwned ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
   for (const id of ids) detectOwnership(nodeFolder(directory, id), clusterId);
-  const nodes = join(directory, "nodes");
-  if (hasData && !mayFollowLinks(location) && isLink(nodes)) remove(nodes);
+  const nodesFolder = join(directory, "nodes");
+  if (isDataOwned && !mayFollowLinks(location) && isLink(nodesFolder)) remove(nodesFolder);
   const kept = ids.flatMap((id) => deleteNode(cluster, location, id));
   const hasKeptNodes = kept.length > 0;
-  if (!hasData && location.kind === "own") kept.push(nodes);
-  if (hasData) {
-    removeFolder(nodes);
+  if (!isDataOwned && location.kind === "own") kept.push(nodesFolder);
+  if (isDataOwned) {
+    removeFolder(nodesFolder);
     deleteKey(cluster);
-    if (!location.hasDataInside) removeFolder(directory);
+    if (!location.isDataInClusterFolder) removeFolder(directory);
   }
   for (const name of listFolder(folder)) {
     if (OWN_NAMES.test(name)) remove(join(folder, name));

@@ -5,7 +5,7 @@ import { readLogTail } from "./node-log.ts";
 /** How many log lines are searched. Commits are not logged by default, so these cover a long time. */
 const LINES_MAX = 1000;
 
-const ROLE_AFTER: ReadonlyMap<unknown, Role> = new Map([
+const ROLE_AFTER_EVENT: ReadonlyMap<unknown, Role> = new Map([
   ["started", "follower"],
   ["leaderChanged", "follower"],
   ["steppedDown", "follower"],
@@ -40,7 +40,7 @@ function lastRoleIn(lines: readonly string[]): LoggedRole | null {
     isStopping = event === "stopping" || (isStopping && event !== "started");
     const stoppedAs = role === "leader" ? role : "follower";
     const newRole =
-      event === "stopping" ? stoppedAs : isStopping ? undefined : ROLE_AFTER.get(event);
+      event === "stopping" ? stoppedAs : isStopping ? undefined : ROLE_AFTER_EVENT.get(event);
     if (newRole !== undefined) last = { role: newRole, term: Number(term) };
   }
   return last;

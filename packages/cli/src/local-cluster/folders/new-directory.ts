@@ -42,8 +42,8 @@ function isWithin(path: string, folder: string): boolean {
  */
 function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: string): void {
   const real = realAncestorOf(directory);
-  const nodes = join(directory, "nodes");
-  const existingNode = listFolder(nodes).find((name) => holdsNode(join(nodes, name)));
+  const nodesFolder = join(directory, "nodes");
+  const existingNode = listFolder(nodesFolder).find((name) => holdsNode(join(nodesFolder, name)));
   if (existingNode !== undefined) {
     refuse(directory, `it already contains nodes/${existingNode}, from another cluster`);
   }
@@ -58,7 +58,7 @@ function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: s
 }
 
 /**
- * Creates a new cluster's `nodes` folder in `directory`, which must not be in use by another
+ * Creates a new cluster's `nodesFolder` folder in `directory`, which must not be in use by another
  * cluster. Returns a function that undoes this.
  *
  * @throws CommandError `localConflict` or `failed`, leaving nothing behind.
@@ -69,11 +69,11 @@ export function makeNodesFolder(
   directory: string,
 ): () => void {
   rejectUsedFolder(stateRoot, clusterFolder, directory);
-  const nodes = join(directory, "nodes");
-  const firstCreated = makePrivateDirectory(nodes);
+  const nodesFolder = join(directory, "nodes");
+  const firstCreated = makePrivateDirectory(nodesFolder);
   const undo = (): void => {
     for (
-      let folder = nodes;
+      let folder = nodesFolder;
       firstCreated !== null && isWithin(folder, firstCreated);
       folder = dirname(folder)
     ) {
@@ -81,7 +81,9 @@ export function makeNodesFolder(
     }
   };
   try {
-    withFileErrors(nodes, "written", () => accessSync(nodes, constants.W_OK | constants.X_OK));
+    withFileErrors(nodesFolder, "written", () =>
+      accessSync(nodesFolder, constants.W_OK | constants.X_OK),
+    );
     return undo;
   } catch (error) {
     undo();

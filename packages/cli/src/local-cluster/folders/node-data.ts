@@ -48,17 +48,17 @@ export function requireNodeData(
   node: LocalNode,
   dataDirectory: string,
 ): void {
-  if (isDataReplaced(dataDirectory)) throw replacedError(node.id, dataDirectory);
+  if (isDataSuperseded(dataDirectory)) throw supersededDataError(node.id, dataDirectory);
   if (!isDataLost(cluster, node, dataDirectory)) return;
-  const intact = cluster.nodes.filter((member) => hasData(cluster, member)).length;
-  if (intact === 0) throw allDataMissingError(cluster);
-  const hasMajority = 2 * intact > cluster.nodes.length;
+  const intactCount = cluster.nodes.filter((member) => hasData(cluster, member)).length;
+  if (intactCount === 0) throw allDataMissingError(cluster);
+  const hasMajority = 2 * intactCount > cluster.nodes.length;
   throw new CommandError("failed", `the data of ${node.id} is gone: ${dataDirectory} is empty`, {
     why: [
       "a node that has lost its votes and its log must not rejoin under its old name",
       hasMajority
         ? "the other nodes can continue without it: replace it with a new node, which will catch up from them"
-        : `only ${intact} of ${cluster.nodes.length} nodes still have data, and a replacement needs a majority of the voters`,
+        : `only ${intactCount} of ${cluster.nodes.length} nodes still have data, and a replacement needs a majority of the voters`,
     ],
     try: hasMajority
       ? [`quorate member replace ${node.id}`]
@@ -67,12 +67,12 @@ export function requireNodeData(
 }
 
 /** Whether the node has recorded that a restored or recovered cluster has superseded its own. */
-export function isDataReplaced(dataDirectory: string): boolean {
+export function isDataSuperseded(dataDirectory: string): boolean {
   return existsSync(join(dataDirectory, REPLACED_FILE));
 }
 
 /** The error for starting a node whose data predates a restore or recovery of the cluster. */
-export function replacedError(id: NodeId, dataDirectory: string): CommandError {
+export function supersededDataError(id: NodeId, dataDirectory: string): CommandError {
   return new CommandError("failed", `the data of ${id} is from before a restore or recovery`, {
     why: [`it cannot rejoin, and ${dataDirectory} may have writes that the cluster now lacks`],
     try: [`quorate remove-node ${id}`, "quorate add-node"],

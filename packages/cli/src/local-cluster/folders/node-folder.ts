@@ -21,7 +21,7 @@ export function listFolder(folder: string): string[] {
  * the first pages.
  */
 const DATABASE_HEAD_BYTES = 1024 * 1024;
-const LOG_PART_BYTES = 64 * 1024;
+const LOG_HEAD_BYTES = 64 * 1024;
 const SQLITE_MAGIC = "SQLite format 3\0";
 
 /** Reads raw bytes from a file. Returns null if it does not exist. */
@@ -53,6 +53,6 @@ export function detectOwnership(folder: string, clusterId: ClusterId): Ownership
   if (database?.includes(clusterId + id) === true) return "ours";
   if (database?.toString("latin1", 0, SQLITE_MAGIC.length) === SQLITE_MAGIC) return "foreign";
   // A node writes its whole configuration to its log at every start.
-  const log = readPart(nodeLogPath(folder), 0, LOG_PART_BYTES);
+  const log = readPart(nodeLogPath(folder), 0, LOG_HEAD_BYTES);
   return log?.includes(`"clusterId":"${clusterId}"`) === true ? "ours" : "unknown";
 }

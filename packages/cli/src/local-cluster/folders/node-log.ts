@@ -78,11 +78,11 @@ class LogFile {
 
 /** The newest `count` whole lines of a log, oldest first. */
 export function readLogTail(path: string, count: number): string[] {
-  return new LogFollower(path).newest(count);
+  return new LogTailer(path).readLastLines(count);
 }
 
 /** Tails a log across rotations. */
-export class LogFollower {
+export class LogTailer {
   readonly #path: string;
   /** The leading bytes of the current file, and the offset after the last complete line read. */
   #head: Buffer;
@@ -100,7 +100,7 @@ export class LogFollower {
   }
 
   /** The last `count` complete lines before the current offset, oldest first. */
-  newest(count: number): string[] {
+  readLastLines(count: number): string[] {
     const file = new LogFile(this.#path);
     const rotated = new LogFile(rotatedPath(this.#path));
     try {
@@ -158,17 +158,17 @@ function isPrefix(before: Buffer, now: Buffer): boolean {
 
 /** Returns the offset after the last complete line. */
 function readLines(file: LogFile, from: number, onLine: (line: string) => void): number {
-  let rest = Buffer.alloc(0);
+  let partialLine = Buffer.alloc(0);
   for (let position = from; ;) {
     const chunk = file.read(position, CHUNK_BYTES);
-    if (chunk.length === 0) return position - rest.length;
+    if (chunk.length === 0) return position - partialLine.length;
     position += chunk.length;
-    const text = Buffer.concat([rest, chunk]);
+    const text = Buffer.concat([partialLine, chunk]);
     const end = text.lastIndexOf("\n") + 1;
     const lines = text.subarray(0, end).toString("utf8").split("\n");
     lines.pop();
     for (const line of lines) if (!line.startsWith(REPEATED_LINE_PREFIX)) onLine(line);
-    rest = text.subarray(end);
+    partialLine = text.subarray(end);
   }
 }
 
@@ -214,7 +214,7 @@ function parseFailure(line: string): string | null {
 /** The errors logged since the latest start in `lines`, or the last lines if there are none. */
 export function findFailures(lines: readonly string[]): string[] {
   const start = lines.findLastIndex((line) => line.includes('"msg":"starting"'));
-  const newest = lines.slice(start + 1);
-  const failures = new Set(newest.map(parseFailure).filter((failure) => failure !== null));
-  return failures.size > 0 ? [...failures] : newest.slice(-3);
+  const linesSinceStart = lines.slice(start + 1);
+  const failures = new Set(linesSinceStart.map(parseFailure).filter((failure) => failure !== null));
+  return failures.size > 0 ? [...failures] : linesSinceStart.slice(-3);
 }

@@ -12,7 +12,7 @@ import type { LocalNode, PortOffsets, StoredCluster } from "./stored-cluster.ts"
 import { readStoredCluster } from "./stored-cluster.ts";
 
 const LOG_PART_BYTES = 4 * 1024 * 1024;
-const STARTING = '"msg":"starting"}';
+const START_RECORD_SUFFIX = '"msg":"starting"}';
 
 /** What a node wrote to its log when it was started. */
 interface LoggedStart {
@@ -22,7 +22,7 @@ interface LoggedStart {
   readonly isSecure: boolean;
   readonly isSlow: boolean;
   readonly app: string | null;
-  readonly offsets: PortOffsets;
+  readonly portOffsets: PortOffsets;
   readonly maxTxnOps: string | undefined;
   readonly members: readonly Omit<LocalNode, "joining">[];
 }
@@ -78,7 +78,7 @@ function parseStartRecord(path: string, line: string): LoggedStart | null {
       isSecure: line.includes('"isSecure":true'),
       isSlow: line.includes('"slow":true'),
       app: config.has("app") ? config.path("app") : null,
-      offsets: parsePortOffsets(config),
+      portOffsets: parsePortOffsets(config),
       maxTxnOps: /"maxTxnOps":(\d+)/u.exec(line)?.[1],
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };
@@ -92,7 +92,7 @@ function parseStartRecord(path: string, line: string): LoggedStart | null {
 function readStartRecords(path: string): LoggedStart[] {
   const lines = readHeadAndTail(path)
     .split("\n")
-    .filter((line) => line.endsWith(STARTING));
+    .filter((line) => line.endsWith(START_RECORD_SUFFIX));
   return lines.map((line) => parseStartRecord(path, line)).filter((start) => start !== null);
 }
 
@@ -106,14 +106,14 @@ function wasRemoved(nodeDirectory: string): boolean {
  * Returns null if no log has such a record.
  */
 function rebuildDescription(folder: string, name: string): StoredCluster | null {
-  const nodes = join(folder, "nodes");
-  const ids = listFolder(nodes);
+  const nodesFolder = join(folder, "nodes");
+  const ids = listFolder(nodesFolder);
   const starts = ids
-    .flatMap((id) => readStartRecords(nodeLogPath(join(nodes, id))))
+    .flatMap((id) => readStartRecords(nodeLogPath(join(nodesFolder, id))))
     .toSorted((left, right) => left.time.localeCompare(right.time));
   const newest = starts.at(-1);
   if (newest === undefined) return null;
-  const removedIds = ids.filter((id) => wasRemoved(join(nodes, id)));
+  const removedIds = ids.filter((id) => wasRemoved(join(nodesFolder, id)));
   const members = newest.members.filter(({ id }) => !removedIds.includes(id));
   return {
     name,
@@ -123,11 +123,11 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     nodes: members.map((member) => ({ ...member, joining: false })),
     removedIds,
     // If any node has data, the cluster has run, and no node may start with an empty log.
-    bootstrapped: ids.some((id) => listFolder(join(nodes, id, "data")).length > 0),
+    bootstrapped: ids.some((id) => listFolder(join(nodesFolder, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
     ...(newest.isSlow ? { slow: true } : {}),
     ...(newest.app === null ? {} : { app: newest.app }),
-    ...newest.offsets,
+    ...newest.portOffsets,
     ...(newest.maxTxnOps === undefined ? {} : { maxTxnOps: Number(newest.maxTxnOps) }),
     home: null,
   };
@@ -145,13 +145,17 @@ export function readDescription(folder: string, name: string): StoredCluster | n
   } catch (error) {
     if (!(error instanceof DamagedFileError)) throw error;
     const rebuilt = rebuildDescription(folder, name);
-    if (rebuilt === null) throw lostError(folder, name, error);
+    if (rebuilt === null) throw cannotRebuildError(folder, name, error);
     return rebuilt;
   }
 }
 
 /** The error for a damaged `cluster.json` that cannot be rebuilt. The nodes' data is untouched. */
-function lostError(folder: string, name: string, damage: DamagedFileError): DamagedFileError {
+function cannotRebuildError(
+  folder: string,
+  name: string,
+  damage: DamagedFileError,
+): DamagedFileError {
   const hasNodes = listFolder(join(folder, "nodes")).length > 0;
   const description = join(folder, "cluster.json");
   return new DamagedFileError("failed", damage.message, {

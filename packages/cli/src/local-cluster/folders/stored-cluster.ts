@@ -102,7 +102,7 @@ export interface ClusterFile extends PortOffsets {
   readonly secure?: true;
   /** The nodes' `max-txn-ops`. Absent: the default. */
   readonly maxTxnOps?: number;
-  /** Whether the nodes have the setting `slow`. */
+  /** Whether the nodes run in slow mode (`--slow`). */
   readonly slow?: boolean;
   /** The nodes' setting `app`: the absolute path of a module. */
   readonly app?: string;
@@ -121,18 +121,18 @@ export interface ClusterFile extends PortOffsets {
 /** `cluster.json` as stored. Its paths may be out of date if the folder was moved. */
 export interface StoredCluster extends ClusterFile {
   /** The folder in which it was written, or null if an older version wrote it. */
-  readonly home: FolderMark | null;
+  readonly home: FolderIdentity | null;
 }
 
 /** Distinguishes a folder from its copies. */
-export interface FolderMark {
+export interface FolderIdentity {
   /** The folder's path at the time of writing. */
   readonly path: string;
   /** A fingerprint that survives a rename within the file system, but not a copy. */
   readonly mark: string;
 }
 
-function readHome(fields: JsonFields): FolderMark | null {
+function readHome(fields: JsonFields): FolderIdentity | null {
   const home = fields.has("home") ? fields.objectOrNull("home") : null;
   return home === null ? null : { path: home.path("path"), mark: home.string("mark") };
 }

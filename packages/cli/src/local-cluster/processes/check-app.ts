@@ -27,13 +27,13 @@ const READ_ONLY_DENIAL = /has been restricted|ERR_ACCESS_DENIED|addons is disabl
  * How thoroughly an application module is checked.
  * - `link`: checks only the syntax and the imports.
  * - `run`: also creates the application, under the node name n1.
- * - `runAsExtraNode`: creates it under the unused name n0, so that a module that names its files
- * after its node does not touch a running node's files.
- * - `runAs`: creates it under the name of a node that is about to be added.
+ * - `{ runAs }`: creates it under a name that no node uses, so that a module that names its files
+ * after its node does not touch a running node's files. The name is that of a node about to be
+ * added, or else a placeholder such as n0.
  */
-type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isMadeUp: boolean };
+type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isPlaceholderName: boolean };
 
-interface ModuleFault {
+interface ModuleProblem {
   readonly problem: string;
   readonly remedy: string;
   /** The error in full, with its causes. */
@@ -49,11 +49,11 @@ interface ModuleFault {
 export function safeDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
   if (nodes.every(({ state }) => state === "down")) return "run";
   if (nodes.length === 1) return "link";
-  if (newId !== undefined) return { runAs: newId, isMadeUp: false };
+  if (newId !== undefined) return { runAs: newId, isPlaceholderName: false };
   const ids = new Set(nodes.map(({ id }) => id));
   let runAs = "n0";
   while (ids.has(runAs)) runAs += "0";
-  return { runAs, isMadeUp: true };
+  return { runAs, isPlaceholderName: true };
 }
 
 /**
@@ -66,15 +66,15 @@ export async function checkApp(
   remedies: string[] = [],
   why = "nothing was started, stopped or deleted",
 ): Promise<void> {
-  const fault = app === undefined ? null : await findFault(app, depth);
+  const fault = app === undefined ? null : await findModuleProblem(app, depth);
   if (fault === null) return;
   throw new CommandError("usage", fault.problem, { why: [why], try: [fault.remedy, ...remedies] });
 }
 
-async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
+async function findModuleProblem(app: string, depth: CheckDepth): Promise<ModuleProblem | null> {
   if (typeof depth === "string") return await loadModule(app, depth, "n1");
   const firstFault = await loadModule(app, "run", depth.runAs);
-  if (firstFault === null || !depth.isMadeUp) return firstFault;
+  if (firstFault === null || !depth.isPlaceholderName) return firstFault;
   // The module may have failed only because n0 is not a real node. Retry as n1, but read-only, so
   // that it cannot touch the files of the real n1.
   const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
@@ -86,7 +86,7 @@ async function loadModule(
   depth: "link" | "run",
   name: string,
   nodeFlags: readonly string[] = [],
-): Promise<ModuleFault | null> {
+): Promise<ModuleProblem | null> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
   // Like each node, the check has a working directory of its own.
   const cwd = withFileErrors(tmpdir(), "written", () =>
@@ -106,11 +106,11 @@ async function loadModule(
       },
     );
     // The exit code is not enough: the module itself may have called process.exit.
-    let fault: ModuleFault | null = {
+    let fault: ModuleProblem | null = {
       problem: `${app} exited or hung while it was loading`,
       remedy: "run it with node",
     };
-    child.on("message", (message: { fault?: ModuleFault | null }) => {
+    child.on("message", (message: { fault?: ModuleProblem | null }) => {
       if (message.fault !== undefined) fault = message.fault;
     });
     await once(child, "close");

@@ -17,7 +17,7 @@ export interface HandshakeTarget {
  * The timeout of one handshake. It is needed because a paused process accepts connections, but
  * never replies.
  */
-const ATTEMPT_MS = 1_000;
+const ATTEMPT_TIMEOUT_MS = 1_000;
 
 /** Back off between attempts: a node that is loading a large state needs the CPU. */
 const RETRY_MIN_MS = 15;
@@ -50,7 +50,7 @@ export async function handshakeUntilReady(
   for (;;) {
     signal.throwIfAborted();
     try {
-      return await handshake(target, ATTEMPT_MS);
+      return await handshake(target, ATTEMPT_TIMEOUT_MS);
     } catch (error) {
       const isRetryable = error instanceof ConnectionError && error.kind !== "helloRefused";
       if (!isRetryable) throw error;

@@ -9,8 +9,8 @@ import { requireKeyFile } from "../folders/local-key.ts";
 import {
   requireNodeData,
   isDataEmpty,
-  isDataReplaced,
-  replacedError,
+  isDataSuperseded,
+  supersededDataError,
 } from "../folders/node-data.ts";
 import {
   findFailures,
@@ -159,14 +159,14 @@ function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: strin
     child.once("error", reject);
     child.once("exit", (code, signal) => {
       const dataDirectory = join(nodeDirectory, "data");
-      if (isDataReplaced(dataDirectory)) {
-        reject(replacedError(node.id, dataDirectory));
+      if (isDataSuperseded(dataDirectory)) {
+        reject(supersededDataError(node.id, dataDirectory));
         return;
       }
       const ending = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
-      const reason = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
+      const errorCode = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
       reject(
-        new CommandError(reason, `${node.id} ${ending} while starting`, {
+        new CommandError(errorCode, `${node.id} ${ending} while starting`, {
           why: findFailures(readLogTail(nodeLogPath(nodeDirectory), 20)),
           try: [`quorate logs ${node.id}`],
         }),

@@ -5,7 +5,7 @@ import type { NodeId } from "@quorate/wire";
 import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLocation } from "../folders/cluster-location.ts";
 import { systemCode } from "../../shell/file-failure.ts";
-import { isDataLost, isDataReplaced } from "../folders/node-data.ts";
+import { isDataLost, isDataSuperseded } from "../folders/node-data.ts";
 import { listFolder, nodeFolder } from "../folders/node-folder.ts";
 import { nodeLogPath } from "../folders/node-log.ts";
 import { findProcessIn, wasStartedIn } from "./process-folder.ts";
@@ -94,7 +94,7 @@ export function reportNode(
     const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const trouble = location.kind === "own" ? null : describeCopy(location);
-    const dataReplaced = isDataReplaced(dataDirectory);
+    const dataReplaced = isDataSuperseded(dataDirectory);
     const process = reportProcess(run, location, folder);
     const hasFailed = process.state === "down" && run?.bootId === null && run.lastExit === null;
     const failedOn = hasFailed ? dataDirectory : null;

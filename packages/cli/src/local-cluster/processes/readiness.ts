@@ -21,7 +21,7 @@ interface StartingNode {
   readonly target: HandshakeTarget & { readonly nodeId: NodeId };
   /** Rejects when the process exits. */
   readonly exited: Promise<never>;
-  readonly observe: () => LocalNodeReport;
+  readonly getReport: () => LocalNodeReport;
 }
 
 /**
@@ -33,34 +33,36 @@ interface StartingNode {
  */
 export async function awaitReady(
   starting: StartingNode,
-  wait: StartWaitOptions,
+  waitOptions: StartWaitOptions,
 ): Promise<Hello | null> {
-  const { target, exited, observe } = starting;
-  const timeout = new ProgressTimeout(wait);
+  const { target, exited, getReport } = starting;
+  const timeout = new ProgressTimeout(waitOptions);
   const cancel = new AbortController();
   let timeoutError: UnfinishedStart | null = null;
   const shouldContinue = (): boolean => {
-    const node = observe();
+    const node = getReport();
     const progress = readStartProgress(node);
-    if (wait.detachIfSlow && progress !== null) return false;
+    if (waitOptions.detachIfSlow && progress !== null) return false;
     const status = timeout.check(progress === null ? "" : String(progress.moves));
     if (status === "wait") return true;
     timeoutError =
-      status === "expired" ? startTimeoutError(node, wait) : startStalledError(node, wait);
+      status === "expired"
+        ? startTimeoutError(node, waitOptions)
+        : startStalledError(node, waitOptions);
     return false;
   };
   const ready = handshakeUntilReady(
     target,
     shouldContinue,
-    AbortSignal.any([wait.signal, cancel.signal]),
+    AbortSignal.any([waitOptions.signal, cancel.signal]),
   );
   try {
     const hello = await Promise.race([ready, exited]);
     if (hello === null && timeoutError !== null) throw timeoutError as UnfinishedStart;
     return hello;
   } catch (error) {
-    if (error instanceof CommandError || wait.signal.aborted) throw error;
-    const { id, pid } = observe();
+    if (error instanceof CommandError || waitOptions.signal.aborted) throw error;
+    const { id, pid } = getReport();
     throw new CommandError("failed", `${id} (pid ${pid ?? "-"}) rejected the connection`, {
       why: [error instanceof Error ? error.message : String(error)],
       try: [`quorate logs ${id}`],

@@ -64,7 +64,7 @@ export class EtcdSource {
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof etcd.EtcdError)) throw error;
-        const shouldRenewToken = hasExpired(error) && renewals < 3;
+        const shouldRenewToken = isTokenExpired(error) && renewals < 3;
         if (!shouldRenewToken && !TRANSIENT.has(error.code)) throw error;
         if (this.#logins.get(client) === login) this.#logins.delete(client);
         if (shouldRenewToken) {
@@ -75,7 +75,7 @@ export class EtcdSource {
         if (this.#clientIndex === at) this.#clientIndex = (at + 1) % this.#clients.length;
         deadline = Math.min(deadline, performance.now() + timeoutMs);
         const hasTriedAll = failures.size === new Set(this.#settings.urls).size;
-        if (hasTriedAll && performance.now() > deadline) throw unreachable(failures);
+        if (hasTriedAll && performance.now() > deadline) throw unreachableError(failures);
         await sleep(RETRY_DELAY_MS, undefined, { signal });
       }
     }
@@ -121,11 +121,11 @@ export class EtcdSource {
   }
 }
 
-function hasExpired({ code, message }: etcd.EtcdError): boolean {
+function isTokenExpired({ code, message }: etcd.EtcdError): boolean {
   return code === etcd.Code.unauthenticated || message.endsWith("revision of auth store is old");
 }
 
-function unreachable(failures: ReadonlyMap<string, string>): CommandError {
+function unreachableError(failures: ReadonlyMap<string, string>): CommandError {
   const why = [...failures].map(([url, text]) => `${url}: ${text.trim().split("\n")[0]}`);
   const isAboutTls = why.some((text) => /certificate/u.test(text));
   return new CommandError("unreachable", "no member of etcd answers", {
@@ -148,7 +148,7 @@ export function explainRefusal(error: unknown): unknown {
       try: ["--prefix, for keys that the user may read", "--etcd-user root"],
     });
   }
-  const isAboutLogin = hasExpired(error) || /user name|authentication/u.test(error.message);
+  const isAboutLogin = isTokenExpired(error) || /user name|authentication/u.test(error.message);
   if (isAboutLogin) {
     return new CommandError("denied", what, {
       try: [

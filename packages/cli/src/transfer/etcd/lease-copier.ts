@@ -8,10 +8,10 @@ const IN_FLIGHT_MAX = 32;
 /** Grants etcd's leases in Quorate, with their ids and the time that they have left. */
 export class LeaseCopier {
   /** The number of leases that were granted. A lease that already exists is left as it is. */
-  granted = 0;
+  grantedCount = 0;
   readonly #source: EtcdSource;
   readonly #client: QuorateClient | null;
-  readonly #isAlive = new Map<LeaseId, boolean>();
+  readonly #isAliveById = new Map<LeaseId, boolean>();
 
   /** With a null `client`, nothing is granted, and it only finds out which leases have expired. */
   constructor(source: EtcdSource, client: QuorateClient | null) {
@@ -21,7 +21,7 @@ export class LeaseCopier {
 
   /** Copies those of `leases` that it has not seen before. */
   async copy(leases: readonly LeaseId[]): Promise<void> {
-    const unseenIds = [...new Set(leases)].filter((id) => !this.#isAlive.has(id));
+    const unseenIds = [...new Set(leases)].filter((id) => !this.#isAliveById.has(id));
     for (let at = 0; at < unseenIds.length; at += IN_FLIGHT_MAX) {
       await Promise.all(unseenIds.slice(at, at + IN_FLIGHT_MAX).map((id) => this.#copyOne(id)));
     }
@@ -29,19 +29,19 @@ export class LeaseCopier {
 
   /** Whether etcd still had the lease when it was passed to {@link copy}. */
   isAlive(id: LeaseId): boolean {
-    return this.#isAlive.get(id) === true;
+    return this.#isAliveById.get(id) === true;
   }
 
   async #copyOne(id: LeaseId): Promise<void> {
     const { ttl, grantedTtl } = await this.#source.call("LeaseTimeToLive", { id });
-    this.#isAlive.set(id, ttl >= 0);
+    this.#isAliveById.set(id, ttl >= 0);
     if (ttl < 0 || this.#client === null) return;
     // Add a second, because etcd rounds the TTL down, and a lease must not expire earlier than its
     // holder expects.
     const ttlMs = Math.max(1, Math.min(ttl + 1, grantedTtl)) * 1_000;
     try {
       await this.#client.grantLease(ttlMs, { leaseId: id, keepAlive: false });
-      this.granted += 1;
+      this.grantedCount += 1;
     } catch (error) {
       if (!(error instanceof RequestError) || error.code !== "leaseExists") throw error;
     }

@@ -12,7 +12,7 @@ export interface FaultTarget {
   /** Null if the cluster is not local, so its processes cannot be signalled. */
   readonly cluster: LocalCluster | null;
   /** Whether every node allows injected network faults. */
-  readonly allowsCuts: boolean;
+  readonly allowsNetworkFaults: boolean;
   readonly monitor: ClusterMonitor;
   readonly client: QuorateClient;
 }
@@ -20,7 +20,7 @@ export interface FaultTarget {
 export interface FaultContext {
   readonly target: FaultTarget;
   /** The seeded random source. */
-  readonly dice: Dice;
+  readonly random: Dice;
   /** Aborted to end the run early. Healing still completes. */
   readonly signal: AbortSignal;
 }
@@ -53,7 +53,7 @@ export interface FaultKind {
   /** The range from which a fault's duration is drawn. */
   readonly holdMs: { readonly min: number; readonly max: number };
   /** True, or the reason why this cluster does not support the fault. */
-  isPossible(target: FaultTarget): true | string;
+  checkSupported(target: FaultTarget): true | string;
   /** Injects one fault, and waits until it takes effect. */
   inject(context: FaultContext): Promise<FaultEvent>;
   /** Heals all outstanding faults of this kind, including partly injected ones. */

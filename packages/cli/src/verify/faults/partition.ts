@@ -27,23 +27,23 @@ export class PartitionFault implements FaultKind {
   readonly name = "partition";
   readonly holdMs = { min: 500, max: 5_000 };
   readonly #shapes = new Rotation<PartitionShape>(PARTITION_SHAPES);
-  #isCut = false;
+  #needsHealing = false;
 
-  isPossible({ allowsCuts, nodes }: FaultTarget): true | string {
+  checkSupported({ allowsNetworkFaults, nodes }: FaultTarget): true | string {
     if (nodes.length < 2) return "a single node cannot be partitioned";
-    return allowsCuts || "not all of its nodes were started with --allow-faults";
+    return allowsNetworkFaults || "not all of its nodes were started with --allow-faults";
   }
 
   async inject(context: FaultContext): Promise<FaultEvent> {
-    const { target, dice } = context;
+    const { target, random } = context;
     const leader = target.monitor.report().leader?.id ?? null;
     const ids = target.nodes.map(({ id }) => id);
     if (leader === null || !ids.includes(leader)) {
       return { kind: "missed", shape: "any", why: "there is currently no leader" };
     }
-    const { shape, cuts } = this.#choose({ leader, ids, dice });
+    const { shape, cuts } = this.#choose({ leader, ids, dice: random });
     const missed = (why: string): FaultEvent => ({ kind: "missed", shape, why });
-    this.#isCut = true;
+    this.#needsHealing = true;
     const outcomes = await setCuts(target.client, target.nodes, cuts, scaleIfSlow(TTL_MS));
     const accepted = outcomes.filter(({ error }) => error === null).length;
     if (accepted === 0) return missed("no node accepted the fault");
@@ -71,7 +71,7 @@ export class PartitionFault implements FaultKind {
   }
 
   async heal({ client, nodes }: FaultTarget): Promise<void> {
-    if (!this.#isCut) return;
+    if (!this.#needsHealing) return;
     let unhealedNodes = nodes;
     for (let attempt = 0; attempt < HEAL_ATTEMPTS && unhealedNodes.length > 0; attempt += 1) {
       if (attempt > 0) await sleep(HEAL_RETRY_MS);
@@ -81,7 +81,7 @@ export class PartitionFault implements FaultKind {
         ({ error }) => error !== null && error.code !== "unreachable",
       );
     }
-    this.#isCut = false;
+    this.#needsHealing = false;
   }
 }
 

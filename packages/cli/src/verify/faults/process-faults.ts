@@ -33,11 +33,11 @@ interface Victims {
  */
 function nextVictims(
   shapes: Rotation<VictimShape>,
-  { target, dice }: FaultContext,
+  { target, random }: FaultContext,
 ): FaultEvent | (Victims & { cluster: LocalCluster; shape: VictimShape }) {
   const { cluster } = target;
-  const shape = shapes.next(dice);
-  const chosen = chooseVictims(shape, target, dice);
+  const shape = shapes.next(random);
+  const chosen = chooseVictims(shape, target, random);
   if (cluster !== null && typeof chosen !== "string") return { ...chosen, cluster, shape };
   shapes.putBack(shape);
   return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
@@ -79,7 +79,7 @@ export class KillFault implements FaultKind {
   readonly #shapes = new Rotation<VictimShape>(["leader", "follower", "majority", "all"]);
   readonly #killed = new Set<NodeId>();
 
-  isPossible({ cluster }: FaultTarget): true | string {
+  checkSupported({ cluster }: FaultTarget): true | string {
     return cluster === null ? NOT_LOCAL : true;
   }
 
@@ -118,7 +118,7 @@ async function restartNodes(cluster: LocalCluster, ids: readonly NodeId[]): Prom
     signal: null,
     onWait: () => undefined,
   });
-  await launchNodes(cluster, ids, { signal: null, reason: REASON });
+  await launchNodes(cluster, ids, { signal: null, rollbackReason: REASON });
 }
 
 /** Sends SIGSTOP to the leader or a follower, which keeps its connections but stops responding. */
@@ -128,7 +128,7 @@ export class PauseFault implements FaultKind {
   readonly #shapes = new Rotation<VictimShape>(["leader", "follower"]);
   readonly #paused = new Set<NodeId>();
 
-  isPossible({ cluster }: FaultTarget): true | string {
+  checkSupported({ cluster }: FaultTarget): true | string {
     return cluster === null ? NOT_LOCAL : true;
   }
 

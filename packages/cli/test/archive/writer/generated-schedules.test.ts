@@ -46,7 +46,7 @@ function checkLag(world: ArchiveWorld): void {
     const missed = branch.log[newest];
     if (!isRunning || missed === undefined || progress.revision === 0) continue;
     // After a restart it is derived from the cluster's clock, with the error of a round trip.
-    assert.ok(missed.atMs >= progress.currentAtMs - 100, `the lag hides entry ${missed.index}`);
+    assert.ok(missed.atMs >= progress.upToDateAtMs - 100, `the lag hides entry ${missed.index}`);
   }
 }
 

@@ -46,7 +46,7 @@ export class SimArchiver {
   constructor(world: ArchiverEnvironment, host: string) {
     const { clock, archivers, retentionMs } = world;
     this.#world = world;
-    this.progress.currentAtMs += clock.nowMs();
+    this.progress.upToDateAtMs += clock.nowMs();
     const ports: ArchiverPorts = {
       source: this.#source(),
       target: this.#target(),
@@ -69,7 +69,7 @@ export class SimArchiver {
   }
 
   get lagMs(): number {
-    return this.#world.clock.nowMs() - this.progress.currentAtMs;
+    return this.#world.clock.nowMs() - this.progress.upToDateAtMs;
   }
 
   pause(durationMs: number): void {

@@ -126,7 +126,7 @@ function isCounted(tally: Tally, id: NodeId, run: FaultyRun): boolean {
   const { voters, votersOutgoing } = run.now(id).configuration;
   const groups = votersOutgoing.length === 0 ? [voters] : [votersOutgoing, voters];
   return groups.every((group, at) => {
-    const { count = Infinity, needed } = [tally, tally.inNew][at] ?? {};
+    const { count = Infinity, needed } = [tally, tally.inNewConfig][at] ?? {};
     return (
       count <= group.filter((one) => supporters.includes(one)).length &&
       needed === Math.floor(group.length / 2) + 1

@@ -65,13 +65,13 @@ export class Backend {
    * @throws EtcdError if that token is not valid now.
    */
   senderOf(call: Call): Sender {
-    const caller = this.callers.of(call);
+    const caller = this.callers.identify(call);
     return this.#senders.get(caller) ?? this.#addSender(caller, call.connection);
   }
 
   #addSender(caller: Caller, connection: ClientConnection): Sender {
     const { parts } = this;
-    const channel = this.#channels.of(caller);
+    const channel = this.#channels.getOrCreate(caller);
     const onRevision = (revision: number): void => {
       this.#repliedRevision = Math.max(this.#repliedRevision, revision);
     };

@@ -49,7 +49,7 @@ export class Callers {
    *
    * @throws EtcdError if the call's token is not valid. Clients then log in again.
    */
-  of({ connection, token }: Call): Caller {
+  identify({ connection, token }: Call): Caller {
     const caller = this.find(connection, token);
     if (caller === null) throw INVALID_TOKEN;
     return caller;

@@ -8,25 +8,25 @@ export const UNRESERVED_MAX_BYTES = 2048;
 
 /**
  * Builds a reply whose size is known only after reading it. `read` passes the size so far to
- * `fits`, and returns null if the memory budget refuses it. `read` then runs again once enough
+ * `fitsBudget`, and returns null if the memory budget refuses it. `read` then runs again once enough
  * memory is reserved.
  * @throws EtcdError
  */
 export async function readWithinBudget<Reply>(
   call: Call,
-  read: (fits: (bytes: number) => boolean) => Promise<Reply | null>,
+  read: (fitsBudget: (bytes: number) => boolean) => Promise<Reply | null>,
 ): Promise<Reply> {
   const memory = new ReplyMemory(call);
   let neededBytes = 0;
-  const fits = (bytes: number): boolean => {
+  const fitsBudget = (bytes: number): boolean => {
     neededBytes = bytes;
-    return bytes <= UNRESERVED_MAX_BYTES || memory.tryHold(bytes);
+    return bytes <= UNRESERVED_MAX_BYTES || memory.tryReserve(bytes);
   };
   try {
     for (;;) {
-      const reply = await read(fits);
+      const reply = await read(fitsBudget);
       if (reply !== null) return reply;
-      await memory.wait(neededBytes);
+      await memory.awaitReservation(neededBytes);
     }
   } finally {
     // Safe to release: the transport charges the encoded reply to the budget in this same event
@@ -39,23 +39,23 @@ export async function readWithinBudget<Reply>(
 export class ReplyMemory {
   readonly #call: Call;
   #reservation: Reservation | null = null;
-  #heldBytes = 0;
+  #reservedBytes = 0;
 
   constructor(call: Call) {
     this.#call = call;
   }
 
   /** Grows the reservation to `bytes` in total. Returns false if that memory is not available now. */
-  tryHold(bytes: number): boolean {
-    if (bytes <= this.#heldBytes) return true;
+  tryReserve(bytes: number): boolean {
+    if (bytes <= this.#reservedBytes) return true;
     if (this.#reservation === null) {
       this.#reservation = this.#call.account.reserve("replies", bytes, () => undefined);
-      if (this.#reservation.isGranted) this.#heldBytes = bytes;
+      if (this.#reservation.isGranted) this.#reservedBytes = bytes;
       else this.release();
-    } else if (this.#call.account.hasRoom("replies", bytes - this.#heldBytes)) {
+    } else if (this.#call.account.hasRoom("replies", bytes - this.#reservedBytes)) {
       this.resize(bytes);
     }
-    return bytes <= this.#heldBytes;
+    return bytes <= this.#reservedBytes;
   }
 
   /**
@@ -64,7 +64,7 @@ export class ReplyMemory {
    * memory), unless `bytes` would not fit even without those replies.
    * @throws EtcdError
    */
-  async wait(bytes: number, progress: () => number = () => 0): Promise<void> {
+  async awaitReservation(bytes: number, progress: () => number = () => 0): Promise<void> {
     const call = this.#call;
     for (;;) {
       this.release();
@@ -83,18 +83,18 @@ export class ReplyMemory {
       const code = isTooLarge ? Code.invalidArgument : Code.resourceExhausted;
       throw new EtcdError(code, `quorate: ${shortfall.message}`);
     }
-    this.#heldBytes = bytes;
+    this.#reservedBytes = bytes;
   }
 
   /** Adjusts the reservation to the bytes actually in use. */
   resize(bytes: number): void {
-    this.#heldBytes = bytes;
+    this.#reservedBytes = bytes;
     this.#reservation?.resize(bytes);
   }
 
   release(): void {
     this.#reservation?.release();
     this.#reservation = null;
-    this.#heldBytes = 0;
+    this.#reservedBytes = 0;
   }
 }

@@ -58,7 +58,7 @@ export interface Call {
    * If the client has half-closed its HTTP/1.1 connection: the time at which its last request
    * arrived. Otherwise null. Such a client may still be reading, or may have given up.
    */
-  readonly halfClosedAfterMs: number | null;
+  readonly halfClosedRequestAtMs: number | null;
   /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
   onEnd(listener: () => void): () => void;
   /** Reports that this lock or election call has written its key, and now waits for other clients. */

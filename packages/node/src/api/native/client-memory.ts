@@ -27,7 +27,7 @@ const LEASE_HOLDER_WAIT_MS = 250;
  * After a request is refused for lack of memory, later requests do not wait for memory for this
  * long. Otherwise each request of a backlog would wait in turn, only to be refused.
  */
-const REFUSING_MS = 1000;
+const FAIL_FAST_MS = 1000;
 /**
  * The input that a paused socket buffers. Paused connections together may hold an eighth of the
  * users' memory pool.
@@ -54,7 +54,7 @@ export class ClientMemory implements CallerMemory {
   readonly #options: ClientMemoryOptions;
   #inboundBytes = 0;
   #queuedBytes = 0;
-  #refusedMs = -Infinity;
+  #lastRefusalAtMs = -Infinity;
   #recountTimer: Timer | null = null;
 
   constructor(options: ClientMemoryOptions, owner: Owner) {
@@ -77,7 +77,7 @@ export class ClientMemory implements CallerMemory {
   }
 
   noteRefusal(): void {
-    this.#refusedMs = this.#options.clock.nowMs();
+    this.#lastRefusalAtMs = this.#options.clock.nowMs();
   }
 
   tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
@@ -124,7 +124,7 @@ export class ClientMemory implements CallerMemory {
     // While the node has paused reading, the client does not count as stalled.
     if (isPaused && queuedBytes === 0) account.noteProgress();
     if (isPaused || queuedBytes > 0) {
-      this.#recountTimer ??= clock.after(RECOUNT_MS, this.#recountLater);
+      this.#recountTimer ??= clock.after(RECOUNT_MS, this.#onRecountTimer);
     }
   }
 
@@ -133,14 +133,14 @@ export class ClientMemory implements CallerMemory {
     this.account.close();
   }
 
-  readonly #recountLater = (): void => {
+  readonly #onRecountTimer = (): void => {
     this.#recountTimer = null;
     this.recount();
   };
 
   /** How long a request may wait for memory. Null: as long as the budget allows. */
   #waitMaxMs(): number | null {
-    if (this.#options.clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
+    if (this.#options.clock.nowMs() < this.#lastRefusalAtMs + FAIL_FAST_MS) return 0;
     return this.holdsLease ? LEASE_HOLDER_WAIT_MS : null;
   }
 }

@@ -17,7 +17,7 @@ export interface ClientSubscriptionsOptions {
   readonly context: RequestContext;
   readonly memory: ClientMemory;
   /** Whether the client can decode audit events. */
-  readonly knowsAccess: boolean;
+  readonly supportsAccessControl: boolean;
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** A message of the stream could not be encoded. */
   readonly fail: (requestId: RequestId, error: unknown) => void;
@@ -58,8 +58,8 @@ export class ClientSubscriptions implements StreamSink {
   }
 
   send(message: StreamMessage): void {
-    const { connection, knowsAccess, fail } = this.#options;
-    const decodable = knowsAccess ? message : withoutAuditEvents(message);
+    const { connection, supportsAccessControl, fail } = this.#options;
+    const decodable = supportsAccessControl ? message : withoutAuditEvents(message);
     if (decodable === null || !this.#streams.has(message.requestId)) return;
     try {
       connection.send(decodable);

@@ -3,7 +3,7 @@ import type { Refusal } from "../../service/refusal.ts";
 import type { CallerMemory } from "../../service/request-context.ts";
 import { pendingBytes } from "../../service/request-traits.ts";
 
-export function mayWait(request: ClientRequest): boolean {
+export function isLongPoll(request: ClientRequest): boolean {
   return request.type === "Query" && request.waitMs > 0;
 }
 

@@ -14,13 +14,13 @@ import { ReadScheduler } from "./read-scheduler.ts";
  * event loop time.
  */
 export class NativeClients {
-  readonly reads: ReadScheduler;
+  readonly readScheduler: ReadScheduler;
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;
   readonly #clients: PortClients;
 
   constructor(budget: MemoryBudget, clock: Clock, connectionsMax: number) {
-    this.reads = new ReadScheduler(clock);
+    this.readScheduler = new ReadScheduler(clock);
     this.#budget = budget;
     this.#clock = clock;
     this.#clients = new PortClients(connectionsMax);
@@ -40,9 +40,14 @@ export class NativeClients {
    * Null if a connection may change its owner from `from` to `to`. A login needs the same capacity
    * as a new connection.
    */
-  checkOwnerChange(from: Owner, to: Owner, isEncrypted: boolean, isLink: boolean): Refusal | null {
+  checkOwnerChange(
+    from: Owner,
+    to: Owner,
+    isEncrypted: boolean,
+    isForwardingLink: boolean,
+  ): Refusal | null {
     if (from.name === to.name) return null;
-    const hasCapacity = isLink
+    const hasCapacity = isForwardingLink
       ? hasMemoryToConnect(this.#budget, to, connectionBytes(isEncrypted), true)
       : this.admits(to, isEncrypted);
     if (hasCapacity) return null;

@@ -23,7 +23,7 @@ import type { RequestContext } from "../../service/request-context.ts";
 import type { NodeService } from "../../service/node-service.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { ReplyScheduler } from "../shared/reply-scheduler.ts";
-import { ClientWaiters, mayWait } from "./client-waiters.ts";
+import { ClientWaiters, isLongPoll } from "./client-waiters.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import type { Log } from "../../reports/log.ts";
@@ -43,7 +43,12 @@ import { withOlderCode } from "./older-clients.ts";
 import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
 import { RequestTimer } from "./request-timer.ts";
 import { budgetOwner } from "../../service/access/budget-owner.ts";
-import { isEssential, pendingBytes, traitsOf, withOwnKeys } from "../../service/request-traits.ts";
+import {
+  isEssential,
+  pendingBytes,
+  traitsOf,
+  withCopiedKeys,
+} from "../../service/request-traits.ts";
 import type { ClientMemory } from "./client-memory.ts";
 import type { NativeClients } from "./native-clients.ts";
 import { RequestIntake } from "./request-intake.ts";
@@ -76,7 +81,7 @@ const PENDING_MAX = 512;
 const PENDING_MAX_BYTES = 4 * 1024 * 1024;
 
 /** The longest time that a silent client's connection is kept open because the client holds a lease. */
-const HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
+const LEASE_HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class NativeConnection implements ConnectionHandlers {
@@ -85,20 +90,20 @@ export class NativeConnection implements ConnectionHandlers {
   readonly #memory: ClientMemory;
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
-  readonly #timer: RequestTimer | null;
+  readonly #requestTimer: RequestTimer | null;
   readonly #waiters: ClientWaiters;
   readonly #watches: ClientWatches;
   readonly #subscriptions: ClientSubscriptions;
   readonly #context: RequestContext & { allowsForwarding: boolean };
   /** Whether the client can decode the error codes and events of access control. */
-  readonly #supportsAccess: boolean;
+  readonly #supportsAccessControl: boolean;
   #pendingCount = 0;
-  #valueBytes = 0;
+  #pendingPutBytes = 0;
   /**
    * The size of the latest request's frame. It stays valid while that request waits for admission,
    * because no later frame is read meanwhile.
    */
-  #bodyBytes = 0;
+  #lastFrameBytes = 0;
 
   constructor(options: NativeConnectionOptions) {
     this.#options = options;
@@ -106,18 +111,18 @@ export class NativeConnection implements ConnectionHandlers {
     const { capabilities } = connection.remoteHello;
     const refuse = (requestId: RequestId, refusal: Refusal): void =>
       this.#refuse(requestId, refusal);
-    const knowsAccess = connection.isEncrypted || capabilities.includes(ACCESS_CAPABILITY);
-    this.#supportsAccess = knowsAccess;
-    this.#timer =
+    this.#supportsAccessControl =
+      connection.isEncrypted || capabilities.includes(ACCESS_CAPABILITY);
+    this.#requestTimer =
       options.meter === undefined ? null : new RequestTimer(options.meter, options.clock);
     const gate = new RequestGate({
       ...options,
       access: service.access,
       dispatch: (request) => this.#dispatch(request),
       refuse,
-      onIdentified: (requestId) => this.#timer?.end(requestId, "ok"),
-      onHolding: () => this.admission.update(),
-      checkCaller: (caller) =>
+      onIdentified: (requestId) => this.#requestTimer?.end(requestId, "ok"),
+      onHoldingChanged: () => this.admission.update(),
+      checkCapacityFor: (caller) =>
         clients.checkOwnerChange(
           this.#memory.account.owner,
           budgetOwner(caller, service.access.policy),
@@ -125,7 +130,7 @@ export class NativeConnection implements ConnectionHandlers {
           caller.via !== null,
         ),
       chargeHeld: (bytes) => this.#memory.account.charge("requests", bytes),
-      onCaller: () =>
+      onCallerChanged: () =>
         this.#memory.account.assign(budgetOwner(this.#gate.caller, service.access.policy)),
     });
     this.#gate = gate;
@@ -163,7 +168,7 @@ export class NativeConnection implements ConnectionHandlers {
       ...options,
       context,
       memory,
-      knowsAccess,
+      supportsAccessControl: this.#supportsAccessControl,
       refuse,
       fail: (requestId, error) => this.#fail(requestId, error, "notApplied"),
     });
@@ -177,7 +182,7 @@ export class NativeConnection implements ConnectionHandlers {
       clock,
       connection,
       memory: this.#memory,
-      reads: clients.reads,
+      readScheduler: clients.readScheduler,
       isHolding: () => this.#gate.isHolding,
       checkLargeFrame: () => this.#gate.checkLargeFrame(),
       refuse: (requestId, refusal) => {
@@ -205,10 +210,10 @@ export class NativeConnection implements ConnectionHandlers {
 
   onMessage(message: WireMessage, bodyBytes = 0): void {
     if (message.type === "Put" || isClientRequest(message)) {
-      this.#bodyBytes = bodyBytes;
+      this.#lastFrameBytes = bodyBytes;
       // Release the memory charge for the input frame, because the request is charged instead.
       if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recount();
-      this.#timer?.received(message);
+      this.#requestTimer?.received(message);
       this.#gate.receive(message, bodyBytes);
       return;
     }
@@ -224,26 +229,27 @@ export class NativeConnection implements ConnectionHandlers {
     switch (request.type) {
       case "Subscribe":
         this.#subscriptions.open(request);
-        this.#timer?.end(request.requestId, "ok");
+        this.#requestTimer?.end(request.requestId, "ok");
         break;
       case "Watch":
         this.#watches.open(request);
-        this.#timer?.end(request.requestId, "ok");
+        this.#requestTimer?.end(request.requestId, "ok");
         break;
       case "EnableForwarding":
         this.#context.allowsForwarding = true;
-        this.#timer?.end(request.requestId, "ok");
+        this.#requestTimer?.end(request.requestId, "ok");
         break;
       case "Cancel":
         this.#subscriptions.cancel(request.requestId);
         this.#watches.cancel(request.requestId);
         this.#waiters.cancel(request.requestId);
         this.#replies.cancel(request.requestId);
-        this.#timer?.end(request.requestId, "cancelled");
+        this.#requestTimer?.end(request.requestId, "cancelled");
         break;
       default:
-        if (request.type === "Query" && mayWait(request)) this.#acceptWaiter(withOwnKeys(request));
-        else this.#accept(withOwnKeys(request));
+        if (request.type === "Query" && isLongPoll(request)) {
+          this.#acceptLongPoll(withCopiedKeys(request));
+        } else this.#accept(withCopiedKeys(request));
     }
   }
 
@@ -256,7 +262,7 @@ export class NativeConnection implements ConnectionHandlers {
   onViolation(error: ConnectionError): ErrorReply {
     const { requestId, refusal } = malformedRefusal(error);
     const reply = this.#options.service.refuse(requestId, refusal);
-    this.#timer?.replied(reply);
+    this.#requestTimer?.replied(reply);
     return reply;
   }
 
@@ -282,12 +288,12 @@ export class NativeConnection implements ConnectionHandlers {
     this.#options.service.release(this.#context);
     this.#subscriptions.close();
     this.#gate.close();
-    this.#timer?.close();
+    this.#requestTimer?.close();
     this.#options.service.access.removeListener(this.#recheck);
     this.#options.service.progress.removeListener(this.#recheck);
   }
 
-  #acceptWaiter(request: QueryRequest): void {
+  #acceptLongPoll(request: QueryRequest): void {
     const refusal = this.#waiters.admit(request);
     // If the query may not wait, run it once anyway: it may have an answer by now, and must not
     // starve behind queries that never get one.
@@ -297,7 +303,7 @@ export class NativeConnection implements ConnectionHandlers {
       this.#sendReply(request.type, reply);
     });
     // Stop the timer now: as with a stream, the time spent waiting must not count as latency.
-    this.#timer?.end(request.requestId, "ok");
+    this.#requestTimer?.end(request.requestId, "ok");
   }
 
   /**
@@ -306,9 +312,9 @@ export class NativeConnection implements ConnectionHandlers {
    */
   #accept(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
     const { account } = this.#memory;
-    const bytes = pendingBytes(request, this.#bodyBytes);
-    const isPrecharged = this.#bodyBytes > SMALL_BODY_BYTES && !account.isClosed;
-    const grantedBytes = isPrecharged ? Math.min(bytes, 2 * this.#bodyBytes) : 0;
+    const bytes = pendingBytes(request, this.#lastFrameBytes);
+    const isPrecharged = this.#lastFrameBytes > SMALL_BODY_BYTES && !account.isClosed;
+    const grantedBytes = isPrecharged ? Math.min(bytes, 2 * this.#lastFrameBytes) : 0;
     const shortfall =
       grantedBytes === bytes
         ? null
@@ -317,9 +323,9 @@ export class NativeConnection implements ConnectionHandlers {
     if (grantedBytes > 0) account.charge("pending", grantedBytes);
     const valueBytes = request.type === "Put" ? request.value.length : 0;
     this.#pendingCount += 1;
-    this.#valueBytes += valueBytes;
-    if (this.#pendingCount >= PENDING_MAX || this.#valueBytes >= PENDING_MAX_BYTES) {
-      this.admission.setFull(true);
+    this.#pendingPutBytes += valueBytes;
+    if (this.#pendingCount >= PENDING_MAX || this.#pendingPutBytes >= PENDING_MAX_BYTES) {
+      this.admission.setTooManyPending(true);
     }
     const reply = this.#createReplyCallback(request.type, bytes, valueBytes);
     if (request.type === "Put") this.#options.service.handle(request, this.#context, reply);
@@ -344,10 +350,12 @@ export class NativeConnection implements ConnectionHandlers {
     valueBytes: number,
   ): ReplyCallback {
     return (reply) => {
-      this.#end(bytes, valueBytes);
+      this.#finishRequest(bytes, valueBytes);
       if (type === "LeaseKeepAlive") this.#sendRenewal(reply);
       else if (reply.type === "ApplyReply") {
-        this.#replies.whenFitting(reply.answer?.length ?? 0, () => this.#sendReply(type, reply));
+        this.#replies.whenQueueHasSpace(reply.answer?.length ?? 0, () =>
+          this.#sendReply(type, reply),
+        );
       } else this.#sendReply(type, reply);
     };
   }
@@ -356,8 +364,8 @@ export class NativeConnection implements ConnectionHandlers {
     const { service, connection } = this.#options;
     if (request.type === "Status") {
       this.#status(request, reply);
-    } else if (traitsOf(request.type).isSlow) {
-      this.#replies.whenWritableAlone(request, this.#createRead(request, reply));
+    } else if (traitsOf(request.type).isReplySlowToBuild) {
+      this.#replies.queueSlowReply(request, this.#createRead(request, reply));
     } else {
       service.handle(request, this.#context, reply);
       // Flush now: `AimFault` injects a fault, which may end the process within this event loop
@@ -402,7 +410,7 @@ export class NativeConnection implements ConnectionHandlers {
     }
     this.#noteLeaseHolder(reply);
     connection.sendUrgent(reply);
-    this.#timer?.replied(reply);
+    this.#requestTimer?.replied(reply);
   }
 
   /**
@@ -411,15 +419,15 @@ export class NativeConnection implements ConnectionHandlers {
    */
   #noteLeaseHolder(reply: { readonly ttlMs: number }): void {
     this.#memory.holdsLease = true;
-    this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
+    this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, LEASE_HOLDER_SILENCE_MAX_MS));
   }
 
   #sendReply(type: UnaryRequest["type"], reply: ClientReply): void {
     if (reply.type === "LeaseReply") this.#noteLeaseHolder(reply);
     const { capabilities } = this.#options.connection.remoteHello;
-    const isLimited =
+    const needsLengthCheck =
       reply.type === "TxnReply" && !capabilities.includes(LARGE_REVISIONS_CAPABILITY);
-    const lengthRefusal = isLimited ? checkReplyLength(reply) : null;
+    const lengthRefusal = needsLengthCheck ? checkReplyLength(reply) : null;
     if (lengthRefusal !== null) return this.#refuse(reply.requestId, lengthRefusal);
     const { reservesReply, isReadOnly } = traitsOf(type);
     const isError = reply.type === "ErrorReply";
@@ -428,7 +436,7 @@ export class NativeConnection implements ConnectionHandlers {
       const fits = reservesReply === "never" || isError || this.#replies.fits(reply);
       if (fits) this.#replies.send(isError ? this.#toCompatibleError(reply) : reply);
       else this.#refuse(reply.requestId, overflowRefusal(effect));
-      if (fits) this.#timer?.replied(reply);
+      if (fits) this.#requestTimer?.replied(reply);
     } catch (error) {
       this.#fail(reply.requestId, error, effect);
     }
@@ -446,29 +454,29 @@ export class NativeConnection implements ConnectionHandlers {
   #refuse(requestId: RequestId, refusal: Refusal): void {
     const { connection, service } = this.#options;
     const reply = service.refuse(requestId, refusal);
-    this.#timer?.replied(reply);
+    this.#requestTimer?.replied(reply);
     if (this.#memory.account.isClosed) return;
     connection.send(this.#toCompatibleError(reply));
     this.#memory.recount();
   }
 
   #toCompatibleError(reply: ErrorReply): ErrorReply {
-    return this.#supportsAccess ? reply : withOlderCode(reply);
+    return this.#supportsAccessControl ? reply : withOlderCode(reply);
   }
 
   /** Ends a read whose reply will not be built. */
   #drop(request: ClientRequest): void {
-    if (mayWait(request)) this.#waiters.end(request);
-    else this.#end(pendingBytes(request));
+    if (isLongPoll(request)) this.#waiters.end(request);
+    else this.#finishRequest(pendingBytes(request));
   }
 
   /** Call when a request has been replied to or cancelled. */
-  #end(bytes: number, valueBytes = 0): void {
+  #finishRequest(bytes: number, valueBytes = 0): void {
     this.#memory.release("pending", bytes);
     this.#pendingCount -= 1;
-    this.#valueBytes -= valueBytes;
-    if (this.#pendingCount <= PENDING_MAX / 2 && this.#valueBytes <= PENDING_MAX_BYTES / 2) {
-      this.admission.setFull(false);
+    this.#pendingPutBytes -= valueBytes;
+    if (this.#pendingCount <= PENDING_MAX / 2 && this.#pendingPutBytes <= PENDING_MAX_BYTES / 2) {
+      this.admission.setTooManyPending(false);
     }
   }
 }

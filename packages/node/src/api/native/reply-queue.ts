@@ -57,9 +57,9 @@ export interface ReplyQueueOptions {
 export class ReplyQueue implements ReplySource {
   readonly #options: ReplyQueueOptions;
   readonly #memoryWait: MemoryWait;
-  #waiting: QueuedReply[] = [];
-  /** See {@link whenFitting}. */
-  readonly #deferred = new Set<{ readonly bytes: number; readonly send: () => void }>();
+  #unbuiltReplies: QueuedReply[] = [];
+  /** See {@link whenQueueHasSpace}. */
+  readonly #repliesAwaitingSpace = new Set<{ readonly bytes: number; readonly send: () => void }>();
   #sentBytes = 0;
 
   constructor(options: ReplyQueueOptions) {
@@ -100,20 +100,22 @@ export class ReplyQueue implements ReplySource {
    * that cannot be built again. While it waits, the reply is charged to the memory budget, which
    * holds back further requests.
    */
-  whenFitting(sizeBytes: number, send: () => void): void {
+  whenQueueHasSpace(sizeBytes: number, send: () => void): void {
     const { connection, memory } = this.#options;
     const hasCapacity = connection.queuedBytes <= DEFER_ABOVE_BYTES;
-    if (memory.account.isClosed || (hasCapacity && this.#deferred.size === 0)) return send();
+    if (memory.account.isClosed || (hasCapacity && this.#repliesAwaitingSpace.size === 0)) {
+      return send();
+    }
     const bytes = Math.max(sizeBytes, SMALL_BYTES);
-    this.#deferred.add({ bytes, send });
+    this.#repliesAwaitingSpace.add({ bytes, send });
     memory.account.charge("replies", bytes);
     this.#sendDeferred();
   }
 
   #sendDeferred(): void {
-    for (const deferred of this.#deferred) {
+    for (const deferred of this.#repliesAwaitingSpace) {
       if (this.#countUnread() > DEFER_ABOVE_BYTES) return;
-      this.#deferred.delete(deferred);
+      this.#repliesAwaitingSpace.delete(deferred);
       this.#options.memory.account.release("replies", deferred.bytes);
       deferred.send();
     }
@@ -125,7 +127,7 @@ export class ReplyQueue implements ReplySource {
    */
   whenWritable(request: ClientRequest, build: () => void, isUrgent = false): void {
     const { scheduler, memory, drop } = this.#options;
-    const isNext = isUrgent || this.#waiting.length === 0;
+    const isNext = isUrgent || this.#unbuiltReplies.length === 0;
     if (memory.account.isClosed) {
       drop(request, null);
     } else if (
@@ -136,8 +138,8 @@ export class ReplyQueue implements ReplySource {
     ) {
       scheduler.charge(this.#buildAndMeasure(build));
     } else {
-      if (isUrgent) this.#waiting.unshift({ request, build });
-      else this.#waiting.push({ request, build });
+      if (isUrgent) this.#unbuiltReplies.unshift({ request, build });
+      else this.#unbuiltReplies.push({ request, build });
       scheduler.add(this);
     }
   }
@@ -146,7 +148,7 @@ export class ReplyQueue implements ReplySource {
    * Like {@link whenWritable}, for a reply that is slow to build however small it is. It uses up
    * the scheduler's whole budget for the round.
    */
-  whenWritableAlone(request: ClientRequest, build: () => void): void {
+  queueSlowReply(request: ClientRequest, build: () => void): void {
     this.whenWritable(request, () => {
       build();
       this.#sentBytes += BUDGET_BYTES;
@@ -155,8 +157,8 @@ export class ReplyQueue implements ReplySource {
 
   /** Drops the queued reply to `requestId`, if there is one. */
   cancel(requestId: RequestId): void {
-    const at = this.#waiting.findIndex(({ request }) => request.requestId === requestId);
-    const [cancelled] = at < 0 ? [] : this.#waiting.splice(at, 1);
+    const at = this.#unbuiltReplies.findIndex(({ request }) => request.requestId === requestId);
+    const [cancelled] = at < 0 ? [] : this.#unbuiltReplies.splice(at, 1);
     if (cancelled === undefined) return;
     if (at === 0) this.#memoryWait.cancel();
     this.#options.drop(cancelled.request, null);
@@ -164,14 +166,14 @@ export class ReplyQueue implements ReplySource {
   }
 
   sendNext(): number {
-    const [next] = this.#waiting;
+    const [next] = this.#unbuiltReplies;
     // If the connection is not writable, `drained` reschedules this queue later.
     if (next === undefined || !this.isWritable()) return 0;
     const bytes = this.#neededBytes(next.request);
     const result = bytes === 0 ? "granted" : this.#memoryWait.ask(bytes);
     if (result === "wait") return 0;
     this.#memoryWait.cancel();
-    this.#waiting.shift();
+    this.#unbuiltReplies.shift();
     this.drained();
     if (result === "granted") return this.#buildAndMeasure(next.build);
     this.#options.drop(next.request, result);
@@ -180,15 +182,15 @@ export class ReplyQueue implements ReplySource {
 
   /** Call when the connection has drained. */
   drained(): void {
-    if (this.#deferred.size > 0) this.#sendDeferred();
-    if (this.#waiting.length > 0) this.#options.scheduler.add(this);
+    if (this.#repliesAwaitingSpace.size > 0) this.#sendDeferred();
+    if (this.#unbuiltReplies.length > 0) this.#options.scheduler.add(this);
   }
 
   close(): void {
-    this.#deferred.clear();
+    this.#repliesAwaitingSpace.clear();
     this.#memoryWait.cancel();
     this.#options.scheduler.remove(this);
-    for (const { request } of this.#waiting.splice(0)) this.#options.drop(request, null);
+    for (const { request } of this.#unbuiltReplies.splice(0)) this.#options.drop(request, null);
   }
 
   /** Whether the client keeps up. If not, the connection signals when it has drained. */

@@ -37,13 +37,13 @@ export interface RequestGateOptions {
   readonly dispatch: (request: AdmittedRequest) => void;
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** {@link RequestGate.isHolding} has changed. */
-  readonly onHolding: () => void;
+  readonly onHoldingChanged: () => void;
   /** Null if the node has capacity for this connection once it belongs to `caller`. */
-  readonly checkCaller: (caller: Caller) => Refusal | null;
+  readonly checkCapacityFor: (caller: Caller) => Refusal | null;
   /** Charges the frames of held requests, or releases them if `bytes` is negative. */
   readonly chargeHeld: (bytes: number) => void;
   /** The caller, or the validity of its credentials, may have changed. */
-  readonly onCaller: () => void;
+  readonly onCallerChanged: () => void;
   /** An `Authenticate` or an `ActAs` has succeeded. */
   readonly onIdentified: (requestId: RequestId) => void;
   /** A password was accepted. */
@@ -59,24 +59,24 @@ export class RequestGate {
   caller: Caller;
   readonly #options: RequestGateOptions;
   /** The permission check for requests. All held requests share one wait for the node to catch up. */
-  readonly #check: PermissionCheck;
+  readonly #permissionCheck: PermissionCheck;
   /** The permission check for the next large frame, before it is decoded. */
-  readonly #largeCheck: PermissionCheck;
+  readonly #largeFrameCheck: PermissionCheck;
   #heldRequests: ClientRequest[] = [];
   #heldBytes = 0;
   #holdCount = 0;
   #isDraining = false;
-  #deadline: Timer | null = null;
+  #loginTimer: Timer | null = null;
 
   constructor(options: RequestGateOptions) {
     const { connection, access } = options;
     const { remoteHello, remoteAddress: address, isEncrypted, remoteIdentity } = connection;
     this.#options = options;
     const hold = (): (() => void) => this.hold();
-    this.#check = new PermissionCheck(access, hold);
-    this.#largeCheck = new PermissionCheck(access, hold);
+    this.#permissionCheck = new PermissionCheck(access, hold);
+    this.#largeFrameCheck = new PermissionCheck(access, hold);
     this.caller = access.identify({ name: remoteHello.from, address, isEncrypted }, remoteIdentity);
-    this.#checkDeadline();
+    this.#updateLoginTimer();
   }
 
   get isHolding(): boolean {
@@ -93,7 +93,7 @@ export class RequestGate {
   /** Holds back later requests until the returned function is called. */
   hold(): () => void {
     this.#holdCount += 1;
-    this.#options.onHolding();
+    this.#options.onHoldingChanged();
     return () => {
       this.#holdCount -= 1;
       if (!this.#isDraining) this.#drain();
@@ -102,8 +102,8 @@ export class RequestGate {
 
   /** Null if the caller may send a large frame. After `wait`, ask again once the hold has ended. */
   checkLargeFrame(): Refusal | "wait" | null {
-    const check = this.#largeCheck;
-    const decision = this.#isAuthenticated() ? null : check.judge(UNDECODED, this.caller);
+    const check = this.#largeFrameCheck;
+    const decision = this.#isAuthenticated() ? null : check.authorize(UNDECODED, this.caller);
     if (decision === "wait") return decision;
     const denial = decision === null ? null : check.deny(UNDECODED.type, this.caller, decision);
     check.reset();
@@ -112,22 +112,22 @@ export class RequestGate {
 
   /** Call when the caller's credentials may have become valid or invalid. */
   recheck(): void {
-    this.#options.onCaller();
-    this.#checkDeadline();
+    this.#options.onCallerChanged();
+    this.#updateLoginTimer();
   }
 
   close(): void {
-    this.#cancelDeadline();
+    this.#cancelLoginTimer();
     this.#heldRequests = [];
   }
 
-  #checkDeadline(): void {
+  #updateLoginTimer(): void {
     if (this.#isAuthenticated() || !this.#options.connection.isOpen) {
-      this.#cancelDeadline();
+      this.#cancelLoginTimer();
       return;
     }
-    this.#deadline ??= this.#options.clock.after(LOGIN_DEADLINE_MS, () => {
-      this.#deadline = null;
+    this.#loginTimer ??= this.#options.clock.after(LOGIN_DEADLINE_MS, () => {
+      this.#loginTimer = null;
       if (!this.#isAuthenticated()) this.#closeUnauthenticated();
     });
   }
@@ -136,10 +136,10 @@ export class RequestGate {
   #admit(request: ClientRequest): boolean {
     const { dispatch, refuse } = this.#options;
     const { caller } = this;
-    const decision = this.#check.judge(request, caller);
+    const decision = this.#permissionCheck.authorize(request, caller);
     if (decision === "wait") return false;
     if (decision !== null) {
-      refuse(request.requestId, this.#check.deny(request.type, caller, decision));
+      refuse(request.requestId, this.#permissionCheck.deny(request.type, caller, decision));
     } else if (request.type === "Authenticate") this.#logIn(request);
     else if (request.type === "ActAs") this.#actAs(request);
     else dispatch(request);
@@ -147,7 +147,7 @@ export class RequestGate {
   }
 
   #drain(): void {
-    const { connection, onHolding, chargeHeld } = this.#options;
+    const { connection, onHoldingChanged, chargeHeld } = this.#options;
     if (this.#holdCount === 0 && this.#heldBytes > 0) {
       chargeHeld(-this.#heldBytes);
       this.#heldBytes = 0;
@@ -161,19 +161,19 @@ export class RequestGate {
     this.#isDraining = false;
     this.#heldRequests.splice(0, admitted);
     if (this.#holdCount > 0) return;
-    this.#check.reset();
-    onHolding();
+    this.#permissionCheck.reset();
+    onHoldingChanged();
   }
 
   #logIn(request: AuthenticateRequest): void {
-    const { connection, access, refuse, checkCaller, onLogin } = this.#options;
+    const { connection, access, refuse, checkCapacityFor, onLogin } = this.#options;
     const { requestId } = request;
     const address = connection.remoteAddress;
     const anonymous = { ...this.caller, address, principal: null, node: null, via: null };
     const release = this.hold();
     access.logIn(request, anonymous, (loginResult) => {
       const result =
-        "code" in loginResult ? loginResult : (checkCaller(loginResult) ?? loginResult);
+        "code" in loginResult ? loginResult : (checkCapacityFor(loginResult) ?? loginResult);
       if ("code" in result) {
         this.caller = anonymous;
         refuse(requestId, result);
@@ -192,7 +192,7 @@ export class RequestGate {
     const principal = withIssueTime(requestedPrincipal, issuedAtMs);
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
-    const refusal = this.#options.checkCaller(this.caller);
+    const refusal = this.#options.checkCapacityFor(this.caller);
     if (refusal !== null) {
       // This hold is never released. No later request may run, because the member that forwarded
       // them reports them as not applied.
@@ -201,7 +201,7 @@ export class RequestGate {
       this.#options.connection.close();
       return;
     }
-    this.#options.onCaller();
+    this.#options.onCallerChanged();
     this.#options.connection.send({ type: "AuthenticateReply", requestId });
     this.#options.onIdentified(requestId);
   }
@@ -220,8 +220,8 @@ export class RequestGate {
     connection.close();
   }
 
-  #cancelDeadline(): void {
-    this.#deadline?.cancel();
-    this.#deadline = null;
+  #cancelLoginTimer(): void {
+    this.#loginTimer?.cancel();
+    this.#loginTimer = null;
   }
 }

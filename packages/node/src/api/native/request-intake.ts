@@ -11,7 +11,7 @@ import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
  */
 const DISCARDED_MAX = 512;
 /** How long the memory granted for discarded requests stays reserved for the client's retry. */
-const RETRY_MS = 1000;
+const RETRY_RESERVATION_MS = 1000;
 
 const RETRY_NOW: Refusal = {
   code: "overloaded",
@@ -22,7 +22,7 @@ export interface RequestIntakeOptions {
   readonly clock: Clock;
   readonly connection: Connection;
   readonly memory: ClientMemory;
-  readonly reads: ReadScheduler;
+  readonly readScheduler: ReadScheduler;
   /** While this is true, no frame is read. The owner calls `update` when it changes. */
   readonly isHolding: () => boolean;
   /**
@@ -49,7 +49,7 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   readonly #memoryWait: MemoryWait;
   readonly #discarded: RequestId[] = [];
   #retryTimer: Timer | null = null;
-  #isFull = false;
+  #hasTooManyPending = false;
   #awaitsMemory = false;
   #isPaused = false;
 
@@ -61,17 +61,17 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   }
 
   /** Backpressure from pending requests. The frames that have already arrived are still read. */
-  setFull(isFull: boolean): void {
-    if (isFull === this.#isFull) return;
-    this.#isFull = isFull;
+  setTooManyPending(hasTooManyPending: boolean): void {
+    if (hasTooManyPending === this.#hasTooManyPending) return;
+    this.#hasTooManyPending = hasTooManyPending;
     this.update();
   }
 
   isReady(): boolean {
-    const { isHolding, reads } = this.#options;
+    const { isHolding, readScheduler } = this.#options;
     if (isHolding()) return false;
-    if (reads.hasTime()) return true;
-    reads.add(this);
+    if (readScheduler.hasTime()) return true;
+    readScheduler.add(this);
     return false;
   }
 
@@ -97,16 +97,16 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
 
   /** Call after each batch of frames. */
   endBatch(): void {
-    this.#options.reads.endBatch();
+    this.#options.readScheduler.endBatch();
     this.#options.memory.recount();
   }
 
   update(): void {
-    const { connection, reads, isHolding } = this.#options;
+    const { connection, readScheduler, isHolding } = this.#options;
     const isStopped = this.#awaitsMemory || isHolding();
-    const isPaused = isStopped || this.#isFull;
+    const isPaused = isStopped || this.#hasTooManyPending;
     // Deferred, because the driver may be in the middle of applying entries.
-    if (!isStopped && connection.hasWaitingFrames) reads.add(this);
+    if (!isStopped && connection.hasWaitingFrames) readScheduler.add(this);
     if (isPaused === this.#isPaused || !connection.isOpen) return;
     this.#isPaused = isPaused;
     if (isPaused) connection.pauseReading();
@@ -116,7 +116,7 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   close(): void {
     this.#retryTimer?.cancel();
     this.#memoryWait.cancel();
-    this.#options.reads.remove(this);
+    this.#options.readScheduler.remove(this);
   }
 
   #requestMemory(
@@ -143,7 +143,7 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
     if (shortfall !== null) memory.noteRefusal();
     if (!this.#awaitsMemory) {
       if (shortfall === null) {
-        this.#retryTimer = clock.after(RETRY_MS, () => this.#memoryWait.cancel());
+        this.#retryTimer = clock.after(RETRY_RESERVATION_MS, () => this.#memoryWait.cancel());
       } else this.#memoryWait.cancel();
     }
     for (const requestId of this.#discarded.splice(0)) refuse(requestId, shortfall ?? RETRY_NOW);

@@ -79,18 +79,18 @@ class AccessDraft implements AccessRecords {
     const user = this.users.get(name);
     if (change.kind === "addUser") {
       if (user !== undefined) return { code: "userExists", message: `user ${name} already exists` };
-      const password = this.#password(change.password);
+      const password = this.#toStoredPassword(change.password);
       const id = ADMIN_OWNER + this.revision;
       return this.#setUser(name, { id, roles: [], password, certificates: [] });
     }
     if (user === undefined) return { code: "userNotFound", message: `there is no user ${name}` };
     switch (change.kind) {
       case "deleteUser":
-        if (this.#isProtected(name, user)) return ROOT_IS_PROTECTED;
+        if (this.#isProtectedRoot(name, user)) return ROOT_IS_PROTECTED;
         this.users.delete(name);
         return null;
       case "setPassword":
-        return this.#setUser(name, { ...user, password: this.#password(change.password) });
+        return this.#setUser(name, { ...user, password: this.#toStoredPassword(change.password) });
       case "grantRole":
         return this.#grantRole(name, user, change.role);
       case "revokeRole":
@@ -107,22 +107,22 @@ class AccessDraft implements AccessRecords {
     return null;
   }
 
-  #password(hash: string | null): StoredPassword | null {
+  #toStoredPassword(hash: string | null): StoredPassword | null {
     return hash === null ? null : { hash, version: this.revision };
   }
 
-  #isProtected(name: string, { roles }: UserRecord): boolean {
+  #isProtectedRoot(name: string, { roles }: UserRecord): boolean {
     return this.isAuthEnabled && name === "root" && roles.includes("root");
   }
 
   #grantRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
     if (!isBuiltIn(role) && !this.roles.has(role)) return noSuchRole(role);
-    this.#noteHolder(role, name);
+    this.#indexUserByRole(role, name);
     return this.#setUser(name, { ...user, roles: [...without(user.roles, role), role].sort() });
   }
 
   #revokeRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
-    if (role === "root" && this.#isProtected(name, user)) return ROOT_IS_PROTECTED;
+    if (role === "root" && this.#isProtectedRoot(name, user)) return ROOT_IS_PROTECTED;
     if (!user.roles.includes(role)) return invalid(`role ${role} is not granted to user ${name}`);
     return this.#setUser(name, { ...user, roles: without(user.roles, role) });
   }
@@ -189,7 +189,7 @@ class AccessDraft implements AccessRecords {
     if (this.#usersByRole === null) {
       this.#usersByRole = new Map();
       for (const [name, user] of this.users) {
-        for (const one of user.roles) this.#noteHolder(one, name);
+        for (const one of user.roles) this.#indexUserByRole(one, name);
       }
     }
     for (const name of this.#usersByRole.get(role) ?? []) {
@@ -199,7 +199,7 @@ class AccessDraft implements AccessRecords {
     this.#usersByRole.delete(role);
   }
 
-  #noteHolder(role: string, name: string): void {
+  #indexUserByRole(role: string, name: string): void {
     const names = this.#usersByRole?.get(role) ?? [];
     names.push(name);
     this.#usersByRole?.set(role, names);

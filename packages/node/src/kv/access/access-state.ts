@@ -27,9 +27,9 @@ export class AccessState {
   readonly isAuthEnabled: boolean;
   /** Private, so that neither JSON nor `inspect` shows a password hash. */
   readonly #records: AccessRecords;
-  readonly #rights = new Map<string, Rights>();
+  readonly #rightsByUser = new Map<string, Rights>();
   /** A cache, keyed by the JSON of a list of roles. */
-  readonly #keyRights = new Map<string, KeyRights>();
+  readonly #keyRightsByRoles = new Map<string, KeyRights>();
   #digest: readonly number[] | null = null;
 
   constructor(records: AccessRecords = NO_RECORDS) {
@@ -48,11 +48,11 @@ export class AccessState {
     if (principal.kind === "admin") return ADMIN_RIGHTS;
     const { name, credential } = principal;
     const user = this.#records.users.get(name);
-    if (user === undefined || !this.#accepts(name, user, credential)) return null;
-    let rights = this.#rights.get(name);
+    if (user === undefined || !this.#isCredentialValid(name, user, credential)) return null;
+    let rights = this.#rightsByUser.get(name);
     if (rights === undefined) {
       rights = new Rights(user.id, name, user.roles, this.#keyRightsOf(user.roles));
-      this.#rights.set(name, rights);
+      this.#rightsByUser.set(name, rights);
     }
     return rights;
   }
@@ -126,16 +126,20 @@ export class AccessState {
 
   #keyRightsOf(roles: readonly string[]): KeyRights {
     const cacheKey = JSON.stringify(roles);
-    let keyRights = this.#keyRights.get(cacheKey);
+    let keyRights = this.#keyRightsByRoles.get(cacheKey);
     if (keyRights === undefined) {
       const permissions = roles.flatMap((role) => this.#records.roles.get(role) ?? []);
       keyRights = keyRightsOf(roles, permissions);
-      this.#keyRights.set(cacheKey, keyRights);
+      this.#keyRightsByRoles.set(cacheKey, keyRights);
     }
     return keyRights;
   }
 
-  #accepts(name: string, user: UserRecord, credential: Credential | UnrecordedCredential): boolean {
+  #isCredentialValid(
+    name: string,
+    user: UserRecord,
+    credential: Credential | UnrecordedCredential,
+  ): boolean {
     switch (credential.kind) {
       case "certificate":
         return user.certificates.some(({ serial }) => serial === credential.serial);

@@ -11,13 +11,13 @@ const TESTS_MAX = 4;
  * one costs n checks instead of n². It changes no result, so it is not part of the replicated
  * state.
  */
-export class KeyChecks {
+export class LeasePermissionCache {
   readonly #keys: ReadonlySet<number>;
   /**
    * For each test, the slots (internal ids) of the keys that have not passed it yet. Some may have
    * been detached from the lease since.
    */
-  readonly #unchecked = new Map<object, number[]>();
+  readonly #uncheckedSlotsByTest = new Map<object, number[]>();
 
   /** @param keys The live set of the lease's key slots. */
   constructor(keys: ReadonlySet<number>) {
@@ -30,10 +30,12 @@ export class KeyChecks {
   }
 
   onKeyAttached(slot: number): void {
-    for (const [test, slots] of this.#unchecked) {
+    for (const [test, slots] of this.#uncheckedSlotsByTest) {
       // Evict a test that has more unchecked slots than the lease has keys: checking all keys again
       // is then cheaper.
-      if (slots.push(slot) > this.#keys.size + UNCACHED_KEYS_MAX) this.#unchecked.delete(test);
+      if (slots.push(slot) > this.#keys.size + UNCACHED_KEYS_MAX) {
+        this.#uncheckedSlotsByTest.delete(test);
+      }
     }
   }
 
@@ -42,7 +44,7 @@ export class KeyChecks {
    * predicate, so `passes` must always give the same result for the same `test` and key.
    */
   every(test: object, passes: (slot: number) => boolean): boolean {
-    const slots = this.#unchecked.get(test) ?? this.#addTest(test);
+    const slots = this.#uncheckedSlotsByTest.get(test) ?? this.#addTest(test);
     for (let slot = slots.at(-1); slot !== undefined; slot = slots.at(-1)) {
       if (this.#keys.has(slot) && !passes(slot)) return false;
       slots.pop();
@@ -51,10 +53,12 @@ export class KeyChecks {
   }
 
   #addTest(test: object): number[] {
-    const [oldest] = this.#unchecked.keys();
-    if (oldest !== undefined && this.#unchecked.size >= TESTS_MAX) this.#unchecked.delete(oldest);
+    const [oldest] = this.#uncheckedSlotsByTest.keys();
+    if (oldest !== undefined && this.#uncheckedSlotsByTest.size >= TESTS_MAX) {
+      this.#uncheckedSlotsByTest.delete(oldest);
+    }
     const slots = [...this.#keys];
-    this.#unchecked.set(test, slots);
+    this.#uncheckedSlotsByTest.set(test, slots);
     return slots;
   }
 }

@@ -45,6 +45,7 @@ export type ChangeResult = {
        */
       readonly kind: "txn";
       readonly revision: number;
+      /** Whether the transaction changed any key. */
       readonly hasChanged: boolean;
     }
   | { readonly kind: "compacted"; readonly revision: number }

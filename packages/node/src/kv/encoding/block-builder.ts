@@ -17,12 +17,12 @@ export class BlockBuilder {
   /**
    * Begins the next block, and invalidates views of the previous one.
    *
-   * @param leadBytes space before the block, for the caller to fill.
+   * @param prefixBytes space before the block, for the caller to fill.
    */
-  begin(leadBytes: number): void {
+  begin(prefixBytes: number): void {
     this.#end = 0;
-    this.reserve(leadBytes + BLOCK_HEAD_BYTES);
-    this.#blockAt = leadBytes;
+    this.reserve(prefixBytes + BLOCK_HEAD_BYTES);
+    this.#blockAt = prefixBytes;
   }
 
   /** Bytes of the records so far. */
@@ -62,7 +62,7 @@ export class BlockBuilder {
   }
 
   /**
-   * The whole block, including the `leadBytes` reserved by {@link begin}. Valid until the next
+   * The whole block, including the `prefixBytes` reserved by {@link begin}. Valid until the next
    * block begins.
    */
   takeBlock(): Uint8Array {

@@ -9,9 +9,9 @@ import { allocateSlab, noteDropped } from "./dropped-memory.ts";
  */
 export const SLAB_BYTES: number = 1024 * 1024;
 /** A key-value pair larger than this, including its header, gets its own slab of exactly its size. */
-const SHARED_MAX_BYTES = 64 * 1024;
+const SMALL_PAIR_MAX_BYTES = 64 * 1024;
 /** The first slab is small, because a small store needs no more. */
-const FIRST_SLAB_BYTES = SHARED_MAX_BYTES;
+const FIRST_SLAB_BYTES = SMALL_PAIR_MAX_BYTES;
 /**
  * Size of the header before each pair, in slabs and in snapshots: u32 slot (id) of the record that
  * owns the pair, u32 key length, u32 value length.
@@ -54,7 +54,7 @@ interface Slab {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   /** Whether it holds many pairs. Otherwise it holds one, and its memory is never reused. */
-  readonly isShared: boolean;
+  readonly holdsManyPairs: boolean;
   /** Offset for the next pair. */
   end: number;
   /** Size of the live pairs, including their headers. */
@@ -64,7 +64,7 @@ interface Slab {
    * Set if the slab's only pair was not copied, but is a view into its log entry's buffer. `bytes`
    * then holds only the header and the key.
    */
-  borrowed: Uint8Array | null;
+  borrowedPair: Uint8Array | null;
 }
 
 /**
@@ -79,17 +79,17 @@ export class ValueSlabs {
   readonly #owner: SlabOwner;
   readonly #slabs: (Slab | null)[] = [];
   readonly #freeNumbers: number[] = [];
-  readonly #spares: ArrayBufferLike[] = [];
+  readonly #spareBuffers: ArrayBufferLike[] = [];
   /**
    * Slabs that are mostly garbage, in the order of compaction. A slab that has no live pairs left
    * when its turn comes is simply released.
    */
   readonly #compactionQueue: Slab[] = [];
-  #scanOffset = 0;
+  #compactionOffset = 0;
   #current: Slab | null = null;
   #reservedBytes = 0;
   /** Slabs that count as {@link borrowedBytes}. */
-  #borrowers = new Set<Slab>();
+  #borrowingSlabs = new Set<Slab>();
   #borrowedBytes = 0;
 
   constructor(owner: SlabOwner) {
@@ -114,7 +114,7 @@ export class ValueSlabs {
    * makes the store the only owner of their memory.
    */
   resetBorrowedBytes(): void {
-    this.#borrowers = new Set();
+    this.#borrowingSlabs = new Set();
     this.#borrowedBytes = 0;
   }
 
@@ -140,7 +140,7 @@ export class ValueSlabs {
     let at = from;
     for (let pair = 0; pair < count; pair++) {
       const size = sizeOf(view.getUint32(at + 4) + view.getUint32(at + 8));
-      const canShareSlab = slab?.isShared === true && size <= SHARED_MAX_BYTES;
+      const canShareSlab = slab?.holdsManyPairs === true && size <= SMALL_PAIR_MAX_BYTES;
       if (slab === null || !canShareSlab || slab.end + at + size - from > slab.bytes.length) {
         if (slab !== null) append(slab, run, from, at);
         from = at;
@@ -153,14 +153,14 @@ export class ValueSlabs {
   }
 
   /** Length of the value at `location`, in bytes. */
-  lengthAt(location: number): number {
+  valueBytesAt(location: number): number {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 8);
   }
 
   /** A view of the value at `location`, valid until any value changes. */
-  viewAt(location: number): Uint8Array {
+  valueViewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
-    if (slab.borrowed !== null) return slab.borrowed.subarray(this.keyBytesAt(location));
+    if (slab.borrowedPair !== null) return slab.borrowedPair.subarray(this.keyBytesAt(location));
     const offset = location % SLAB_BYTES;
     const start = offset + PAIR_HEADER_BYTES + slab.view.getUint32(offset + 4);
     return slab.bytes.subarray(start, start + slab.view.getUint32(offset + 8));
@@ -171,8 +171,8 @@ export class ValueSlabs {
    * without copying, so the caller must not modify the result.
    */
   stableValueAt(location: number): Uint8Array {
-    const value = this.viewAt(location);
-    if (!this.#slabAt(location).isShared) return value;
+    const value = this.valueViewAt(location);
+    if (!this.#slabAt(location).holdsManyPairs) return value;
     // Uses Node's pool: for a small value, a separate allocation would cost more than the rest of
     // the read.
     const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
@@ -184,7 +184,7 @@ export class ValueSlabs {
   /** A view of the key at `location` followed by its value, valid until the next change. */
   pairAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
-    if (slab.borrowed !== null) return slab.borrowed;
+    if (slab.borrowedPair !== null) return slab.borrowedPair;
     const offset = location % SLAB_BYTES;
     const start = offset + PAIR_HEADER_BYTES;
     const pairBytes = slab.view.getUint32(offset + 4) + slab.view.getUint32(offset + 8);
@@ -197,9 +197,9 @@ export class ValueSlabs {
    */
   copyPair(location: number, bytes: number, target: Uint8Array, at: number): void {
     const slab = this.#slabAt(location);
-    const start = slab.borrowed === null ? (location % SLAB_BYTES) + PAIR_HEADER_BYTES : 0;
+    const start = slab.borrowedPair === null ? (location % SLAB_BYTES) + PAIR_HEADER_BYTES : 0;
     (Buffer.prototype as Buffer).copy.call(
-      slab.borrowed ?? slab.bytes,
+      slab.borrowedPair ?? slab.bytes,
       target,
       at,
       start,
@@ -269,32 +269,36 @@ export class ValueSlabs {
     const [slab] = this.#compactionQueue;
     if (slab === undefined) return;
     let bytesLeft = STEP_BYTES;
-    for (let left = STEP_VALUES; left > 0 && bytesLeft > 0 && slab.liveBytes > 0; left--) {
-      const offset = this.#scanOffset;
+    for (
+      let valuesLeft = STEP_VALUES;
+      valuesLeft > 0 && bytesLeft > 0 && slab.liveBytes > 0;
+      valuesLeft--
+    ) {
+      const offset = this.#compactionOffset;
       assert(offset < slab.end, "a slab has fewer live bytes than were counted");
       const slot = slab.view.getUint32(offset);
       const size = sizeAt(slab, offset);
       const location = slab.number * SLAB_BYTES + offset;
-      this.#scanOffset += size;
+      this.#compactionOffset += size;
       if (this.#owner.locationOf(slot) !== location) continue;
-      const moved = this.store(slot, this.keyAt(location), this.viewAt(location));
-      this.#owner.moved(slot, moved);
+      const newLocation = this.store(slot, this.keyAt(location), this.valueViewAt(location));
+      this.#owner.moved(slot, newLocation);
       slab.liveBytes -= size;
       bytesLeft -= size;
     }
     if (slab.liveBytes > 0) return;
     this.#compactionQueue.shift();
-    this.#scanOffset = 0;
+    this.#compactionOffset = 0;
     this.#release(slab);
   }
 
   #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
     const slab = this.#open(allocateSlab(sizeOf(key.length)), false);
     slab.bytes.set(key, PAIR_HEADER_BYTES);
-    slab.borrowed = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
-    this.#borrowers.add(slab);
-    this.#borrowedBytes += slab.borrowed.length;
-    this.#reservedBytes += slab.borrowed.length;
+    slab.borrowedPair = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
+    this.#borrowingSlabs.add(slab);
+    this.#borrowedBytes += slab.borrowedPair.length;
+    this.#reservedBytes += slab.borrowedPair.length;
     return this.#addHeader(slab, slot, key.length, value.length);
   }
 
@@ -311,7 +315,7 @@ export class ValueSlabs {
   }
 
   #slabFor(size: number): Slab {
-    if (size > SHARED_MAX_BYTES) return this.#open(allocateSlab(size), false);
+    if (size > SMALL_PAIR_MAX_BYTES) return this.#open(allocateSlab(size), false);
     const current = this.#current;
     if (current !== null && current.end + size <= current.bytes.length) return current;
     const buffer = current === null ? allocateSlab(FIRST_SLAB_BYTES) : this.#emptyBuffer();
@@ -322,10 +326,10 @@ export class ValueSlabs {
   }
 
   #emptyBuffer(): ArrayBufferLike {
-    return this.#spares.pop() ?? allocateSlab(SLAB_BYTES);
+    return this.#spareBuffers.pop() ?? allocateSlab(SLAB_BYTES);
   }
 
-  #open(buffer: ArrayBufferLike, isShared: boolean): Slab {
+  #open(buffer: ArrayBufferLike, holdsManyPairs: boolean): Slab {
     const number = this.#freeNumbers.pop() ?? this.#slabs.length;
     const bytes = new Uint8Array(buffer);
     const view = new DataView(buffer);
@@ -333,11 +337,11 @@ export class ValueSlabs {
       number,
       bytes,
       view,
-      isShared,
+      holdsManyPairs,
       end: 0,
       liveBytes: 0,
       isQueuedForCompaction: false,
-      borrowed: null,
+      borrowedPair: null,
     };
     this.#slabs[number] = slab;
     this.#reservedBytes += buffer.byteLength;
@@ -358,14 +362,14 @@ export class ValueSlabs {
   #release(slab: Slab): void {
     this.#slabs[slab.number] = null;
     this.#freeNumbers.push(slab.number);
-    const borrowedBytes = slab.borrowed?.length ?? 0;
-    if (this.#borrowers.delete(slab)) this.#borrowedBytes -= borrowedBytes;
+    const borrowedBytes = slab.borrowedPair?.length ?? 0;
+    if (this.#borrowingSlabs.delete(slab)) this.#borrowedBytes -= borrowedBytes;
     this.#reservedBytes -= slab.bytes.byteLength + borrowedBytes;
-    const isSpare = slab.isShared && slab.bytes.byteLength === SLAB_BYTES;
-    if (isSpare) this.#spares.push(slab.bytes.buffer);
+    const isReusable = slab.holdsManyPairs && slab.bytes.byteLength === SLAB_BYTES;
+    if (isReusable) this.#spareBuffers.push(slab.bytes.buffer);
     else noteDropped(slab.bytes.byteLength + borrowedBytes);
     const sparesMax = Math.max(SPARES_MAX, (SPARES_SHARE * this.#reservedBytes) / SLAB_BYTES);
-    noteDropped(this.#spares.splice(sparesMax).length * SLAB_BYTES);
+    noteDropped(this.#spareBuffers.splice(sparesMax).length * SLAB_BYTES);
   }
 
   #slabAt(location: number): Slab {

@@ -26,7 +26,7 @@ export type ChangeSelection = Omit<HistoryRequest, "type" | "requestId">;
  */
 export class ChangeLister {
   /** The result: the ids of the key versions selected for this part. */
-  readonly found: number[] = [];
+  readonly selectedVersions: number[] = [];
   readonly #store: VersionStore;
   readonly #selection: ChangeSelection;
   /** The oldest and the newest revision whose changes may be listed from the log. */
@@ -45,7 +45,7 @@ export class ChangeLister {
   }
 
   /**
-   * Fills {@link found}. Returns a cursor for the rest of the list, or null at its end. A
+   * Fills {@link selectedVersions}. Returns a cursor for the rest of the list, or null at its end. A
    * compaction between two parts only shortens the list.
    */
   listNewestFirst(): HistoryCursor | null {
@@ -64,7 +64,7 @@ export class ChangeLister {
   }
 
   /**
-   * Fills {@link found}. Returns a cursor for the rest of the list, or null at its end. The
+   * Fills {@link selectedVersions}. Returns a cursor for the rest of the list, or null at its end. The
    * selection's cursor must not be at a compacted revision.
    */
   listOldestFirst(): HistoryCursor | null {
@@ -77,13 +77,13 @@ export class ChangeLister {
   }
 
   get #isFull(): boolean {
-    const { length } = this.found;
+    const { length } = this.selectedVersions;
     const isAtLimit = length > 0 && length === this.#selection.limit;
     return isAtLimit || length >= PART_CHANGES_MAX || this.#bytes >= PART_BYTES_MAX;
   }
 
   #add(version: number): void {
-    this.found.push(version);
+    this.selectedVersions.push(version);
     this.#bytes += this.#store.bytesOf(version);
   }
 

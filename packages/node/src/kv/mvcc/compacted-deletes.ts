@@ -128,9 +128,14 @@ function chooseGapsToKeep(gaps: readonly Gap[], count: number, gapsToMerge: Set<
 function mergeSpans(spans: readonly DeletedSpan[]): DeletedSpan[] {
   const gaps = spans.slice(1).map(({ first }, at) => {
     const previous = spans[at]?.last ?? "";
-    let shared = 0;
-    while (shared < previous.length && previous[shared] === first[shared]) shared += 1;
-    return { next: at + 1, shared };
+    let sharedPrefixLength = 0;
+    while (
+      sharedPrefixLength < previous.length &&
+      previous[sharedPrefixLength] === first[sharedPrefixLength]
+    ) {
+      sharedPrefixLength += 1;
+    }
+    return { next: at + 1, shared: sharedPrefixLength };
   });
   const gapsToMerge = new Set(gaps.map(({ next }) => next));
   chooseGapsToKeep(gaps, SPANS_MAX / 2, gapsToMerge);

@@ -29,7 +29,7 @@ export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 export class IdleRange {
   readonly #versions: VersionStore;
   readonly #range: WatchedRange;
-  readonly #end: Uint8Array | null;
+  readonly #rangeEnd: Uint8Array | null;
   /** The revision at which the keys are read. */
   #revision = Infinity;
   /**
@@ -41,7 +41,7 @@ export class IdleRange {
   #nextKey: Uint8Array | null = null;
   #newestChangeRevision = 0;
   /** The versions that were put in {@link #newestChangeRevision}. */
-  #puts: number[] = [];
+  #newestPuts: number[] = [];
   /**
    * For a single-key range: a watch that starts after this revision need not consult the summary of
    * compacted deletes, which can report false positives.
@@ -51,7 +51,7 @@ export class IdleRange {
   constructor(versions: VersionStore, range: WatchedRange) {
     this.#versions = versions;
     this.#range = range;
-    this.#end = isOneKey(range) ? keyAfter(range.key) : endOf(range);
+    this.#rangeEnd = isOneKey(range) ? keyAfter(range.key) : endOf(range);
   }
 
   get isComplete(): boolean {
@@ -86,7 +86,7 @@ export class IdleRange {
     if (from === null) return;
     this.#nextKey = null;
     versions.visitFrom(from, (slot) => {
-      if (this.#end !== null && !versions.isBelow(slot, this.#end)) return false;
+      if (this.#rangeEnd !== null && !versions.isBelow(slot, this.#rangeEnd)) return false;
       this.#scanKey(slot);
       if (versions.work < endWork) return true;
       this.#nextKey = keyAfter(versions.keyOf(versions.newestOf(slot)));
@@ -101,7 +101,7 @@ export class IdleRange {
    */
   eventsAt(start: number, request: WatchRequest): WatchEvent[] | null {
     const versions = this.#versions;
-    const puts = start === this.#newestChangeRevision ? this.#puts : [];
+    const puts = start === this.#newestChangeRevision ? this.#newestPuts : [];
     const bytes = puts.reduce((sum, version) => sum + versions.bytesOf(version), 0);
     if (this.hasMissedChange(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) {
       return null;
@@ -112,7 +112,7 @@ export class IdleRange {
     }));
     const spans =
       start <= this.#mayBeDeletedUntil
-        ? versions.compactedDeletes.within(this.#range.key, this.#end)
+        ? versions.compactedDeletes.within(this.#range.key, this.#rangeEnd)
         : [];
     versions.work += spans.length;
     for (const { first, revision, sub } of spans) {
@@ -142,7 +142,7 @@ export class IdleRange {
     this.#position = this.#versions.changes.placeOf(this.#revision + 1);
     this.#nextKey = this.#range.key;
     this.#newestChangeRevision = 0;
-    this.#puts = [];
+    this.#newestPuts = [];
     this.#mayBeDeletedUntil = Infinity;
   }
 
@@ -170,10 +170,12 @@ export class IdleRange {
     const isFiltered = isPut && this.#range.noPut;
     const revision = isFiltered ? Math.min(modRevision, createRevision + 1) : modRevision;
     if (revision < this.#newestChangeRevision) return;
-    if (revision > this.#newestChangeRevision) this.#puts = [];
+    if (revision > this.#newestChangeRevision) this.#newestPuts = [];
     this.#newestChangeRevision = revision;
-    if (this.covers(revision)) versions.summarize(version, versions.compactedDeletes);
-    if (isPut && !isFiltered && this.#puts.length <= EVENTS_MAX) this.#puts.push(version);
+    if (this.covers(revision)) versions.summarizeDeletion(version, versions.compactedDeletes);
+    if (isPut && !isFiltered && this.#newestPuts.length <= EVENTS_MAX) {
+      this.#newestPuts.push(version);
+    }
   }
 }
 

@@ -69,7 +69,7 @@ export class KeyIndex {
   }
 
   /**
-   * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link settle}
+   * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link flushBatches}
    * is called.
    */
   addBatched(slot: number, hash: number): void {
@@ -84,7 +84,7 @@ export class KeyIndex {
   }
 
   /** Inserts all batched keys. */
-  settle(): void {
+  flushBatches(): void {
     const batches = this.#batches;
     if (batches === null) return;
     for (let shard = 0; shard < SHARDS; shard++) this.#flushShard(shard, batches);

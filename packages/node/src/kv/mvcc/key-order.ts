@@ -41,7 +41,7 @@ export interface TallyHolder {
 
 interface Leaf extends TallyHolder {
   /** Lower bound of this leaf's keys, and upper bound of the previous leaf's. */
-  readonly from: Uint8Array;
+  readonly lowerBound: Uint8Array;
   readonly slots: Uint32Array;
   count: number;
 }
@@ -178,16 +178,16 @@ export class KeyOrder {
     const leaves = Math.max(0, last - first + 1);
     const measured = Math.min(leaves, MEASURED_LEAVES_MAX);
     let slots = (leaves - measured) * LEAF_MAX;
-    let existing = slots;
+    let liveKeys = slots;
     for (let at = first; at < first + measured; at++) {
       const leaf = this.#leafAt(at);
       const from = at === first ? this.#positionIn(leaf, key) : 0;
       const to = at === last && end !== null ? this.#positionIn(leaf, end) : leaf.count;
       const count = Math.max(0, to - from);
       slots += count;
-      existing += Math.min(count, leaf.tally?.existing ?? count);
+      liveKeys += Math.min(count, leaf.tally?.existing ?? count);
     }
-    return { leaves, slots, existing };
+    return { leaves, slots, existing: liveKeys };
   }
 
   /** Keys often arrive in ascending order, and can then be appended without a search. */
@@ -202,7 +202,7 @@ export class KeyOrder {
     let high = this.#leaves.length;
     while (high - low > 1) {
       const middle = (low + high) >>> 1;
-      if (compareBytes(this.#leafAt(middle).from, key) <= 0) low = middle;
+      if (compareBytes(this.#leafAt(middle).lowerBound, key) <= 0) low = middle;
       else high = middle;
     }
     return low;
@@ -241,6 +241,6 @@ export class KeyOrder {
   }
 }
 
-function newLeaf(from: Uint8Array): Leaf {
-  return { from, slots: new Uint32Array(LEAF_MAX), count: 0, tally: null };
+function newLeaf(lowerBound: Uint8Array): Leaf {
+  return { lowerBound, slots: new Uint32Array(LEAF_MAX), count: 0, tally: null };
 }

@@ -16,7 +16,7 @@ export class Pacer {
     this.#store = store;
   }
 
-  get isDue(): boolean {
+  get shouldYield(): boolean {
     return this.#store.work >= this.#endWork;
   }
 

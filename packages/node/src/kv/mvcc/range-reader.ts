@@ -26,7 +26,7 @@ export const SORT_WORK = 8;
 
 /** The records selected from a whole range. */
 export interface Selected {
-  readonly found: readonly number[];
+  readonly versions: readonly number[];
   /** Number of keys in the range, before the limit and filters are applied. */
   readonly count: number;
   /** Whether the limit left out records. */
@@ -54,27 +54,27 @@ export function* selectAll(
   store: SizedSource,
   selection: RangeSelection,
   visitKeys: (visitor: VersionVisitor) => Steps<void>,
-  pace: Pick<Pacer, "isDue">,
+  pacer: Pick<Pacer, "shouldYield">,
 ): Steps<Selected> {
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);
   const limitsBeforeSort = limit > 0 && sortOrder === "none" && !filtered;
-  const found: number[] = [];
+  const versions: number[] = [];
   let count = 0;
   yield* visitKeys((version) => {
     count += 1;
-    const isWanted = !countOnly && (!limitsBeforeSort || found.length <= limit);
-    if (isWanted && isSelected(store, selection, version)) found.push(version);
+    const isWanted = !countOnly && (!limitsBeforeSort || versions.length <= limit);
+    if (isWanted && isSelected(store, selection, version)) versions.push(version);
     return true;
   });
-  const more = limit > 0 && found.length > limit;
-  const resultCount = more ? limit : found.length;
+  const more = limit > 0 && versions.length > limit;
+  const resultCount = more ? limit : versions.length;
   const needsSort = resultCount <= SORTED_MAX && (sortOrder === "descend" || sortTarget !== "key");
   if (needsSort) {
-    return { found: yield* firstSortedInSteps(store, selection, found, pace), count, more };
+    return { versions: yield* firstSortedInSteps(store, selection, versions, pacer), count, more };
   }
-  found.length = resultCount;
-  return { found, count, more };
+  versions.length = resultCount;
+  return { versions, count, more };
 }
 
 /**
@@ -98,11 +98,11 @@ export function selectPart(
   const rest = isDescending
     ? visitDescending(store, selection, moment, part)
     : visitAscending(store, selection, moment, part);
-  const found = isByKey ? part.found : firstSorted(store, selection, part.found);
-  store.work += SORT_WORK * part.found.length;
+  const found = isByKey ? part.versions : firstSorted(store, selection, part.versions);
+  store.work += SORT_WORK * part.versions.length;
   const countBeyondLimit =
     rest !== null && part.isAtLimit && selection.countsRest === true
-      ? countPart(store, rest, revision, PART_KEYS_MAX - part.scanned)
+      ? countPart(store, rest, revision, PART_KEYS_MAX - part.scannedKeys)
       : { count: 0, rest };
   const totals = { count: part.count + countBeyondLimit.count, rest: countBeyondLimit.rest };
   return selection.wantsPacked === true
@@ -112,9 +112,9 @@ export function selectPart(
 
 /** Collects the records of one part, and tracks whether the part is full. */
 class PartCollector {
-  readonly found: number[] = [];
+  readonly versions: number[] = [];
   count = 0;
-  scanned = 0;
+  scannedKeys = 0;
   readonly #store: VersionStore;
   readonly #selection: RangeSelection;
   readonly #limit: number;
@@ -127,21 +127,21 @@ class PartCollector {
   }
 
   get isAtLimit(): boolean {
-    return this.#limit > 0 && this.found.length >= this.#limit;
+    return this.#limit > 0 && this.versions.length >= this.#limit;
   }
 
   get isFull(): boolean {
-    return this.isAtLimit || this.scanned >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
+    return this.isAtLimit || this.scannedKeys >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
   }
 
   /** Adds a scanned key's version, which is {@link NONE} if the key did not exist. */
   add(version: number): void {
-    this.scanned += 1;
+    this.scannedKeys += 1;
     if (version === NONE) return;
     this.count += 1;
     const { countOnly, keysOnly, sortTarget } = this.#selection;
     if (countOnly || !isSelected(this.#store, this.#selection, version)) return;
-    this.found.push(version);
+    this.versions.push(version);
     const isKeyOnly = keysOnly && sortTarget !== "value";
     this.#bytes += isKeyOnly ? this.#store.keyOf(version).length : this.#store.bytesOf(version);
   }

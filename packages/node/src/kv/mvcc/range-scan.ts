@@ -21,7 +21,7 @@ const STEP_WORK = 4096;
 const COUNT_WORK = 512;
 const SEEK_WORK = 16;
 /** Comparing this many bytes takes as long as scanning a key. */
-const COMPARED_BYTES = 2048;
+const BYTES_PER_WORK_UNIT = 2048;
 
 const NO_VERSIONS = new Uint32Array(0);
 
@@ -51,26 +51,27 @@ export function* scanCompare(
   workCounter: WorkCounter,
 ): Steps<boolean> {
   const moment = { revision, sub: Infinity };
-  const keyWork = 1 + (compare.target === "value" ? compare.operand.length / COMPARED_BYTES : 0);
+  const keyWork =
+    1 + (compare.target === "value" ? compare.operand.length / BYTES_PER_WORK_UNIT : 0);
   const visitor = {
     isFull: false,
     isEmpty: true,
-    holds: true,
+    isSatisfied: true,
     add(version: number): void {
       workCounter.total += keyWork;
       if (version !== NONE) {
         this.isEmpty = false;
-        this.holds = satisfies(compare, store, version);
+        this.isSatisfied = satisfies(compare, store, version);
       }
-      this.isFull = !this.holds || workCounter.isStepOver;
+      this.isFull = !this.isSatisfied || workCounter.isStepOver;
     },
   };
-  for (let rest: KeyRange | null = compare; rest !== null && visitor.holds;) {
+  for (let rest: KeyRange | null = compare; rest !== null && visitor.isSatisfied;) {
     visitor.isFull = false;
     rest = visitAscending(store, rest, moment, visitor);
     if (workCounter.add(SEEK_WORK)) yield;
   }
-  return visitor.isEmpty ? satisfies(compare, store, NONE) : visitor.holds;
+  return visitor.isEmpty ? satisfies(compare, store, NONE) : visitor.isSatisfied;
 }
 
 /**
@@ -192,7 +193,7 @@ export class RangeScan {
           if (isLeft) left += 1;
           else right += 1;
           const bytes = sortTarget === "value" ? store.bytesOf(isLeft ? a : b) : 0;
-          if (this.#workCounter.add(1 + bytes / COMPARED_BYTES)) yield;
+          if (this.#workCounter.add(1 + bytes / BYTES_PER_WORK_UNIT)) yield;
         }
       }
       [from, to] = [to, from];

@@ -57,16 +57,16 @@ export function* firstSortedInSteps(
   store: SizedSource,
   selection: Order,
   versions: readonly number[],
-  pace: Pick<Pacer, "isDue">,
+  pacer: Pick<Pacer, "shouldYield">,
 ): Steps<number[]> {
   const { sortTarget, sortOrder, limit } = selection;
-  if (pace.isDue) yield;
+  if (pacer.shouldYield) yield;
   if (sortTarget !== "value" || isOneRun(store, versions)) {
     return firstSorted(store, selection, versions);
   }
   const middle = versions.length >>> 1;
-  const left = yield* firstSortedInSteps(store, selection, versions.slice(0, middle), pace);
-  const right = yield* firstSortedInSteps(store, selection, versions.slice(middle), pace);
+  const left = yield* firstSortedInSteps(store, selection, versions.slice(0, middle), pacer);
+  const right = yield* firstSortedInSteps(store, selection, versions.slice(middle), pacer);
   const direction = sortOrder === "descend" ? -1 : 1;
   const count = Math.min(limit > 0 ? limit : Infinity, left.length + right.length);
   const merged: number[] = [];
@@ -77,7 +77,7 @@ export function* firstSortedInSteps(
       (a !== undefined && direction * compareBytes(store.viewOf(a), store.viewOf(b)) <= 0);
     merged.push((isLeft ? a : b) as number);
     if (isLeft) fromLeft += 1;
-    if (pace.isDue) yield;
+    if (pacer.shouldYield) yield;
   }
   return merged;
 }
@@ -89,7 +89,7 @@ export function* firstSortedInSteps(
 export function sortedByKey(
   store: VersionStore,
   versions: readonly number[],
-  pace: Pick<Pacer, "isDue">,
+  pacer: Pick<Pacer, "shouldYield">,
 ): Steps<number[]> {
   const keyOf = (version: number): Uint8Array => {
     store.work += 4 + (store.keyBytesOf(version) >>> 8);
@@ -102,7 +102,7 @@ export function sortedByKey(
     bytesOf: (version) => 512 + store.keyBytesOf(version),
   };
   const order = { sortTarget: "value", sortOrder: "ascend", limit: 0 } as const;
-  return firstSortedInSteps(keysAsValues, order, versions, pace);
+  return firstSortedInSteps(keysAsValues, order, versions, pacer);
 }
 
 /**

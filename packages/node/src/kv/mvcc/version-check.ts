@@ -63,7 +63,7 @@ export class VersionCheck {
   #lastSub = 0;
   /** The last version's input to the state hash, or null if that version is a deletion. */
   #lastHashInput: Float64Array | null = null;
-  #startsKey = new Uint8Array(0);
+  #isFirstOfKey = new Uint8Array(0);
   #versionCount = 0;
   #keyCount = 0;
   #payloadBytes = 0;
@@ -83,7 +83,7 @@ export class VersionCheck {
    */
   add(run: VersionRun): Uint8Array {
     const { bytes, view, count, rowsAt, rowBytes, at, end } = run;
-    if (this.#startsKey.length < count) this.#startsKey = new Uint8Array(count);
+    if (this.#isFirstOfKey.length < count) this.#isFirstOfKey = new Uint8Array(count);
     let pairAt = at;
     for (let number = 0; number < count; number++) {
       const rowAt = rowsAt + number * rowBytes;
@@ -97,14 +97,14 @@ export class VersionCheck {
       const startsKey = this.#advanceToKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
       if (startsKey) this.#endKey();
       else if (!this.#isAfterLast(revision, sub)) throw damaged(OUT_OF_ORDER);
-      this.#startsKey[number] = startsKey ? 1 : 0;
+      this.#isFirstOfKey[number] = startsKey ? 1 : 0;
       const isDeletion = getInteger(view, rowAt + 16) === 0;
       this.#lastHashInput = isDeletion ? null : this.#hashInput.ofRow(run, rowAt, keyBytes);
       this.#count(revision, sub, pairBytes);
       pairAt += sizeOf(pairBytes);
     }
     if (pairAt !== end) throw damaged("a version is malformed");
-    return this.#startsKey;
+    return this.#isFirstOfKey;
   }
 
   /**

@@ -56,11 +56,11 @@ interface PinnedStore {
  */
 export class VersionPins {
   /** The number of versions that only pins keep in memory. */
-  droppedCount = 0;
+  retainedCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
   /** Pin counts by version, in chunks that are allocated at first use. */
-  readonly #counts: (Uint32Array | undefined)[] = [];
+  readonly #pinCounts: (Uint32Array | undefined)[] = [];
   /** The readers, ordered by when they last made progress, least recent first. */
   readonly #holders = new Set<PinHolder>();
   /**
@@ -69,7 +69,7 @@ export class VersionPins {
    */
   readonly #scans = new Map<PinHolder, { readonly bytes: number; readonly changes: number }>();
   /** The size of the versions that only pins keep in memory. */
-  #droppedBytes = 0;
+  #retainedBytes = 0;
   #chargedBytes = 0;
 
   constructor(store: PinnedStore, free: (version: number) => void) {
@@ -102,38 +102,38 @@ export class VersionPins {
    * Invalidates all readers. Call when a snapshot replaces the store, or they would keep the old
    * store in memory.
    */
-  abandon(): void {
+  invalidateAll(): void {
     for (const holder of this.#holders) holder.lose("replaced");
   }
 
   pin(version: number): void {
-    const counts = (this.#counts[version >>> CHUNK_BITS] ??= new Uint32Array(1 << CHUNK_BITS));
+    const counts = (this.#pinCounts[version >>> CHUNK_BITS] ??= new Uint32Array(1 << CHUNK_BITS));
     const at = version % counts.length;
     counts[at] = (counts[at] ?? 0) + 1;
   }
 
   /** Returns whether that has freed the version. */
   unpin(version: number): boolean {
-    const counts = this.#counts[version >>> CHUNK_BITS] as Uint32Array;
+    const counts = this.#pinCounts[version >>> CHUNK_BITS] as Uint32Array;
     const at = version % counts.length;
     const count = (counts[at] ?? 0) - 1;
     counts[at] = count === DROPPED ? 0 : count;
     if (count !== DROPPED) return false;
-    this.droppedCount -= 1;
-    this.#droppedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
+    this.retainedCount -= 1;
+    this.#retainedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
     this.#free(version);
     return true;
   }
 
   /** Frees a version that has left the history: now, or when its last pin is released. */
   drop(version: number): void {
-    const counts = this.#counts[version >>> CHUNK_BITS];
+    const counts = this.#pinCounts[version >>> CHUNK_BITS];
     const at = version % (1 << CHUNK_BITS);
     const count = counts?.[at] ?? 0;
     if (counts === undefined || count === 0) return this.#free(version);
     counts[at] = count + DROPPED;
-    this.droppedCount += 1;
-    this.#droppedBytes += VERSION_BYTES + this.#store.bytesOf(version);
+    this.retainedCount += 1;
+    this.#retainedBytes += VERSION_BYTES + this.#store.bytesOf(version);
   }
 
   /**
@@ -161,7 +161,7 @@ export class VersionPins {
 
   /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
   updateCharges(): void {
-    const changedBytes = Math.abs(this.#droppedBytes - this.#chargedBytes);
+    const changedBytes = Math.abs(this.#retainedBytes - this.#chargedBytes);
     if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeHolders();
   }
 
@@ -170,12 +170,12 @@ export class VersionPins {
    * revision is compacted, slowest first.
    */
   #chargeHolders(): void {
-    let leftBytes = this.#droppedBytes;
-    this.#chargedBytes = leftBytes;
+    let unchargedBytes = this.#retainedBytes;
+    this.#chargedBytes = unchargedBytes;
     for (const holder of this.#holders) {
       const isCompacted = holder.oldestRevision < this.#store.compactRevision;
-      const bytes = isCompacted ? Math.min(leftBytes, holder.pinnedBytes) : 0;
-      leftBytes -= bytes;
+      const bytes = isCompacted ? Math.min(unchargedBytes, holder.pinnedBytes) : 0;
+      unchargedBytes -= bytes;
       holder.charge(bytes);
     }
   }

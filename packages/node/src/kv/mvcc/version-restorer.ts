@@ -60,7 +60,7 @@ export class VersionRestorer {
       const rowAt = rowsAt + at * rowBytes;
       const keyBytes = view.getUint32(pairAt + 4);
       const isFirst = startsKey[at] === 1;
-      const keySlot = isFirst ? keys.take() : versions.keySlotOf(this.#lastVersion);
+      const keySlot = isFirst ? keys.allocate() : versions.keySlotOf(this.#lastVersion);
       const version = versions.addRow(run, rowAt, keySlot, isFirst ? NONE : this.#lastVersion);
       this.#register(version, keySlot, locations[at] ?? 0);
       if (isFirst) {
@@ -76,7 +76,7 @@ export class VersionRestorer {
     const { index, values, order, keys, seed, versions } = this.#tables;
     const hash = keyHash(seed, key);
     if (index.find(key, hash) !== NONE) throw damaged("a key appears twice");
-    const keySlot = keys.take();
+    const keySlot = keys.allocate();
     const location = values.store(this.#versionCount, key, value);
     this.#register(versions.add({ ...fields, keySlot }, NONE), keySlot, location);
     index.add(keySlot, hash);
@@ -87,7 +87,7 @@ export class VersionRestorer {
   finish({ hasGapsAtCompaction }: VersionTotals): void {
     const { versions, changes, index } = this.#tables;
     const { firstRevision, revision } = this.#span;
-    index.settle();
+    index.flushBatches();
     const changeLogVersions = this.#changeLogVersions.subarray(0, this.#changeLogCount);
     if (hasGapsAtCompaction) this.#closeGaps(changeLogVersions);
     if (!pushInOrder(changes, versions, changeLogVersions, [firstRevision, revision])) {

@@ -17,7 +17,7 @@ interface Shortcut {
  * revision being read, which cannot have been freed.
  */
 export class VersionShortcuts {
-  /** Versions that {@link after} has walked past, in total. */
+  /** Versions that {@link findFirstAfter} has walked past, in total. */
   steps = 0;
   readonly #versions: VersionTable;
   /** Each key's shortcuts, oldest first, by the key's slot (id). */
@@ -31,7 +31,7 @@ export class VersionShortcuts {
    * The key's oldest version that is newer than `revision`. The search starts at version `from`,
    * which must be newer than `revision`.
    */
-  after(slot: number, from: number, revision: number): number {
+  findFirstAfter(slot: number, from: number, revision: number): number {
     const versions = this.#versions;
     const shortcuts = this.#byKey.get(slot) ?? [];
     const position = countWhile(shortcuts, (shortcut) => shortcut.revision <= revision);

@@ -68,7 +68,7 @@ interface Pair {
  * Only key-value pairs of at least this size count towards `grownBytes`. Smaller pairs are excluded
  * because keeping them in the log costs much more memory and startup time than their size suggests.
  */
-const LONG_PAIR_BYTES = 1024;
+const LARGE_PAIR_BYTES = 1024;
 /**
  * The CPU cost, in work units (ports/work.ts), of adding or freeing a version or building its
  * record, excluding the cost per byte.
@@ -118,7 +118,7 @@ export class VersionStore {
   #grownBytes = 0;
   #compactRevision = -1;
   /** Number of active readers of old versions. Nothing is freed while there are any. */
-  #readers = 0;
+  #readerCount = 0;
   /** The totals as of {@link hideWrites}. */
   #visibleTotals: Totals | null = null;
 
@@ -146,7 +146,7 @@ export class VersionStore {
   get oldVersionCount(): number {
     return (
       this.#visibleTotals?.oldVersionCount ??
-      this.#versions.count - this.#keyCount - this.pins.droppedCount
+      this.#versions.count - this.#keyCount - this.pins.retainedCount
     );
   }
 
@@ -270,7 +270,7 @@ export class VersionStore {
    * The key's version before the revision of `version`. {@link NONE} if that revision created the
    * key, or if the earlier version is compacted.
    */
-  beforeRevisionOf(version: number): number {
+  versionBeforeRevision(version: number): number {
     const { version: count, modRevision: revision } = this.#versions.fieldsOf(version);
     if (count === 1 || revision <= this.#compactRevision) return NONE;
     let at = version;
@@ -354,7 +354,7 @@ export class VersionStore {
 
   /** A view of the value, valid until the store next changes. */
   viewOf(version: number): Uint8Array {
-    const view = this.#values.viewAt(this.#versions.locationOf(version));
+    const view = this.#values.valueViewAt(this.#versions.locationOf(version));
     this.work += 2 + workOfBytes(view.length);
     return view;
   }
@@ -400,11 +400,11 @@ export class VersionStore {
     const newest = slot === NONE ? NONE : this.#keys.newestOf(slot);
     const isNew = newest === NONE || versions.isDeletion(newest);
     const { leaseHigh, leaseLow } = leaseWords(lease);
-    const keySlot = slot === NONE ? this.#keys.take() : slot;
+    const keySlot = slot === NONE ? this.#keys.allocate() : slot;
     this.#add({ key, value }, newest, {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
-      version: isNew ? 1 : versions.countOf(newest) + 1,
+      version: isNew ? 1 : versions.putCountOf(newest) + 1,
       valueCrc: crc32(value),
       keyDigest: newest === NONE ? digestOf(key) : versions.keyDigestOf(newest),
       keySlot,
@@ -471,11 +471,11 @@ export class VersionStore {
   /**
    * Makes the history before `revision` unreadable. {@link sweep} frees it later.
    *
-   * @param isSummarized Whether to keep {@link compactedDeletes}, so that a watch on an unchanged
+   * @param keepsDeleteSummary Whether to keep {@link compactedDeletes}, so that a watch on an unchanged
    * range may still start before `revision`.
    */
-  compact(revision: number, isSummarized = false): void {
-    if (!isSummarized) this.compactedDeletes.forgetBefore(revision);
+  compact(revision: number, keepsDeleteSummary = false): void {
+    if (!keepsDeleteSummary) this.compactedDeletes.forgetBefore(revision);
     this.#compactRevision = revision;
     this.#shortcuts.clear();
   }
@@ -507,24 +507,24 @@ export class VersionStore {
 
   /** Stops versions from being freed until {@link endReading}. */
   beginReading(): void {
-    this.#readers += 1;
+    this.#readerCount += 1;
   }
 
   endReading(): void {
-    this.#readers -= 1;
+    this.#readerCount -= 1;
   }
 
   /**
    * Frees the versions superseded by up to `changesMax` of the oldest compacted changes, stopping
-   * at position `heldFrom`. Returns whether there may be more.
+   * at position `retainFrom`. Returns whether there may be more.
    */
-  sweep(changesMax: number, heldFrom: number = Infinity): boolean {
-    if (this.#readers > 0) return false;
+  sweep(changesMax: number, retainFrom: number = Infinity): boolean {
+    if (this.#readerCount > 0) return false;
     const limit = this.pins.sweepLimit();
-    let left = changesMax;
-    for (; left > 0; left--) {
+    let changesLeft = changesMax;
+    for (; changesLeft > 0; changesLeft--) {
       const { start, end } = this.#changes;
-      if (start === end || start >= heldFrom) break;
+      if (start === end || start >= retainFrom) break;
       if (this.#changes.revisionAt(start) >= limit) break;
       const version = this.#changes.versionAt(start);
       this.#putBytes -= this.putBytesOf(version);
@@ -532,14 +532,14 @@ export class VersionStore {
       this.#changes.shift();
     }
     this.pins.updateCharges();
-    return left === 0;
+    return changesLeft === 0;
   }
 
   /**
    * Records a compacted deletion in `summary`: `version` itself if it is a deletion, or else the
    * version before it, if that is one.
    */
-  summarize(version: number, summary: CompactedDeletes): void {
+  summarizeDeletion(version: number, summary: CompactedDeletes): void {
     const deletion = this.isDeletion(version) ? version : this.olderOf(version);
     if (deletion === NONE || !this.isDeletion(deletion)) return;
     const revision = this.modRevisionOf(deletion);
@@ -558,7 +558,7 @@ export class VersionStore {
 
   #seekWithShortcuts(slot: number, from: number, revision: number): number {
     const before = this.#shortcuts.steps;
-    const version = this.#shortcuts.after(slot, from, revision);
+    const version = this.#shortcuts.findFirstAfter(slot, from, revision);
     this.work += this.#shortcuts.steps - before;
     return version;
   }
@@ -566,7 +566,7 @@ export class VersionStore {
   /** Frees the version before `version`, and the whole key if `version` is its final deletion. */
   #freeBefore(version: number): void {
     const previous = this.#versions.previousOf(version);
-    if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);
+    if (this.isDeletion(version)) this.summarizeDeletion(version, this.compactedDeletes);
     if (previous !== NONE) {
       this.#drop(previous);
       this.#versions.forgetPrevious(version);
@@ -587,7 +587,7 @@ export class VersionStore {
     this.#oldVersionBytes -= bytes;
     if (this.isDeletion(version)) this.#deletionBytes -= bytes;
     this.#freedBytes += bytes;
-    if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
+    if (bytes >= LARGE_PAIR_BYTES) this.#grownBytes -= bytes;
     this.pins.drop(version);
   }
 
@@ -604,7 +604,7 @@ export class VersionStore {
     this.#versions.setLocation(version, this.#values.store(version, key, value));
     const bytes = key.length + value.length;
     this.work += VERSION_WORK + workOfBytes(bytes);
-    if (bytes >= LONG_PAIR_BYTES) this.#grownBytes += bytes;
+    if (bytes >= LARGE_PAIR_BYTES) this.#grownBytes += bytes;
     this.#setNewest(version, key.length, value.length);
     this.#changes.push(fields.modRevision, version);
     if (fields.version > 0) this.#putBytes += bytes + VERSION_BYTES;
@@ -630,7 +630,7 @@ export class VersionStore {
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
     this.#oldVersionBytes += bytes;
-    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.lengthAt(location)));
+    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.valueBytesAt(location)));
   }
 
   #hashInputOf(version: number, keyBytes: number): Float64Array {

@@ -137,7 +137,7 @@ export class VersionTable {
   }
 
   /** See {@link VersionFields.version}. */
-  countOf(slot: number): number {
+  putCountOf(slot: number): number {
     return this.#chunk(slot).getFloat64(offsetOf(slot) + 16);
   }
 

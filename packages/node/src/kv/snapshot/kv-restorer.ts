@@ -83,9 +83,9 @@ export class KvRestorer implements StateRestorer {
     onRecords: (reader) => this.#readRecords(reader),
   });
   /** Null before the header. */
-  #check: VersionCheck | null = null;
+  #versionCheck: VersionCheck | null = null;
   /** Null if the versions are only checked. */
-  #versions: VersionRestorer | null = null;
+  #versionRestorer: VersionRestorer | null = null;
   /** Null before the trailer. */
   #summary: SnapshotSummary | null = null;
   #error: KvSnapshotError | null = null;
@@ -122,12 +122,12 @@ export class KvRestorer implements StateRestorer {
 
   static async *#applicationChunks(content: Chunks): AsyncIterable<Uint8Array> {
     const reader = new ApplicationReader();
-    const check = new KvRestorer(null, { reader });
+    const verifier = new KvRestorer(null, { reader });
     for await (const bytes of content) {
-      check.#blocks.write(bytes);
+      verifier.#blocks.write(bytes);
       yield* reader.chunks.splice(0);
     }
-    check.finish();
+    verifier.finish();
     yield* reader.chunks;
   }
 
@@ -151,7 +151,7 @@ export class KvRestorer implements StateRestorer {
     while (!reader.isAtEnd) {
       if (this.#summary !== null) throw damaged("records follow the trailer");
       const tag = reader.u8();
-      const check = this.#check;
+      const check = this.#versionCheck;
       if ((tag === TAG_HEADER) !== (check === null)) throw damaged("the header is not first");
       if (check === null) {
         this.#readHeader(reader);
@@ -220,15 +220,15 @@ export class KvRestorer implements StateRestorer {
     const span = { compactRevision, firstRevision, revision };
     const { versions, hash } = this.#state;
     versions.compact(compactRevision);
-    this.#check = new VersionCheck(hash, span);
-    if (this.#onLoaded !== null) this.#versions = versions.beginRestore(span, keys);
+    this.#versionCheck = new VersionCheck(hash, span);
+    if (this.#onLoaded !== null) this.#versionRestorer = versions.beginRestore(span, keys);
   }
 
   #readKey(reader: RecordReader, check: VersionCheck): void {
     if (hasFeature(this.#state, "mvcc")) throw damaged("a key has the layout of an older format");
     const version = readSingleVersion(reader);
     check.addSingle(version);
-    this.#versions?.addSingle(version);
+    this.#versionRestorer?.addSingle(version);
   }
 
   #readVersions(reader: RecordReader, check: VersionCheck): void {
@@ -240,7 +240,7 @@ export class KvRestorer implements StateRestorer {
     const at = reader.skip(pairsBytes);
     const run = { ...reader.block, count, rowsAt, rowBytes, at, end: at + pairsBytes };
     const startsKey = check.add(run);
-    this.#versions?.add(run, startsKey);
+    this.#versionRestorer?.add(run, startsKey);
   }
 
   #readApplication(reader: RecordReader): void {
@@ -337,7 +337,7 @@ export class KvRestorer implements StateRestorer {
     }
     if (digest !== this.#state.digest()) throw damaged("the state hash does not match");
     sessions.finishRestore();
-    this.#versions?.finish(totals);
+    this.#versionRestorer?.finish(totals);
     this.#state.finishRestore(totals);
     this.#summary = { stateHash: digest, hasGapsAtCompaction: totals.hasGapsAtCompaction };
   }

@@ -63,7 +63,7 @@ const FIRST_KEY: Uint8Array = new Uint8Array(1);
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;
-  readonly #moment: RevisionPoint;
+  readonly #snapshotPoint: RevisionPoint;
   readonly #compactRevision: number;
   readonly #isLevel1: boolean;
   readonly #format: number;
@@ -75,7 +75,7 @@ export class KvSnapshot implements StateSnapshot {
    * A copy of the summary of compacted deletes, to which the scan adds the deletes that are not
    * freed yet. Null if the snapshot omits the summary.
    */
-  readonly #deletes: CompactedDeletes | null;
+  readonly #compactedDeletes: CompactedDeletes | null;
   /** The encoded list of users who have written keys. Null below store level 8. */
   readonly #authors: Uint8Array | null;
   readonly #rowBytes: number;
@@ -90,8 +90,8 @@ export class KvSnapshot implements StateSnapshot {
   readonly #leases: readonly OwnedLease[];
   #nextLease = 0;
   /** Sessions that were last active before this index are already written. */
-  #sessionsDoneBelow = 0;
-  /** The ids of the written sessions whose `lastActiveIndex` equals `#sessionsDoneBelow`. */
+  #sessionsWrittenBeforeIndex = 0;
+  /** The ids of the written sessions whose `lastActiveIndex` equals `#sessionsWrittenBeforeIndex`. */
   readonly #writtenSessionIds = new Set<number>();
   /** The unwritten versions of the current key, newest first. */
   readonly #keyVersions: number[] = [];
@@ -108,10 +108,10 @@ export class KvSnapshot implements StateSnapshot {
    * large.
    */
   #block: BlockBuilder | null = null;
-  readonly #preimages: Uint8Array[] = [];
+  readonly #sessionPreimages: Uint8Array[] = [];
   #nextPreimage = 0;
   readonly #onEnd: () => void;
-  readonly #beforeChange = (session: Session): void => this.#savePreimage(session);
+  readonly #beforeSessionChange = (session: Session): void => this.#savePreimage(session);
 
   /**
    * @param application the state of the embedding application, or null.
@@ -126,7 +126,7 @@ export class KvSnapshot implements StateSnapshot {
     const { revision, clusterTimeMs, appliedIndex, versions, sessions, leases, level } = state;
     const compactRevision = state.compactRevisionOf(content);
     this.#state = state;
-    this.#moment = { revision, sub: Infinity };
+    this.#snapshotPoint = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
     this.#isLevel1 = !hasFeature(state, "mvcc");
     this.#format = formatOf(level);
@@ -136,7 +136,7 @@ export class KvSnapshot implements StateSnapshot {
     const { since, spans } = versions.compactedDeletes;
     const hasDeletes =
       content === "whole" && hasFeature(state, "compactedDeletes") && since < compactRevision;
-    this.#deletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
+    this.#compactedDeletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
     const hasStamps = hasFeature(state, "stamps");
     this.#authors = hasStamps ? encodeAuthors(state) : null;
     this.#rowBytes = hasStamps ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
@@ -152,7 +152,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#leases = leases.copy();
     this.#application = application === null ? null : new ApplicationWriter(application);
     versions.beginReading();
-    sessions.beforeChange = [...sessions.beforeChange, this.#beforeChange];
+    sessions.beforeChangeListeners = [...sessions.beforeChangeListeners, this.#beforeSessionChange];
   }
 
   read(maxBytes: number): Uint8Array | null {
@@ -168,7 +168,7 @@ export class KvSnapshot implements StateSnapshot {
     if (this.#stage === "keys") this.#writeKeys(block, targetBytes);
     if (this.#stage === "application") this.#writeApplication(block, targetBytes);
     if (this.#stage === "trailer" && block.bodyBytes < targetBytes) {
-      if (this.#deletes !== null) writeDeletes(block, this.#deletes);
+      if (this.#compactedDeletes !== null) writeDeletes(block, this.#compactedDeletes);
       this.#writeTrailer(block);
       this.release();
     }
@@ -184,11 +184,11 @@ export class KvSnapshot implements StateSnapshot {
     this.#stage = "ended";
     const { versions, sessions } = this.#state;
     versions.endReading();
-    sessions.beforeChange = sessions.beforeChange.filter(
-      (listener) => listener !== this.#beforeChange,
+    sessions.beforeChangeListeners = sessions.beforeChangeListeners.filter(
+      (listener) => listener !== this.#beforeSessionChange,
     );
     this.#replies.length = 0;
-    this.#preimages.length = 0;
+    this.#sessionPreimages.length = 0;
     this.#application?.release();
     this.#onEnd();
   }
@@ -216,13 +216,13 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   #writePreimages(block: BlockBuilder, targetBytes: number): void {
-    while (block.bodyBytes < targetBytes && this.#nextPreimage < this.#preimages.length) {
-      const record = this.#preimages[this.#nextPreimage];
+    while (block.bodyBytes < targetBytes && this.#nextPreimage < this.#sessionPreimages.length) {
+      const record = this.#sessionPreimages[this.#nextPreimage];
       if (record !== undefined) block.append(record);
       this.#nextPreimage += 1;
     }
-    if (this.#nextPreimage < this.#preimages.length) return;
-    this.#preimages.length = 0;
+    if (this.#nextPreimage < this.#sessionPreimages.length) return;
+    this.#sessionPreimages.length = 0;
     this.#nextPreimage = 0;
   }
 
@@ -246,14 +246,14 @@ export class KvSnapshot implements StateSnapshot {
       // Sessions are ordered by activity: once one was active after the snapshot began, so were the
       // rest.
       if (next.done === true || next.value.lastActiveIndex > this.#appliedIndex) {
-        this.#sessionsDoneBelow = this.#appliedIndex + 1;
+        this.#sessionsWrittenBeforeIndex = this.#appliedIndex + 1;
         this.#writtenSessionIds.clear();
         this.#stage = "keys";
         return;
       }
       const { id, lastActiveIndex } = next.value;
-      if (lastActiveIndex > this.#sessionsDoneBelow) this.#writtenSessionIds.clear();
-      this.#sessionsDoneBelow = lastActiveIndex;
+      if (lastActiveIndex > this.#sessionsWrittenBeforeIndex) this.#writtenSessionIds.clear();
+      this.#sessionsWrittenBeforeIndex = lastActiveIndex;
       this.#writtenSessionIds.add(id);
       writeSession(block, next.value);
       this.#writeOwner(block, next.value.owner);
@@ -273,7 +273,7 @@ export class KvSnapshot implements StateSnapshot {
     if (this.#isLevel1) for (const version of blockVersions) this.#writeKey(block, version);
     else if (blockVersions.length > 0) this.#writeVersions(block, blockVersions);
     const isEnd = this.#nextKey === null && this.#keyVersions.length === 0;
-    if (isEnd && this.#preimages.length === 0) this.#stage = "application";
+    if (isEnd && this.#sessionPreimages.length === 0) this.#stage = "application";
   }
 
   /** Collects about `bytes` of the next versions. */
@@ -322,11 +322,11 @@ export class KvSnapshot implements StateSnapshot {
   /** Finds the versions of a key that belong in the snapshot, newest first. */
   #findVersions(slot: number): void {
     const { versions } = this.#state;
-    const { revision } = this.#moment;
+    const { revision } = this.#snapshotPoint;
     const found = this.#keyVersions;
     found.length = 0;
     if (this.#isLevel1) {
-      const version = versions.versionAt(slot, this.#moment);
+      const version = versions.versionAt(slot, this.#snapshotPoint);
       if (version !== NONE) found.push(version);
       return;
     }
@@ -341,7 +341,7 @@ export class KvSnapshot implements StateSnapshot {
         oldestRevision = modRevision;
         continue;
       }
-      if (this.#deletes !== null) versions.summarize(at, this.#deletes);
+      if (this.#compactedDeletes !== null) versions.summarizeDeletion(at, this.#compactedDeletes);
       // Of the earlier versions, only the one that is current at the compaction point is readable.
       if (oldestRevision > this.#compactRevision && !versions.isDeletion(at)) found.push(at);
       break;
@@ -393,14 +393,15 @@ export class KvSnapshot implements StateSnapshot {
 
   #savePreimage(session: Session): void {
     const { id, lastActiveIndex, responses } = session;
-    const isWritten = lastActiveIndex < this.#sessionsDoneBelow || this.#writtenSessionIds.has(id);
+    const isWritten =
+      lastActiveIndex < this.#sessionsWrittenBeforeIndex || this.#writtenSessionIds.has(id);
     if (isWritten || lastActiveIndex > this.#appliedIndex) return;
     const body = new BlockBuilder(
       SESSION_RECORD_BYTES + responses.size * RESPONSE_BYTES + OWNER_BYTES,
     );
     writeSession(body, session);
     this.#writeOwner(body, session.owner);
-    this.#preimages.push(body.takeBody());
+    this.#sessionPreimages.push(body.takeBody());
   }
 
   #writeTrailer(block: BlockBuilder): void {

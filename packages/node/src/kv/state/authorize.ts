@@ -23,11 +23,11 @@ const TOO_MANY_LEASED_KEYS: StoreRefusal = {
 
 /**
  * Cached results of {@link coversAllLeases}, valid while the store's change log still ends at
- * position `end`.
+ * position `changeLogEnd`.
  */
 const ALL_LEASES_CACHE = new WeakMap<
   LeaseState["leases"],
-  { readonly end: number; readonly byKeys: WeakMap<RangeSet, boolean> }
+  { readonly changeLogEnd: number; readonly isCoveredByRangeSet: WeakMap<RangeSet, boolean> }
 >();
 
 /**
@@ -141,13 +141,14 @@ function coversLease({ leases, versions }: LeaseState, keys: RangeSet, id: Lease
 function coversAllLeases(state: LeaseState, keys: RangeSet): boolean {
   const { end } = state.versions.changes;
   let cache = ALL_LEASES_CACHE.get(state.leases);
-  if (cache?.end !== end) {
-    cache = { end, byKeys: new WeakMap() };
+  if (cache?.changeLogEnd !== end) {
+    cache = { changeLogEnd: end, isCoveredByRangeSet: new WeakMap() };
     ALL_LEASES_CACHE.set(state.leases, cache);
   }
   const isCovered =
-    cache.byKeys.get(keys) ?? state.leases.ids().every((id) => coversLease(state, keys, id));
-  cache.byKeys.set(keys, isCovered);
+    cache.isCoveredByRangeSet.get(keys) ??
+    state.leases.ids().every((id) => coversLease(state, keys, id));
+  cache.isCoveredByRangeSet.set(keys, isCovered);
   return isCovered;
 }
 

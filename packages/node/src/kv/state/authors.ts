@@ -20,11 +20,11 @@ export const AUTHORS_MAX = 4096;
 export class Authors {
   readonly #names = new Map<number, string>();
   readonly #numbers = new Map<string, number>();
-  #last = ADMIN_AUTHOR;
+  #lastNumber = ADMIN_AUTHOR;
 
   /** The highest number so far. */
-  get last(): number {
-    return this.#last;
+  get lastNumber(): number {
+    return this.#lastNumber;
   }
 
   /** A copy, in ascending order of the numbers. */
@@ -41,17 +41,17 @@ export class Authors {
     if (name === null) return ADMIN_AUTHOR;
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
-    if (this.#last === AUTHOR_MAX) return NO_AUTHOR;
+    if (this.#lastNumber === AUTHOR_MAX) return NO_AUTHOR;
     if (this.#names.size >= AUTHORS_MAX) this.#evictDeletedUser(users);
-    this.add(this.#last + 1, name);
-    return this.#last;
+    this.add(this.#lastNumber + 1, name);
+    return this.#lastNumber;
   }
 
-  /** `author` must be above {@link last}. */
+  /** `author` must be above {@link lastNumber}. */
   add(author: number, name: string): void {
     this.#names.set(author, name);
     this.#numbers.set(name, author);
-    this.#last = author;
+    this.#lastNumber = author;
   }
 
   #evictDeletedUser(users: Pick<AccessState, "hasUser">): void {

@@ -1,5 +1,5 @@
 import type { LeaseId } from "@quorate/wire";
-import { KeyChecks } from "../access/key-checks.ts";
+import { LeasePermissionCache } from "../access/key-checks.ts";
 import type { OwnerId } from "../access/rights.ts";
 import { NO_OWNER } from "../access/rights.ts";
 import { countWhile } from "../primitives/binary-search.ts";
@@ -42,7 +42,7 @@ interface LiveLease extends OwnedLease {
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LiveLease>();
   /** Cached results of {@link everyKey}, keyed by the set that {@link keysOf} returns. */
-  readonly #checks = new WeakMap<ReadonlySet<number>, KeyChecks>();
+  readonly #permissionCaches = new WeakMap<ReadonlySet<number>, LeasePermissionCache>();
   readonly #hash: StateHash;
   readonly #hashInput = new Float64Array(6);
   readonly #hashInputWithoutOwner = this.#hashInput.subarray(0, 5);
@@ -52,7 +52,7 @@ export class LeaseTable {
    * While a large write is partly applied and hidden from readers: the keys that each affected
    * lease had before the write. Otherwise null.
    */
-  shownKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
+  visibleKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
 
   /** @param hash Updated with every change to the leases. */
   constructor(hash: StateHash) {
@@ -88,7 +88,7 @@ export class LeaseTable {
 
   /** Slots of the keys attached to a lease. */
   keysOf(id: LeaseId): ReadonlySet<number> {
-    return this.shownKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
+    return this.visibleKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
   }
 
   /**
@@ -97,10 +97,10 @@ export class LeaseTable {
    */
   everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
     const keys = this.keysOf(id);
-    if (!KeyChecks.isWorthwhile(keys)) return [...keys].every(passes);
-    const checks = this.#checks.get(keys) ?? new KeyChecks(keys);
-    this.#checks.set(keys, checks);
-    return checks.every(test, passes);
+    if (!LeasePermissionCache.isWorthwhile(keys)) return [...keys].every(passes);
+    const cache = this.#permissionCaches.get(keys) ?? new LeasePermissionCache(keys);
+    this.#permissionCaches.set(keys, cache);
+    return cache.every(test, passes);
   }
 
   /** The ids of all leases, in no particular order. */
@@ -161,7 +161,7 @@ export class LeaseTable {
   }
 
   /** The expired leases, ordered by expiry time. */
-  dueAt(clusterTimeMs: number): IteratorObject<Lease> {
+  expiredAt(clusterTimeMs: number): IteratorObject<Lease> {
     if (clusterTimeMs < this.#noneEndsBeforeMs) return [].values();
     const due: Lease[] = [];
     let earliestExpiryMs = Infinity;
@@ -177,7 +177,7 @@ export class LeaseTable {
   /** Attaches the key in `slot` to an existing lease. */
   attach(id: LeaseId, slot: number): void {
     const keys = this.#leases.get(id)?.keys.add(slot);
-    if (keys !== undefined) this.#checks.get(keys)?.onKeyAttached(slot);
+    if (keys !== undefined) this.#permissionCaches.get(keys)?.onKeyAttached(slot);
   }
 
   detach(id: LeaseId, slot: number): void {

@@ -5,7 +5,7 @@ import { NO_OWNER } from "../access/rights.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
 import type { HashSums, StateHash } from "../primitives/state-hash.ts";
 import { ReplyCache } from "./reply-cache.ts";
-import { ASSURED_REPLIES } from "./store-limits.ts";
+import { GUARANTEED_REPLIES } from "./store-limits.ts";
 
 /**
  * The refusals that a session can store. Snapshots contain their indexes, so only append to this
@@ -63,7 +63,7 @@ interface LiveSession extends Session {
    * The session's contribution to the state hash, or null if it has changed since that was
    * computed.
    */
-  sums: HashSums | null;
+  hashSums: HashSums | null;
 }
 
 /** A command's log index and cluster time, by which session activity is measured. */
@@ -90,12 +90,12 @@ export class SessionTable {
   readonly #sessionHashInput = new Float64Array(6);
   readonly #responseHashInput = new Float64Array(8);
   /** The most recently active session, which usually sends the next command too. */
-  #latest: LiveSession | null = null;
+  #lastActiveSession: LiveSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noneEndsBeforeMs = 0;
   #extraReplies = 0;
   /** Called before a session is changed or removed. There is one for each open snapshot. */
-  beforeChange: readonly ((session: Session) => void)[] = [];
+  beforeChangeListeners: readonly ((session: Session) => void)[] = [];
 
   /** @param hash Includes the sessions after each {@link updateHash}. */
   constructor(hash: StateHash) {
@@ -106,7 +106,7 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** The stored responses beyond the first {@link ASSURED_REPLIES} of each session. */
+  /** The stored responses beyond the first {@link GUARANTEED_REPLIES} of each session. */
   get extraReplies(): number {
     return this.#extraReplies;
   }
@@ -114,8 +114,8 @@ export class SessionTable {
   /** Adds the changed sessions to the hash. */
   updateHash(): void {
     for (const session of this.#unhashed) {
-      session.sums = this.#hash.sumsOf(this.#hashInputsOf(session));
-      this.#hash.include(session.sums);
+      session.hashSums = this.#hash.sumsOf(this.#hashInputsOf(session));
+      this.#hash.include(session.hashSums);
     }
     this.#unhashed.clear();
   }
@@ -158,7 +158,7 @@ export class SessionTable {
    * Whether the session would accept this change at `clusterTimeMs`: the session is alive and not
    * full, and the change is not a duplicate.
    */
-  admits({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
+  wouldAccept({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
     const unacknowledged = [...session.responses.entries()].filter(
@@ -180,7 +180,7 @@ export class SessionTable {
       lastActiveMs: clusterTimeMs,
       ackedBelow: 0,
       responses: new SequenceMap(),
-      sums: null,
+      hashSums: null,
     });
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, clusterTimeMs + ttlMs);
   }
@@ -189,16 +189,16 @@ export class SessionTable {
   touch(id: number, ackedBelow: number, now: CommandTime): Session | null {
     const session = this.#find(id);
     if (session === undefined) return null;
-    for (const listener of this.beforeChange) listener(session);
-    if (session.sums !== null) this.#unhashed.add(session);
+    for (const listener of this.beforeChangeListeners) listener(session);
+    if (session.hashSums !== null) this.#unhashed.add(session);
     this.#unhash(session);
     session.lastActiveIndex = now.index;
     session.lastActiveMs = now.clusterTimeMs;
     this.#dropAcknowledged(session, ackedBelow);
-    if (session !== this.#latest) {
+    if (session !== this.#lastActiveSession) {
       this.#sessions.delete(id);
       this.#sessions.set(id, session);
-      this.#latest = session;
+      this.#lastActiveSession = session;
     }
     return session;
   }
@@ -223,7 +223,11 @@ export class SessionTable {
   /** Adds a session from a snapshot. Returns false, and does nothing, if its id already exists. */
   restore(session: Session): boolean {
     if (this.#sessions.has(session.id)) return false;
-    this.#add({ ...session, responses: new SequenceMap(session.responses.entries()), sums: null });
+    this.#add({
+      ...session,
+      responses: new SequenceMap(session.responses.entries()),
+      hashSums: null,
+    });
     return true;
   }
 
@@ -232,11 +236,11 @@ export class SessionTable {
     const sessions = [...this.#sessions.values()];
     sessions.sort((a, b) => a.lastActiveIndex - b.lastActiveIndex);
     this.#sessions = new Map(sessions.map((session) => [session.id, session]));
-    this.#latest = sessions.at(-1) ?? null;
+    this.#lastActiveSession = sessions.at(-1) ?? null;
   }
 
   #find(id: number): LiveSession | undefined {
-    return this.#latest?.id === id ? this.#latest : this.#sessions.get(id);
+    return this.#lastActiveSession?.id === id ? this.#lastActiveSession : this.#sessions.get(id);
   }
 
   #dropAcknowledged(session: LiveSession, ackedBelow: number): void {
@@ -268,7 +272,7 @@ export class SessionTable {
   #add(session: LiveSession): void {
     this.#sessions.set(session.id, session);
     this.#extraReplies += extraRepliesOf(session);
-    this.#latest = session;
+    this.#lastActiveSession = session;
     this.#unhashed.add(session);
   }
 
@@ -287,18 +291,18 @@ export class SessionTable {
   }
 
   #remove(session: LiveSession): void {
-    for (const listener of this.beforeChange) listener(session);
+    for (const listener of this.beforeChangeListeners) listener(session);
     this.#sessions.delete(session.id);
     for (const [, response] of session.responses.entries()) this.#dropReply(response);
     this.#extraReplies -= extraRepliesOf(session);
-    if (session === this.#latest) this.#latest = null;
+    if (session === this.#lastActiveSession) this.#lastActiveSession = null;
     this.#unhash(session);
     this.#unhashed.delete(session);
   }
 
   #unhash(session: LiveSession): void {
-    if (session.sums !== null) this.#hash.exclude(session.sums);
-    session.sums = null;
+    if (session.hashSums !== null) this.#hash.exclude(session.hashSums);
+    session.hashSums = null;
   }
 
   /**
@@ -338,7 +342,7 @@ export class SessionTable {
 }
 
 function extraRepliesOf({ responses }: Session): number {
-  return Math.max(0, responses.size - ASSURED_REPLIES);
+  return Math.max(0, responses.size - GUARANTEED_REPLIES);
 }
 
 /** A response encoded as numbers, for the hash and for snapshots. */

@@ -53,14 +53,14 @@ export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): num
 }
 
 /** A session may always have this many unacknowledged writes, so that every client makes progress. */
-export const ASSURED_REPLIES = 4;
+export const GUARANTEED_REPLIES = 4;
 
 /**
- * The maximum number of leases, and of replies that sessions store beyond {@link ASSURED_REPLIES}
+ * The maximum number of leases, and of replies that sessions store beyond {@link GUARANTEED_REPLIES}
  * each. Neither counts towards the quota, but both limits scale with it. The divisors allow for 330
  * bytes of heap per lease and 130 per reply, and for a heap that grows to four times its live size.
  */
-export function allowancesOf({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
+export function leaseAndReplyLimits({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   readonly leases: number;
   readonly extraReplies: number;
 } {

@@ -44,11 +44,11 @@ export function isConditionalWrite(transaction: Transaction): transaction is Con
 function isSimpleBranch(steps: readonly Operation[]): boolean {
   const first = steps[0];
   const hasCount = first?.kind === "range" && first.countOnly;
-  return steps.length <= (hasCount ? 2 : 1) && steps.every(isSingleKeyAtHead);
+  return steps.length <= (hasCount ? 2 : 1) && steps.every(isSingleCurrentKey);
 }
 
 /** Whether the step addresses a single key at the current revision. */
-function isSingleKeyAtHead(step: Operation): boolean {
+function isSingleCurrentKey(step: Operation): boolean {
   if (step.kind === "range") return isOneKey(step) && step.revision === 0;
   return step.kind === "put" || (step.kind === "deleteRange" && isOneKey(step));
 }

@@ -40,7 +40,7 @@ export class TransactionDraft implements SizedSource {
   readonly #state: KvState;
   readonly #store: VersionStore;
   readonly #base: RevisionPoint;
-  readonly #pace: Pacer;
+  readonly #pacer: Pacer;
   readonly #puts: DraftPut[] = [];
   /**
    * The puts and deletes, in operation order. A delete is stored as its key range, which is scanned
@@ -49,14 +49,14 @@ export class TransactionDraft implements SizedSource {
   readonly #writes: (DraftPut | KeyRange)[] = [];
   #deletedCount = 0;
   /** Records that the draft has replaced or deleted. */
-  readonly #hidden = new RecordSet();
+  readonly #supersededRecords = new RecordSet();
   /** The drafted puts by key. Built on the first read, because most transactions only write. */
-  readonly #index: number[] = [];
+  readonly #sortedPuts: number[] = [];
 
   /** @param revision The store's revision before the transaction. */
   constructor(state: KvState, revision: number) {
     this.#state = state;
-    this.#pace = state.pace;
+    this.#pacer = state.pacer;
     this.#store = state.versions;
     this.#base = { revision, sub: Infinity };
   }
@@ -82,7 +82,7 @@ export class TransactionDraft implements SizedSource {
   *delete(range: KeyRange, visitor: VersionVisitor): Steps {
     const before = this.#deletedCount;
     yield* this.visit(range, 0, (record) => {
-      this.#hidden.add(record);
+      this.#supersededRecords.add(record);
       this.#deletedCount += 1;
       this.#store.work += DRAFTED_WORK;
       return visitor(record);
@@ -93,7 +93,7 @@ export class TransactionDraft implements SizedSource {
   /** The record of a key that the transaction has not put, or {@link NONE}. */
   findStored(key: Uint8Array): number {
     const version = this.#store.findAt(key, this.#base);
-    return this.#hidden.has(version) ? NONE : version;
+    return this.#supersededRecords.has(version) ? NONE : version;
   }
 
   /**
@@ -104,13 +104,13 @@ export class TransactionDraft implements SizedSource {
     const isCurrent = revision === 0;
     const scan = (record: number): boolean => {
       this.scannedKeys += 1;
-      return (isCurrent && this.#hidden.has(record)) || visitor(record);
+      return (isCurrent && this.#supersededRecords.has(record)) || visitor(record);
     };
-    if (isCurrent && this.#index.length < this.#puts.length) yield* this.#updateIndex();
+    if (isCurrent && this.#sortedPuts.length < this.#puts.length) yield* this.#updateIndex();
     const drafted = isCurrent ? this.#putsInRange(range) : [];
     let next = 0;
     let wantsMore = true;
-    yield* this.#pace.visit(
+    yield* this.#pacer.visit(
       range,
       isCurrent ? this.#base : { revision, sub: Infinity },
       (stored) => {
@@ -137,11 +137,11 @@ export class TransactionDraft implements SizedSource {
       const lease = this.#leaseOf(record);
       added.set(lease, (added.get(lease) ?? 0) + change);
     };
-    for (const record of this.#index) count(record, 1);
-    for (const record of this.#hidden) {
+    for (const record of this.#sortedPuts) count(record, 1);
+    for (const record of this.#supersededRecords) {
       count(record, -1);
       this.#store.work += DRAFTED_WORK;
-      if (this.#pace.isDue) yield;
+      if (this.#pacer.shouldYield) yield;
     }
     return added;
   }
@@ -151,11 +151,11 @@ export class TransactionDraft implements SizedSource {
     const revision = this.#base.revision + 1;
     let sub = 0;
     for (const write of this.#writes) {
-      if (this.#pace.isDue) yield;
+      if (this.#pacer.shouldYield) yield;
       if (!("operation" in write)) {
         // Scan the range again. The earlier writes are in the store by now, so this finds the same
         // keys as the draft did at this step.
-        yield* this.#pace.visit(write, { revision, sub: Infinity }, (version) => {
+        yield* this.#pacer.visit(write, { revision, sub: Infinity }, (version) => {
           this.#state.delete(version, { revision, sub: sub++ });
           return true;
         });
@@ -212,10 +212,10 @@ export class TransactionDraft implements SizedSource {
   #putsInRange(range: KeyRange): number[] {
     const from = this.#countBelow(range.key);
     let end = from;
-    for (let put = this.#index[end]; put !== undefined; put = this.#index[++end]) {
+    for (let put = this.#sortedPuts[end]; put !== undefined; put = this.#sortedPuts[++end]) {
       if (!isInRange(range, this.keyOf(put))) break;
     }
-    return this.#index.slice(from, end);
+    return this.#sortedPuts.slice(from, end);
   }
 
   /**
@@ -223,20 +223,20 @@ export class TransactionDraft implements SizedSource {
    * always indexed before a later delete runs.
    */
   *#updateIndex(): Steps {
-    for (let at = this.#index.length; at < this.#puts.length; at++) {
+    for (let at = this.#sortedPuts.length; at < this.#puts.length; at++) {
       const record = NONE - 1 - at;
       const put = this.#putOf(record);
       const { key } = put.operation;
       put.replaces = this.findStored(key);
-      if (put.replaces !== NONE) this.#hidden.add(put.replaces);
-      this.#index.splice(this.#countBelow(key), 0, record);
+      if (put.replaces !== NONE) this.#supersededRecords.add(put.replaces);
+      this.#sortedPuts.splice(this.#countBelow(key), 0, record);
       this.#store.work += INDEXED_WORK;
-      if (this.#pace.isDue) yield;
+      if (this.#pacer.shouldYield) yield;
     }
   }
 
   #countBelow(key: Uint8Array): number {
-    return countWhile(this.#index, (record) => compareBytes(this.keyOf(record), key) < 0);
+    return countWhile(this.#sortedPuts, (record) => compareBytes(this.keyOf(record), key) < 0);
   }
 }
 

@@ -17,7 +17,7 @@ export function* checkEstimatedCost(
   store: VersionStore,
   steps: readonly Exclude<Operation, { kind: "txn" }>[],
   start: { readonly revision: number; readonly keys: number },
-  pace: Pacer,
+  pacer: Pacer,
 ): Steps<StoreRefusal | null> {
   const cost = { ...noCost(), keys: start.keys };
   let writtenBytes = 0;
@@ -31,15 +31,15 @@ export function* checkEstimatedCost(
     const hasValues = hasRecords && !(isRead && step.keysOnly);
     const revision = isRead && step.revision > 0 ? step.revision : start.revision;
     let recordsLeft = isRead && step.limit > 0 ? step.limit : Infinity;
-    if (pace.isDue) yield;
-    yield* pace.visit(step, { revision, sub: Infinity }, (version) => {
+    if (pacer.shouldYield) yield;
+    yield* pacer.visit(step, { revision, sub: Infinity }, (version) => {
       cost.keys += 1;
       if (hasRecords && recordsLeft > 0) {
         recordsLeft -= 1;
         cost.records += 1;
         if (hasValues) cost.recordBytes += store.bytesOf(version);
       }
-      if (!isRead) cost.deleted += 1;
+      if (!isRead) cost.deletedKeys += 1;
       return checkCost(cost, LEGACY_LIMITS) === null;
     });
     if (isRead && hasValues) cost.recordBytes += writtenBytes;

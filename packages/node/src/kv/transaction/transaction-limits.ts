@@ -16,10 +16,10 @@ export interface CostLimits {
   readonly operations: number;
   /** Whether the keys of conditions and deletes count as scanned, like those of reads. */
   readonly countsEveryScan: boolean;
-  readonly deleted: number;
+  readonly deletedKeys: number;
   readonly records: number;
   /** The maximum number of MessagePack values in the reply. */
-  readonly values: number;
+  readonly replyValues: number;
 }
 
 /**
@@ -32,14 +32,14 @@ export const FREE_SCANS = 3;
 export const LEGACY_LIMITS: CostLimits = {
   operations: LIMITS.transactionOperations.value,
   countsEveryScan: true,
-  deleted: 20_000,
+  deletedKeys: 20_000,
   records: LIMITS.returnedRecords.value,
-  values: BODY_VALUES_MAX,
+  replyValues: BODY_VALUES_MAX,
 };
 const DEFAULT_LIMITS: CostLimits = {
   ...LEGACY_LIMITS,
   countsEveryScan: false,
-  deleted: Infinity,
+  deletedKeys: Infinity,
 };
 /**
  * Higher limits for transactions that exceed the default `max-txn-ops`. Other transactions do not
@@ -49,7 +49,7 @@ const LONG_LIMITS: CostLimits = {
   ...DEFAULT_LIMITS,
   operations: LIMITS.longTransactionOperations.value,
   records: LIMITS.longReturnedRecords.value,
-  values: LIMITS.transactionFrameValues.value,
+  replyValues: LIMITS.transactionFrameValues.value,
 };
 
 export function limitsOf(
@@ -71,8 +71,8 @@ export interface TransactionCost {
    * Keys scanned by conditions and deletes that are not counted in `keys`, minus the allowance of
    * {@link FREE_SCANS}.
    */
-  rescanned: number;
-  deleted: number;
+  excessScannedKeys: number;
+  deletedKeys: number;
   /** Records in its reply. */
   records: number;
   /** Bytes of their keys and values. */
@@ -90,35 +90,42 @@ export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const
 const ENVELOPE_VALUES = 16;
 
 export function noCost(): TransactionCost {
-  return { keys: 0, rescanned: 0, deleted: 0, records: 0, recordBytes: 0, stepValues: 0 };
+  return {
+    keys: 0,
+    excessScannedKeys: 0,
+    deletedKeys: 0,
+    records: 0,
+    recordBytes: 0,
+    stepValues: 0,
+  };
 }
 
 /** Returns a refusal if `cost` exceeds a limit, and otherwise null. */
 export function checkCost(cost: TransactionCost, limits: CostLimits): StoreRefusal | null {
-  const { keys, deleted, records, recordBytes, stepValues } = cost;
-  if (deleted > limits.deleted) {
+  const { keys, deletedKeys, records, recordBytes, stepValues } = cost;
+  if (deletedKeys > limits.deletedKeys) {
     return tooLarge(
-      `until every member is upgraded and a held upgrade is finished (quorate finish-upgrade), one request can delete at most ${limits.deleted} keys`,
+      `until every member is upgraded and a held upgrade is finished (quorate finish-upgrade), one request can delete at most ${limits.deletedKeys} keys`,
     );
   }
   if (keys > LIMITS.scannedKeys.value) {
     return tooLarge(`one request can scan at most ${LIMITS.scannedKeys.value} keys`);
   }
-  if (cost.rescanned > LIMITS.rescannedKeys.value) {
+  if (cost.excessScannedKeys > LIMITS.rescannedKeys.value) {
     return tooLarge(
       `the conditions and deletes of one request can scan the store ${FREE_SCANS} times, and ${LIMITS.rescannedKeys.value} more keys`,
     );
   }
   if (records > limits.records) {
-    return tooLarge(`one request can return at most ${limits.records} records`, deleted > 0);
+    return tooLarge(`one request can return at most ${limits.records} records`, deletedKeys > 0);
   }
   if (recordBytes > LIMITS.returnedBytes.value) {
     return tooLarge(
       `one request can return at most ${LIMITS.returnedBytes.value} bytes of keys and values`,
-      deleted > 0,
+      deletedKeys > 0,
     );
   }
-  if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= limits.values) return null;
+  if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= limits.replyValues) return null;
   return tooLarge("the reply would have too many records and nested operations");
 }
 

@@ -9,14 +9,14 @@ import { keyText } from "../primitives/compare-bytes.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
 
 /**
- * The key range from `start` up to `end`. `from` and `to` are its bounds as indexes into the sorted
- * keys of all puts.
+ * The key range from `start` up to `end`. `startIndex` and `endIndex` are its bounds as indexes
+ * into the sorted keys of all puts.
  */
 interface Write {
   readonly start: string;
   readonly end: string;
-  from: number;
-  to: number;
+  startIndex: number;
+  endIndex: number;
 }
 
 interface Branch {
@@ -35,8 +35,8 @@ export function hasOverlap(operations: readonly Operation[]): boolean {
   keys.sort();
   const countBelow = (bound: string): number => countWhile(keys, (key) => key < bound);
   forEachWrite(branch, (write) => {
-    write.from = countBelow(write.start);
-    write.to = Math.max(write.from, countBelow(write.end));
+    write.startIndex = countBelow(write.start);
+    write.endIndex = Math.max(write.startIndex, countBelow(write.end));
   });
   return conflicts(branch, new Coverage(keys.length));
 }
@@ -76,7 +76,7 @@ function isBounded(range: KeyRange): boolean {
 
 function createWrite(key: Uint8Array, end: Uint8Array | null): Write {
   const start = keyText(key);
-  return { start, end: end === null ? `${start}\0` : keyText(end), from: 0, to: 0 };
+  return { start, end: end === null ? `${start}\0` : keyText(end), startIndex: 0, endIndex: 0 };
 }
 
 /**
@@ -94,7 +94,7 @@ function conflicts({ deletes, nested, puts }: Branch, earlier: Coverage): boolea
     forEachWrite(smaller, (write) => earlier.add(write, 1));
   }
   for (const put of puts) {
-    if (earlier.has(put.from)) return true;
+    if (earlier.has(put.startIndex)) return true;
     earlier.add(put, 1);
   }
   return false;
@@ -117,9 +117,9 @@ class Coverage {
     this.#sums = new Int32Array(keyCount + 1);
   }
 
-  add({ from, to }: Write, count: number): void {
-    this.#addFrom(from, count);
-    this.#addFrom(to, -count);
+  add({ startIndex, endIndex }: Write, count: number): void {
+    this.#addFrom(startIndex, count);
+    this.#addFrom(endIndex, -count);
   }
 
   has(index: number): boolean {

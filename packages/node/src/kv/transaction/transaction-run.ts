@@ -80,7 +80,7 @@ export class TransactionRun {
   readonly start: RunStart;
   readonly #state: KvState;
   readonly #store: VersionStore;
-  readonly #pace: Pacer;
+  readonly #pacer: Pacer;
   readonly #draft: TransactionDraft;
   readonly #cost = noCost();
   /**
@@ -88,19 +88,19 @@ export class TransactionRun {
    */
   readonly #hasExactLimits: boolean;
   readonly #limits: CostLimits;
-  readonly #steps: Steps<TransactionAnswer | StoreRefusal>;
+  readonly #evaluation: Steps<TransactionAnswer | StoreRefusal>;
   #result: TransactionAnswer | StoreRefusal | null = null;
 
   constructor(state: KvState, transaction: Transaction, start: RunStart) {
     this.start = start;
     this.#state = state;
     this.#store = state.versions;
-    this.#pace = state.pace;
+    this.#pacer = state.pacer;
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#limits = limitsOf(state, transaction);
-    this.#cost.rescanned = -FREE_SCANS * maxKeyCountAt(state, start.revision);
-    this.#steps = this.#run(transaction);
+    this.#cost.excessScannedKeys = -FREE_SCANS * maxKeyCountAt(state, start.revision);
+    this.#evaluation = this.#run(transaction);
   }
 
   /**
@@ -109,7 +109,7 @@ export class TransactionRun {
    */
   advance(work: number): boolean {
     if (this.#result !== null) return false;
-    const step = this.#pace.run(this.#steps, work);
+    const step = this.#pacer.run(this.#evaluation, work);
     if (step.done === true) this.#result = step.value;
     return true;
   }
@@ -142,7 +142,7 @@ export class TransactionRun {
     const plan = yield* this.#plan(transaction);
     // If the conditions stopped at the scan limit, the plan may have the wrong branches, so refuse
     // now.
-    const scanRefusal = this.#hasRescannedTooMuch ? checkCost(this.#cost, this.#limits) : null;
+    const scanRefusal = this.#exceedsScanLimit ? checkCost(this.#cost, this.#limits) : null;
     if (scanRefusal !== null) return scanRefusal;
     const steps = flattenPlan(plan);
     if (isRepeat) return this.#checkReads(steps) ?? (yield* this.#evaluate(plan));
@@ -151,7 +151,7 @@ export class TransactionRun {
     if (stepRefusal !== null) return stepRefusal;
     if (!this.#hasExactLimits) {
       const start = { revision, keys: this.#cost.keys };
-      const refusal = yield* checkEstimatedCost(this.#store, steps, start, this.#pace);
+      const refusal = yield* checkEstimatedCost(this.#store, steps, start, this.#pacer);
       return refusal ?? (yield* this.#evaluate(plan));
     }
     const answer = yield* this.#evaluate(plan);
@@ -165,26 +165,26 @@ export class TransactionRun {
       : exceedsFrame(this.#cost);
   }
 
-  get #hasRescannedTooMuch(): boolean {
-    return this.#cost.rescanned > LIMITS.rescannedKeys.value;
+  get #exceedsScanLimit(): boolean {
+    return this.#cost.excessScannedKeys > LIMITS.rescannedKeys.value;
   }
 
   /** Charges the keys that a condition or a delete has scanned. */
   #chargeScan(keys: number): void {
     if (this.#limits.countsEveryScan) this.#cost.keys += keys;
-    else this.#cost.rescanned += keys;
+    else this.#cost.excessScannedKeys += keys;
   }
 
   /** Charges one step, and returns whether to yield before it. */
-  #isPauseDue(): boolean {
+  #chargeStepAndShouldYield(): boolean {
     this.#store.work += STEP_WORK;
-    return this.#pace.isDue;
+    return this.#pacer.shouldYield;
   }
 
   *#plan(transaction: Transaction): Steps<Plan> {
     let succeeded = true;
     for (const compare of transaction.compare) {
-      if (this.#isPauseDue()) yield;
+      if (this.#chargeStepAndShouldYield()) yield;
       succeeded = isOneKey(compare)
         ? this.#holdsForKey(compare)
         : yield* this.#holdsForRange(compare);
@@ -208,11 +208,11 @@ export class TransactionRun {
     let isEmpty = true;
     let holds = true;
     const moment = { revision: this.start.revision, sub: Infinity };
-    yield* this.#pace.visit(compare, moment, (version) => {
+    yield* this.#pacer.visit(compare, moment, (version) => {
       isEmpty = false;
       this.#chargeScan(1);
       holds = satisfies(compare, this.#store, version);
-      return holds && this.#cost.keys <= LIMITS.scannedKeys.value && !this.#hasRescannedTooMuch;
+      return holds && this.#cost.keys <= LIMITS.scannedKeys.value && !this.#exceedsScanLimit;
     });
     return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
   }
@@ -260,7 +260,7 @@ export class TransactionRun {
     this.#cost.stepValues += STEP_VALUES.txn;
     const responses: OperationAnswer[] = [];
     for (const step of steps) {
-      if (this.#isPauseDue()) yield;
+      if (this.#chargeStepAndShouldYield()) yield;
       if (!("kind" in step)) {
         responses.push({ kind: "txn", ...(yield* this.#evaluate(step)) });
         continue;
@@ -285,29 +285,30 @@ export class TransactionRun {
     if (this.#isOverLimit) return { kind: "range", kvs: [], count: 0, more: false };
     const visit = (visitor: VersionVisitor): Steps<void> =>
       this.#visit(step, step.revision, visitor);
-    const { found, count, more } = yield* selectAll(this.#draft, step, visit, this.#pace);
+    const { versions, count, more } = yield* selectAll(this.#draft, step, visit, this.#pacer);
     if (step.sortTarget !== "key") this.#store.work += SORT_WORK * count;
-    return { kind: "range", kvs: this.#buildRecords(found, !step.keysOnly), count, more };
+    return { kind: "range", kvs: this.#buildRecords(versions, !step.keysOnly), count, more };
   }
 
   *#deleteRange(step: Extract<Step, { kind: "deleteRange" }>): Steps<OperationAnswer> {
     const [draft, cost, limits] = [this.#draft, this.#cost, this.#limits];
-    const [scannedBefore, deletedBefore] = [draft.scannedKeys, cost.deleted];
+    const [scannedBefore, deletedBefore] = [draft.scannedKeys, cost.deletedKeys];
     const found: number[] = [];
     const isRefused = this.#hasExactLimits && this.#isOverLimit;
     if (!isRefused) {
       yield* draft.delete(step, (record) => {
-        cost.deleted += 1;
+        cost.deletedKeys += 1;
         if (step.prevKv) found.push(record);
         // Stop once the refusal is certain. At store level 2 the estimate has already accepted the
         // transaction, so the delete must finish.
-        const isWithinLimits = cost.deleted <= limits.deleted && found.length <= limits.records;
+        const isWithinLimits =
+          cost.deletedKeys <= limits.deletedKeys && found.length <= limits.records;
         return isWithinLimits || !this.#hasExactLimits;
       });
     }
     this.#chargeScan(draft.scannedKeys - scannedBefore);
     const prevKvs = step.prevKv ? this.#buildRecords(found, true) : [];
-    return { kind: "deleteRange", deleted: cost.deleted - deletedBefore, prevKvs };
+    return { kind: "deleteRange", deleted: cost.deletedKeys - deletedBefore, prevKvs };
   }
 
   *#visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {

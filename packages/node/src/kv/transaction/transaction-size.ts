@@ -7,13 +7,13 @@ const MESSAGEPACK_VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange:
  * The number of MessagePack values in a transaction as it is encoded in the log, or when forwarded
  * to the leader.
  */
-export function valuesIn({ compare, success, failure }: Transaction): number {
+export function countEncodedValues({ compare, success, failure }: Transaction): number {
   let count = MESSAGEPACK_VALUES.txn + MESSAGEPACK_VALUES.compare * compare.length;
   for (const step of success) {
-    count += step.kind === "txn" ? valuesIn(step) : MESSAGEPACK_VALUES[step.kind];
+    count += step.kind === "txn" ? countEncodedValues(step) : MESSAGEPACK_VALUES[step.kind];
   }
   for (const step of failure) {
-    count += step.kind === "txn" ? valuesIn(step) : MESSAGEPACK_VALUES[step.kind];
+    count += step.kind === "txn" ? countEncodedValues(step) : MESSAGEPACK_VALUES[step.kind];
   }
   return count;
 }

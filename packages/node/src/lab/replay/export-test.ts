@@ -22,7 +22,7 @@ export async function exportTest(
       yield `${JSON.stringify(line)}\n`;
       replay.replayPage(line);
     }
-    if (replay.verdict.inputs === 0) throw new Error(`${recording} contains no trace`);
+    if (replay.result.inputs === 0) throw new Error(`${recording} contains no trace`);
   }
   // Keep any existing trace file until the new one is complete.
   const tempPath = `${tracePath}.${process.pid}.part`;
@@ -34,9 +34,9 @@ export async function exportTest(
   }
   writeFileSync(
     testPath,
-    generateTest(replay.verdict, importSpecifierFor(testPath), basename(tracePath)),
+    generateTest(replay.result, importSpecifierFor(testPath), basename(tracePath)),
   );
-  return replay.verdict;
+  return replay.result;
 }
 
 /**

@@ -13,7 +13,7 @@ export async function assertReplay(
 ): Promise<void> {
   const replay = new TraceReplay();
   for await (const line of readTraces(path)) replay.replayPage(line);
-  const { inputs, broken, differs } = replay.verdict;
+  const { inputs, broken, differs } = replay.result;
   if (inputs === 0) throw new Error(`${path} contains no trace`);
   if (broken !== null) throw new Error(`the core breaks a rule: ${broken}`);
   if (sameOutputs && differs !== null) throw new Error(`the core's output differs: ${differs}`);

@@ -17,7 +17,7 @@ const SHOWN_MAX_CHARS = 300;
 
 /** Replays the traces of any number of nodes, page by page. */
 export class TraceReplay {
-  readonly verdict: ReplayResult = { inputs: 0, broken: null, differs: null };
+  readonly result: ReplayResult = { inputs: 0, broken: null, differs: null };
   readonly #rules = new ReplayRules();
   readonly #cores = new Map<NodeId, CoreReplay>();
 
@@ -42,15 +42,15 @@ export class TraceReplay {
   }
 
   #step(replay: CoreReplay, input: Row, recorded: readonly Row[]): boolean {
-    const { verdict } = this;
+    const { result } = this;
     const location = (): string => `${replay.config.nodeId} at ${formatRows(input)}`;
-    verdict.inputs += 1;
+    result.inputs += 1;
     try {
       const replayed = this.#rules.step(replay, input, recorded);
       if (JSON.stringify(replayed) === JSON.stringify(recorded)) return true;
-      verdict.differs ??= `${location()}: recorded ${formatRows(recorded)}, replayed ${formatRows(replayed)}`;
+      result.differs ??= `${location()}: recorded ${formatRows(recorded)}, replayed ${formatRows(replayed)}`;
     } catch (error) {
-      verdict.broken ??= `${location()}: ${error instanceof Error ? error.message : String(error)}`;
+      result.broken ??= `${location()}: ${error instanceof Error ? error.message : String(error)}`;
     }
     return false;
   }

@@ -90,7 +90,7 @@ export class ClusterChecker {
   readonly #processes = new Map<NodeId, ObservedProcess>();
   readonly #readIds = new Map<NodeId, Set<RequestId>>();
   readonly #stepWorld: StepWorld = {
-    committedAt: (index) => this.#configurationAt(index).configuration,
+    committedConfigurationAt: (index) => this.#configurationAt(index).configuration,
     hasLostEntries: (node) => this.#disks.get(node)?.hasLostEntries ?? true,
     voteOf: (term, voter) => this.#votes.voteOf(term, voter),
   };
@@ -167,7 +167,7 @@ export class ClusterChecker {
   possibleConfigurations(): readonly [Configuration, ...Configuration[]] {
     const latest = this.#configurationAt(this.ledger.lastIndex);
     const inLogs = [...this.#processes.values()].flatMap(({ configurations }) =>
-      configurations.after(latest.index).map(({ configuration }) => configuration),
+      configurations.allAfter(latest.index).map(({ configuration }) => configuration),
     );
     const onDisks = [...this.#disks].flatMap(([node, { entries }]) =>
       this.#nodesWithLostDisks.has(node)
@@ -322,7 +322,7 @@ export class ClusterChecker {
     checkViewProgress(node, before, view);
     const previousConfiguration = this.#activeConfiguration(observed, before);
     this.#countSnapshotOverlaps(observed, before, view);
-    const added = this.#followLog(observed, before, view);
+    const added = this.#updateMirrors(observed, before, view);
     this.#checkMembers(observed, before, view, added);
     observed.isChangeRequested = false;
     if (view.role === "leader") this.#checkLeader(observed, before, view);
@@ -353,12 +353,12 @@ export class ClusterChecker {
     }
   }
 
-  #followLog(
+  #updateMirrors(
     { node, core, mirror, configurations }: ObservedProcess,
     before: RaftView,
     view: RaftView,
   ): readonly IndexedConfiguration[] {
-    const { truncatedFrom, newFrom } = mirror.follow(
+    const { truncatedFrom, newFrom } = mirror.update(
       view.lastLogIndex,
       (index) => core.entryAt(index),
       view.firstLogIndex,
@@ -371,7 +371,7 @@ export class ClusterChecker {
       const term = mirror.entryAt(index)?.term ?? 0;
       this.#logs.entrySeen(index, term, mirror.chainHashAt(index) ?? 0, node);
     }
-    const added = configurations.follow(newFrom, mirror.lastIndex, (index) =>
+    const added = configurations.update(newFrom, mirror.lastIndex, (index) =>
       mirror.entryAt(index),
     );
     if (added.length > 0) {
@@ -410,7 +410,7 @@ export class ClusterChecker {
       checkAppended({
         leader: node,
         leaderTerm: view.currentTerm,
-        before: configurations.between(baseIndex, appended.index) ?? base,
+        before: configurations.lastBetween(baseIndex, appended.index) ?? base,
         appended,
         commitIndex: view.commitIndex,
         commitTerm: mirror.entryAt(view.commitIndex)?.term ?? 0,
@@ -431,7 +431,7 @@ export class ClusterChecker {
       () => `${node} campaigns although its disk is stalled`,
     );
     const { commitIndex } = view;
-    const known = [this.#configurationAt(commitIndex), ...configurations.after(commitIndex)];
+    const known = [this.#configurationAt(commitIndex), ...configurations.allAfter(commitIndex)];
     checkCampaign(
       node,
       known.map(({ configuration }) => configuration),
@@ -445,7 +445,7 @@ export class ClusterChecker {
   ): void {
     const baseIndex = view.firstLogIndex - 1;
     const base = this.#configurationAt(baseIndex);
-    const before = configurations.between(baseIndex, to.index) ?? base;
+    const before = configurations.lastBetween(baseIndex, to.index) ?? base;
     for (const id of before.configuration.staging) {
       const peer = view.peers.find((one) => one.id === id);
       const stagedAt = configurations.stagedAt(id, to.index, { ...base, index: baseIndex });
@@ -526,8 +526,8 @@ export class ClusterChecker {
     for (const peer of view.peers) {
       const disk = this.#disks.get(peer.id);
       if (disk === undefined) continue;
-      const own = (index: LogIndex): number | null => mirror.chainHashAt(index);
-      checkFollowerProgress(node, view, peer, { own, peer: disk });
+      const leaderHashAt = (index: LogIndex): number | null => mirror.chainHashAt(index);
+      checkFollowerProgress(node, view, peer, { leaderHashAt, peer: disk });
     }
   }
 

@@ -12,7 +12,7 @@ export class ConfigurationMirror {
   #configurations: IndexedConfiguration[] = [];
 
   /** The log has changed from `newFrom` on. Returns the configurations that were added. */
-  follow(
+  update(
     newFrom: LogIndex,
     lastIndex: LogIndex,
     entryAt: (index: LogIndex) => LogEntry | null,
@@ -38,7 +38,7 @@ export class ConfigurationMirror {
    * The last configuration with an index above `baseIndex` and below `index`, or null if this log
    * has none.
    */
-  between(baseIndex: LogIndex, index: LogIndex): IndexedConfiguration | null {
+  lastBetween(baseIndex: LogIndex, index: LogIndex): IndexedConfiguration | null {
     const last = this.#configurations.findLast((indexed) => indexed.index < index) ?? null;
     return last === null || last.index <= baseIndex ? null : last;
   }
@@ -50,7 +50,7 @@ export class ConfigurationMirror {
    */
   stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
     let first: LogIndex | null = null;
-    for (const indexed of [base, ...this.after(base.index)].toReversed()) {
+    for (const indexed of [base, ...this.allAfter(base.index)].toReversed()) {
       if (indexed.index >= index) continue;
       if (!indexed.configuration.staging.includes(id)) return first;
       first = indexed.index;
@@ -59,7 +59,7 @@ export class ConfigurationMirror {
   }
 
   /** The configurations above `index`. */
-  after(index: LogIndex): readonly IndexedConfiguration[] {
+  allAfter(index: LogIndex): readonly IndexedConfiguration[] {
     return this.#configurations.filter((indexed) => indexed.index > index);
   }
 }

@@ -129,8 +129,8 @@ export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView
 /** Whether each quorum of one shares a server with each quorum of the other. */
 export function quorumsOverlap(one: Configuration, other: Configuration): boolean {
   const ids = [...new Set([...allVoters(one), ...allVoters(other)])];
-  for (let set = 0; set < 2 ** ids.length; set++) {
-    const isIn = (id: NodeId): boolean => ((set >> ids.indexOf(id)) & 1) === 1;
+  for (let subsetMask = 0; subsetMask < 2 ** ids.length; subsetMask++) {
+    const isIn = (id: NodeId): boolean => ((subsetMask >> ids.indexOf(id)) & 1) === 1;
     if (hasQuorum(one, isIn) && hasQuorum(other, (id) => !isIn(id))) return false;
   }
   return true;

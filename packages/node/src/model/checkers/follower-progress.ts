@@ -16,7 +16,7 @@ export function checkFollowerProgress(
   leader: NodeId,
   view: RaftView,
   peer: PeerView,
-  logs: { readonly own: (index: LogIndex) => number | null; readonly peer: DurableLog },
+  logs: { readonly leaderHashAt: (index: LogIndex) => number | null; readonly peer: DurableLog },
 ): void {
   requireInvariant(
     peer.nextIndex > peer.matchIndex,
@@ -25,7 +25,7 @@ export function checkFollowerProgress(
   );
   if (peer.matchIndex === 0 || logs.peer.hardState.currentTerm > view.currentTerm) return;
   requireInvariant(
-    logs.peer.chainHashAt(peer.matchIndex) === logs.own(peer.matchIndex),
+    logs.peer.chainHashAt(peer.matchIndex) === logs.leaderHashAt(peer.matchIndex),
     "Replication Belief",
     () => `${leader} believes that ${peer.id} holds its log up to ${peer.matchIndex}: it does not`,
   );

@@ -49,12 +49,12 @@ export class History {
   readonly sessions: SessionLedger = new SessionLedger();
   readonly store: StoreChecker = new StoreChecker();
   readonly #versions = new Map<string, Version[]>();
-  readonly #committed = new Map<string, LogIndex>();
+  readonly #effectPositions = new Map<string, LogIndex>();
   /** The number of changes in each batched entry. */
   readonly #changeCounts = new Map<LogIndex, number>();
   /** Changes whose condition did not hold. */
   readonly #failedConditions = new Set<string>();
-  readonly #refused = new Set<string>();
+  readonly #refusedWrites = new Set<string>();
   /** Entries that contain an invalid command. */
   readonly #invalidIndexes = new Set<LogIndex>();
   /**
@@ -67,19 +67,19 @@ export class History {
    * maps to the index that opened the newest such session.
    */
   readonly #changesAfterExpiry = new Map<string, LogIndex>();
-  readonly #onRepeated: () => void;
-  #floor: LogIndex = 0;
+  readonly #onRetryCommitted: () => void;
+  #highestSeenIndex: LogIndex = 0;
   /** Called with the key of each write when its client receives the acknowledgement. */
   onAcknowledged: ((key: Uint8Array) => void) | null = null;
 
-  /** `onRepeated` is called when a retry commits a second copy of a unique change in a session. */
-  constructor(onRepeated: () => void = () => undefined) {
-    this.#onRepeated = onRepeated;
+  /** `onRetryCommitted` is called when a retry commits a second copy of a unique change in a session. */
+  constructor(onRetryCommitted: () => void = () => undefined) {
+    this.#onRetryCommitted = onRetryCommitted;
   }
 
   /** The highest log index that any client has seen. No reply to a later request may be older. */
   get floor(): LogIndex {
-    return this.#floor;
+    return this.#highestSeenIndex;
   }
 
   /** Records the next committed entry. Returns its changes if it is a batch, and otherwise none. */
@@ -118,7 +118,7 @@ export class History {
     if (command?.kind !== "put" && command?.kind !== "delete") return;
     const identity = identityOf(command, entry.data);
     if (command.session !== null) this.#checkSession(identity, command.session, entry.index);
-    const takesEffect = isFirst && !this.store.isUnmet(entry.index);
+    const takesEffect = isFirst && !this.store.isConditionUnmet(entry.index);
     if (isFirst && !takesEffect) this.#failedConditions.add(identity);
     else if (command.session === null) this.#committedOnce(identity, entry.index);
     else this.#committedInSession(identity, entry.index, takesEffect);
@@ -162,7 +162,7 @@ export class History {
 
   /** A command outside a session is never retried, so it must be committed at most once. */
   #committedOnce(identity: string, index: LogIndex): void {
-    const first = this.#committed.get(identity);
+    const first = this.#effectPositions.get(identity);
     requireInvariant(
       first === undefined,
       "Honest Outcomes",
@@ -183,7 +183,7 @@ export class History {
         `the change at ${index} uses the session of entry ${openedAt}, although its client ` +
         `already knew that the session of entry ${expiredSession} had expired`,
     );
-    if (this.sessions.isLate(index)) this.#changesAfterExpiry.set(identity, openedAt);
+    if (this.sessions.isAfterSessionEnd(index)) this.#changesAfterExpiry.set(identity, openedAt);
   }
 
   /**
@@ -192,8 +192,8 @@ export class History {
    */
   #committedInSession(identity: string, index: LogIndex, takesEffect: boolean): void {
     if (!this.#uniqueChanges.has(identity)) return;
-    const first = this.#committed.get(identity);
-    if (first !== undefined) this.#onRepeated();
+    const first = this.#effectPositions.get(identity);
+    if (first !== undefined) this.#onRetryCommitted();
     if (!takesEffect) return;
     requireInvariant(
       first === undefined,
@@ -205,11 +205,11 @@ export class History {
 
   #recordEffect(identity: string, index: LogIndex): void {
     requireInvariant(
-      !this.#refused.has(identity),
+      !this.#refusedWrites.has(identity),
       "Honest Outcomes",
       () => `the client was told that its write is not applied; it is committed at ${index}`,
     );
-    this.#committed.set(identity, index);
+    this.#effectPositions.set(identity, index);
   }
 
   /**
@@ -241,16 +241,16 @@ export class History {
    * put created its key or the delete removed an existing key.
    */
   uniqueAcknowledged(
-    { client, key, command, floor }: Operation,
+    { client, key, command, floor: highestSeenIndex }: Operation,
     index: LogIndex,
     changedExistence: boolean,
   ): void {
-    const first = command === null ? undefined : this.#committed.get(bytesText(command));
+    const first = command === null ? undefined : this.#effectPositions.get(bytesText(command));
     requireInvariant(
-      first !== undefined && indexAt(first) === index && index > floor,
+      first !== undefined && indexAt(first) === index && index > highestSeenIndex,
       "Acknowledged Writes Survive",
       () =>
-        `a change of ${client}, sent when ${floor} was known, was acknowledged at ${index}; ` +
+        `a change of ${client}, sent when ${highestSeenIndex} was known, was acknowledged at ${index}; ` +
         `it took effect at ${first ?? "no index"}`,
     );
     const before = this.#valueAt(bytesText(key), positionBefore(first));
@@ -261,7 +261,7 @@ export class History {
       () =>
         `a change of ${client} at ${first} found ${before ?? "no key"}, but its reply disagrees`,
     );
-    this.#floor = Math.max(this.#floor, index);
+    this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
     this.onAcknowledged?.(key);
   }
 
@@ -269,7 +269,7 @@ export class History {
   conditionUnmet({ client, command }: Operation): void {
     const text = command === null ? "" : bytesText(command);
     requireInvariant(
-      this.#failedConditions.has(text) && !this.#committed.has(text),
+      this.#failedConditions.has(text) && !this.#effectPositions.has(text),
       "Honest Outcomes",
       () => `${client} was told that its condition did not hold; the log says otherwise`,
     );
@@ -279,58 +279,67 @@ export class History {
    * A client received a reply from the state after `index`. That state must include everything that
    * was known when the request was sent.
    */
-  reached(client: string, floor: LogIndex, index: LogIndex): void {
+  replyReceived(client: string, highestSeenIndex: LogIndex, index: LogIndex): void {
     requireInvariant(
-      index >= floor,
+      index >= highestSeenIndex,
       "Fresh Reads",
-      () => `${client} got a reply as of ${index}, but ${floor} was known before it asked`,
+      () =>
+        `${client} got a reply as of ${index}, but ${highestSeenIndex} was known before it asked`,
     );
-    this.#floor = Math.max(this.#floor, index);
+    this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
   }
 
   /** A client's write was acknowledged at `index`. */
-  writeAcknowledged({ client, key, command, floor }: Operation, index: LogIndex): void {
-    const at = command === null ? undefined : this.#committed.get(bytesText(command));
+  writeAcknowledged(
+    { client, key, command, floor: highestSeenIndex }: Operation,
+    index: LogIndex,
+  ): void {
+    const at = command === null ? undefined : this.#effectPositions.get(bytesText(command));
     requireInvariant(
       at === index,
       "Acknowledged Writes Survive",
       () => `a write of ${client} was acknowledged at ${index}; the log has it at ${at ?? "none"}`,
     );
     requireInvariant(
-      index > floor,
+      index > highestSeenIndex,
       "Acknowledged Writes Survive",
-      () => `a write of ${client} was committed at ${index}, but ${floor} was known before it`,
+      () =>
+        `a write of ${client} was committed at ${index}, but ${highestSeenIndex} was known before it`,
     );
-    this.#floor = Math.max(this.#floor, index);
+    this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
     this.onAcknowledged?.(key);
   }
 
   /**
-   * A change in a session was acknowledged by the entry at `index`. `floor` is the highest index
+   * A change in a session was acknowledged by the entry at `index`. `highestSeenIndex` is the highest index
    * that any client had seen when the change was first sent.
    */
   changeAcknowledged(
-    change: { readonly sessionId: number; readonly serial: number; readonly floor: LogIndex },
+    change: {
+      readonly sessionId: number;
+      readonly serial: number;
+      readonly highestSeenIndex: LogIndex;
+    },
     index: LogIndex,
     result: KvResult,
   ): void {
     const first = indexAt(this.sessions.acknowledged(change.sessionId, change.serial, result));
     requireInvariant(
-      first > change.floor && first <= index,
+      first > change.highestSeenIndex && first <= index,
       "Exactly Once",
       () =>
-        `a change sent when ${change.floor} was known, and acknowledged at ${index}, took ` +
+        `a change sent when ${change.highestSeenIndex} was known, and acknowledged at ${index}, took ` +
         `effect at ${first}`,
     );
-    this.#floor = Math.max(this.#floor, index);
+    this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
   }
 
   /** A client learned that its write was not applied and never will be. */
   writeRefused({ client, command }: Operation): void {
     if (command === null) return;
     const text = bytesText(command);
-    this.#refused.add(text);
-    const at = this.#committed.get(text);
+    this.#refusedWrites.add(text);
+    const at = this.#effectPositions.get(text);
     requireInvariant(
       at === undefined,
       "Honest Outcomes",
@@ -340,14 +349,14 @@ export class History {
 
   /** A client has read `value` (null: no such key) in the state after entry `appliedIndex`. */
   readAnswered(
-    { client, key, floor }: Operation,
+    { client, key, floor: highestSeenIndex }: Operation,
     appliedIndex: LogIndex,
     value: Uint8Array | null,
   ): void {
     requireInvariant(
-      appliedIndex >= floor,
+      appliedIndex >= highestSeenIndex,
       "Fresh Reads",
-      () => `${client} read at ${appliedIndex}, but ${floor} was known before it asked`,
+      () => `${client} read at ${appliedIndex}, but ${highestSeenIndex} was known before it asked`,
     );
     const expected = this.#valueAt(bytesText(key), lastPositionIn(appliedIndex));
     const actual = value === null ? null : bytesText(value);
@@ -358,7 +367,7 @@ export class History {
         `${client} read ${actual ?? "no key"} at ${appliedIndex}; the log implies ` +
         (expected ?? "no key"),
     );
-    this.#floor = Math.max(this.#floor, appliedIndex);
+    this.#highestSeenIndex = Math.max(this.#highestSeenIndex, appliedIndex);
   }
 
   #valueAt(key: string, at: number): string | null {
@@ -369,8 +378,8 @@ export class History {
 
 /** Identifies a change by its content, without the timestamp, condition and session. */
 function identityOf(command: KeyChange & CommandEnvelope, data: Uint8Array): string {
-  const isBare = command.clusterTimeMs === 0 && (command.ifRevision ?? null) === null;
-  if (isBare && command.session === null) return bytesText(data);
+  const hasNoTimeOrCondition = command.clusterTimeMs === 0 && (command.ifRevision ?? null) === null;
+  if (hasNoTimeOrCondition && command.session === null) return bytesText(data);
   const { key } = command;
   if (command.kind === "delete") return bytesText(encodeCommand({ kind: "delete", key }));
   return bytesText(encodeCommand({ kind: "put", key, value: command.value }));

@@ -76,12 +76,12 @@ export interface LeaseRead {
 
 /**
  * A lease read is served immediately from the current state. That state must include the read
- * index, which must be at least `floor`, the highest index that any client has seen (Diss. §6.4.1).
+ * index, which must be at least `highestSeenIndex`, the highest index that any client has seen (Diss. §6.4.1).
  */
 export function checkLeaseRead(
   node: NodeId,
   { readIndex, lastApplied }: LeaseRead,
-  floor: LogIndex,
+  highestSeenIndex: LogIndex,
 ): void {
   requireInvariant(
     readIndex <= lastApplied,
@@ -89,9 +89,10 @@ export function checkLeaseRead(
     () => `${node} would serve a lease read at ${readIndex}, but has applied only ${lastApplied}`,
   );
   requireInvariant(
-    readIndex >= floor,
+    readIndex >= highestSeenIndex,
     "Fresh Reads",
-    () => `${node} would serve a lease read at ${readIndex}, but clients have seen ${floor}`,
+    () =>
+      `${node} would serve a lease read at ${readIndex}, but clients have seen ${highestSeenIndex}`,
   );
 }
 

@@ -43,7 +43,7 @@ export class LogMirror {
   }
 
   /** Updates the mirror from the log: `entryAt` for indexes `firstIndex` to `lastIndex`. */
-  follow(
+  update(
     lastIndex: LogIndex,
     entryAt: (index: LogIndex) => LogEntry | null,
     firstIndex: LogIndex = 1,

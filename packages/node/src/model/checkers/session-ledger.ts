@@ -9,7 +9,7 @@ interface OpenSession {
   lastActiveMs: number;
   ackedBelow: number;
   /** The log entry at which each change took effect, by its serial number in the session. */
-  readonly done: Map<number, EntryId>;
+  readonly entryBySerial: Map<number, EntryId>;
 }
 
 /** The expected outcome of an entry in a session. */
@@ -27,7 +27,7 @@ export class SessionLedger {
   readonly #sessions = new Map<number, OpenSession>();
   readonly #verdicts = new Map<LogIndex, Verdict>();
   readonly #results = new Map<LogIndex, KvResult>();
-  readonly #firstIndexes = new Map<string, LogIndex>();
+  readonly #effectIndexes = new Map<string, LogIndex>();
   readonly #openedAt = new Map<number, LogIndex>();
   #clusterTimeMs = 0;
 
@@ -45,7 +45,7 @@ export class SessionLedger {
           ttlMs: command.ttlMs,
           lastActiveMs: this.#clusterTimeMs,
           ackedBelow: 0,
-          done: new Map(),
+          entryBySerial: new Map(),
         });
         return false;
       case "keepSession": {
@@ -120,18 +120,18 @@ export class SessionLedger {
   }
 
   /** Whether the change at this index came after the end of its session. */
-  isLate(index: LogIndex): boolean {
+  isAfterSessionEnd(index: LogIndex): boolean {
     return this.#verdicts.get(index)?.kind === "expired";
   }
 
   /** The index at which the change with this serial number took effect, or null. */
-  firstOf(sessionId: number, serial: number): LogIndex | null {
-    return this.#firstIndexes.get(`${sessionId}/${serial}`) ?? null;
+  effectIndexOf(sessionId: number, serial: number): LogIndex | null {
+    return this.#effectIndexes.get(`${sessionId}/${serial}`) ?? null;
   }
 
   /** The reply to a change must match the result of its single execution. */
   acknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
-    const first = this.firstOf(sessionId, serial);
+    const first = this.effectIndexOf(sessionId, serial);
     const original = first === null ? undefined : this.#results.get(first);
     requireInvariant(
       first !== null &&
@@ -151,10 +151,10 @@ export class SessionLedger {
     session.lastActiveMs = this.#clusterTimeMs;
     session.ackedBelow = Math.max(session.ackedBelow, ackedBelow);
     if (serial < session.ackedBelow) return { kind: "dropped" };
-    const of = session.done.get(serial);
+    const of = session.entryBySerial.get(serial);
     if (of !== undefined) return { kind: "repeat", of };
-    session.done.set(serial, entry);
-    this.#firstIndexes.set(`${sessionId}/${serial}`, entry.index);
+    session.entryBySerial.set(serial, entry);
+    this.#effectIndexes.set(`${sessionId}/${serial}`, entry.index);
     return { kind: "first" };
   }
 }

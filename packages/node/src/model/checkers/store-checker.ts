@@ -8,7 +8,7 @@ import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
 import { expectedHistory } from "../store/model-history.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import { textOf } from "../store/model-store.ts";
-import type { ModelPoint } from "../store/store-model.ts";
+import type { ModelState } from "../store/store-model.ts";
 import { StoreModel } from "../store/store-model.ts";
 import { readAll, restoreInto } from "../store/whole-snapshot.ts";
 import { requireInvariant } from "./invariant-violation.ts";
@@ -61,14 +61,14 @@ export class StoreChecker {
   }
 
   /** Whether the condition of the change at `index` did not hold. */
-  isUnmet(index: LogIndex): boolean {
-    const { outcome } = this.model.pointAt(index);
+  isConditionUnmet(index: LogIndex): boolean {
+    const { outcome } = this.model.stateAt(index);
     return outcome?.kind === "done" && outcome.fields["kind"] === "conditionFailed";
   }
 
   /** `node` has applied a committed entry, with this result. */
   applied(node: NodeId, { index }: LogEntry, result: KvResult): void {
-    const { outcome, revision } = this.model.pointAt(index);
+    const { outcome, revision } = this.model.stateAt(index);
     if (outcome === null) return;
     const matchesModel =
       outcome.kind === "refused"
@@ -90,7 +90,7 @@ export class StoreChecker {
 
   /** Checks the store of `node` after the entry at `index`. `isRestored`: it loaded a snapshot. */
   checkStore(node: NodeId, index: LogIndex, machine: KvStateMachine, isRestored = false): void {
-    const { revision, compactRevision } = this.model.pointAt(index);
+    const { revision, compactRevision } = this.model.stateAt(index);
     requireInvariant(
       machine.revision === revision && machine.compactRevision === compactRevision,
       "Store As Modelled",
@@ -107,9 +107,9 @@ export class StoreChecker {
     // hashes catches any difference between the two.
     if (!isFullCheck && index <= this.#checkedIndex) return;
     this.#checkedIndex = Math.max(this.#checkedIndex, index);
-    const before = this.model.pointAt(index - 1).revision;
-    const { retainedFrom } = this.model;
-    const from = isFullCheck ? Math.max(compactRevision, retainedFrom) : before + 1;
+    const before = this.model.stateAt(index - 1).revision;
+    const { historyCompleteFrom } = this.model;
+    const from = isFullCheck ? Math.max(compactRevision, historyCompleteFrom) : before + 1;
     if (from <= revision) this.#checkChanges(node, machine, from, revision);
     if (!isFullCheck) return;
     // Check the oldest readable revision and the current one.
@@ -136,14 +136,15 @@ export class StoreChecker {
    * Reads every page of the selected history, each of at most `limit` changes, and compares it with
    * the model.
    */
-  checkHistory(node: NodeId, machine: KvStateMachine, wanted: ChangeSelection): void {
+  checkHistory(node: NodeId, machine: KvStateMachine, requestedSelection: ChangeSelection): void {
     const { revision, compactRevision } = machine;
-    const { retainedFrom } = this.model;
+    const { historyCompleteFrom } = this.model;
     if (!hasFeature(machine, "mvcc")) return;
-    const oldestComparableRevision = compactRevision < retainedFrom ? retainedFrom : 0;
+    const oldestComparableRevision =
+      compactRevision < historyCompleteFrom ? historyCompleteFrom : 0;
     const selection = {
-      ...wanted,
-      fromRevision: Math.max(wanted.fromRevision, oldestComparableRevision),
+      ...requestedSelection,
+      fromRevision: Math.max(requestedSelection.fromRevision, oldestComparableRevision),
     };
     const modelChanges = this.model
       .changesFrom(0)
@@ -164,22 +165,22 @@ export class StoreChecker {
     );
   }
 
-  /** A range at `wanted` must be refused exactly if that revision is compacted or in the future. */
+  /** A range at `requestedRevision` must be refused exactly if that revision is compacted or in the future. */
   checkRangeRefusal(
     client: string,
-    wanted: number,
-    store: Pick<ModelPoint, "revision" | "compactRevision">,
+    requestedRevision: number,
+    store: Pick<ModelState, "revision" | "compactRevision">,
     answer: object,
   ): void {
     const { revision, compactRevision } = store;
-    const compactedCode = wanted < compactRevision ? "compacted" : null;
-    const expected = wanted > revision ? "futureRevision" : compactedCode;
+    const compactedCode = requestedRevision < compactRevision ? "compacted" : null;
+    const expected = requestedRevision > revision ? "futureRevision" : compactedCode;
     const code = "code" in answer ? answer.code : null;
     requireInvariant(
       code === expected,
       "Fresh Reads",
       () =>
-        `${client} read at revision ${wanted} and was told ${String(code)}; the store was at ` +
+        `${client} read at revision ${requestedRevision} and was told ${String(code)}; the store was at ` +
         `${revision}, and could be read from ${compactRevision} on`,
     );
   }

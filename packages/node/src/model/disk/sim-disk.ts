@@ -43,7 +43,7 @@ export class SimDisk {
    * Hashes of entries lost to damage. The node still votes as if it had these entries, until its
    * log reaches its former end (the vote floor) again.
    */
-  readonly #damaged = new Map<LogIndex, number>();
+  readonly #lostEntryHashes = new Map<LogIndex, number>();
 
   /**
    * A new disk for a server that starts with `configuration`. `committedHashAt` supplies the hashes
@@ -101,7 +101,7 @@ export class SimDisk {
   chainHashAt(index: LogIndex): number | null {
     const offset = index - this.#baseEntry.index;
     if (offset < 0) return this.#committedHashAt(index);
-    return this.#chain[offset] ?? this.#damaged.get(index) ?? null;
+    return this.#chain[offset] ?? this.#lostEntryHashes.get(index) ?? null;
   }
 
   /** Writes a batch to the page cache. It is not durable yet. */
@@ -138,7 +138,7 @@ export class SimDisk {
     this.#hasLostEntries = true;
     this.#voteFloor ??= { index: this.lastIndex, term: this.lastTerm };
     for (let at = index; at <= this.lastIndex; at++) {
-      this.#damaged.set(at, this.chainHashAt(at) ?? UNKNOWN_CHAIN);
+      this.#lostEntryHashes.set(at, this.chainHashAt(at) ?? UNKNOWN_CHAIN);
     }
     this.#truncateFrom(index);
     const commitIndex = Math.min(this.#hardState.commitIndex, this.lastIndex);
@@ -173,7 +173,7 @@ export class SimDisk {
     this.#chain = [EMPTY_CHAIN];
     this.#hardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
     this.#voteFloor = null;
-    this.#damaged.clear();
+    this.#lostEntryHashes.clear();
     this.#hasLostEntries = true;
   }
 
@@ -231,7 +231,7 @@ export class SimDisk {
     }
     if (batch.clearsVoteFloor === true) {
       this.#voteFloor = null;
-      this.#damaged.clear();
+      this.#lostEntryHashes.clear();
     }
     this.#onDurable(before, this);
   }

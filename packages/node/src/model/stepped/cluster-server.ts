@@ -57,7 +57,7 @@ export interface ServerSetup {
 export type DiskPace = "atOnce" | "whenSettled" | "whenTold";
 
 /** A write of a snapshot file, or of a log batch. */
-export type Write = "file" | "batch";
+export type WriteKind = "file" | "batch";
 
 interface ServerProcess {
   readonly core: RaftCore;
@@ -66,9 +66,9 @@ interface ServerProcess {
   isRestoring: boolean;
   batch: PersistBatch | null;
   /** Messages that must not be sent until their log batch is durable. */
-  held: DeferredEnvelope[];
+  deferredMessages: DeferredEnvelope[];
   /** Callbacks that each complete one pending snapshot operation: writing, receiving or restoring. */
-  files: (() => void)[];
+  pendingSnapshotOps: (() => void)[];
 }
 
 /**
@@ -84,7 +84,7 @@ export class ClusterServer {
   readonly #observer: ServerObserver;
   readonly #checker: ClusterChecker | null;
   /** Snapshots, each stored as the single message that carries it to a follower. */
-  readonly #files = new Map<LogIndex, InstallSnapshot>();
+  readonly #snapshotFiles = new Map<LogIndex, InstallSnapshot>();
   #snapshotIndex: LogIndex = 0;
   #process: ServerProcess;
 
@@ -124,13 +124,14 @@ export class ClusterServer {
     return this.#process.lastApplied;
   }
 
-  isWriting(what: Write): boolean {
+  isWriting(kind: WriteKind): boolean {
     return (
-      this.isUp && (what === "file" ? this.#process.files.length > 0 : this.#process.batch !== null)
+      this.isUp &&
+      (kind === "file" ? this.#process.pendingSnapshotOps.length > 0 : this.#process.batch !== null)
     );
   }
 
-  get hasWrite(): boolean {
+  get hasPendingWrite(): boolean {
     return this.isWriting("file") || this.isWriting("batch");
   }
 
@@ -140,52 +141,52 @@ export class ClusterServer {
     this.#drain();
   }
 
-  /** Loses the process and the page cache. `survives`: the write in flight reached the disk. */
-  crash(survives = false): void {
+  /** Loses the process and the page cache. `writeSurvives`: the write in flight reached the disk. */
+  crash(writeSurvives = false): void {
     this.isUp = false;
-    this.disk.crash(survives ? this.disk.unsyncedBatches : 0);
+    this.disk.crash(writeSurvives ? this.disk.unsyncedBatches : 0);
     this.#checker?.nodeCrashed(this.id);
   }
 
   /** Gives the core one input, and processes all resulting output. */
   step<Result>(input: (core: RaftCore) => Result): Result {
-    const result = input(this.#running.core);
+    const result = input(this.#runningProcess.core);
     this.#drain();
     return result;
   }
 
   /** Completes the oldest write of this kind. By default, files come before batches. */
-  finishWrite(what: Write = this.isWriting("file") ? "file" : "batch"): void {
-    this.#finish(this.#running, what);
+  finishWrite(kind: WriteKind = this.isWriting("file") ? "file" : "batch"): void {
+    this.#finish(this.#runningProcess, kind);
     this.#drain();
   }
 
   /** Writes a snapshot of the applied state, and notifies the core once the file is durable. */
   takeSnapshot(): void {
-    const proc = this.#running;
+    const proc = this.#runningProcess;
     if (proc.isRestoring) return;
     const snapshot = proc.machine.snapshot();
     const data = readAll(snapshot);
     snapshot.release();
     const { lastApplied: index } = proc;
-    proc.files.push(() => {
+    proc.pendingSnapshotOps.push(() => {
       const point = proc.core.snapshotTaken(index);
       if (point === null) this.#observer.report(`${this.id} needs no snapshot at ${index}`);
-      else this.#files.set(index, this.#snapshotMessage(point, data));
+      else this.#snapshotFiles.set(index, this.#snapshotMessage(point, data));
     });
     this.#drain();
   }
 
   /** Sends the newest snapshot. */
   sendSnapshot(to: NodeId): void {
-    const { core } = this.#running;
+    const { core } = this.#runningProcess;
     const { snapshotIndex, currentTerm: term } = core.view();
-    const file = this.#files.get(snapshotIndex);
+    const file = this.#snapshotFiles.get(snapshotIndex);
     if (file === undefined) throw new Error(`${this.id} has no snapshot`);
     this.#send(to, { ...file, term, leaderId: this.id });
   }
 
-  get #running(): ServerProcess {
+  get #runningProcess(): ServerProcess {
     if (!this.isUp) throw new Error(`${this.id} is down`);
     return this.#process;
   }
@@ -195,7 +196,13 @@ export class ClusterServer {
     const core = new coreClass(config, this.disk.recover(), random, CODEC);
     const machine = new KvStateMachine();
     const empty = { lastApplied: 0, isRestoring: false, batch: null };
-    const proc: ServerProcess = { core, machine, ...empty, held: [], files: [] };
+    const proc: ServerProcess = {
+      core,
+      machine,
+      ...empty,
+      deferredMessages: [],
+      pendingSnapshotOps: [],
+    };
     this.isUp = true;
     this.#checker?.nodeStarted(this.id, core);
     this.#restore(proc, this.disk.snapshot);
@@ -203,14 +210,14 @@ export class ClusterServer {
   }
 
   #drain(): void {
-    const proc = this.#running;
+    const proc = this.#runningProcess;
     this.#checker?.turnEnded(this.id);
     for (;;) {
       while (proc.core.hasOutput()) {
         this.#handleOutput(proc, proc.core.takeOutput());
         this.#checker?.turnEnded(this.id);
       }
-      if (this.diskPace !== "atOnce" || !this.hasWrite) break;
+      if (this.diskPace !== "atOnce" || !this.hasPendingWrite) break;
       this.#finish(proc, this.isWriting("file") ? "file" : "batch");
       this.#checker?.turnEnded(this.id);
     }
@@ -219,7 +226,7 @@ export class ClusterServer {
 
   #handleOutput(proc: ServerProcess, output: Output): void {
     for (const { to, message } of output.messages) this.#send(to, message);
-    proc.held.push(...output.messagesAfterPersist);
+    proc.deferredMessages.push(...output.messagesAfterPersist);
     if (output.persist !== null) {
       assert(proc.batch === null, `${this.id}: two batches in flight`);
       proc.batch = output.persist;
@@ -235,17 +242,19 @@ export class ClusterServer {
     for (const requestId of output.abortedReads) this.#observer.readAborted(this.id, requestId);
   }
 
-  #finish(proc: ServerProcess, what: Write): void {
-    if (!this.isWriting(what)) throw new Error(`${this.id} has no write in flight`);
-    if (what === "file") proc.files.shift()?.();
+  #finish(proc: ServerProcess, kind: WriteKind): void {
+    if (!this.isWriting(kind)) throw new Error(`${this.id} has no write in flight`);
+    if (kind === "file") proc.pendingSnapshotOps.shift()?.();
     else if (proc.batch !== null) this.#finishBatch(proc, proc.batch);
   }
 
   #finishBatch(proc: ServerProcess, { sequence }: PersistBatch): void {
     this.disk.sync(1);
     proc.batch = null;
-    const sendable = proc.held.filter(({ afterSequence }) => afterSequence <= sequence);
-    proc.held = proc.held.filter(({ afterSequence }) => afterSequence > sequence);
+    const sendable = proc.deferredMessages.filter(({ afterSequence }) => afterSequence <= sequence);
+    proc.deferredMessages = proc.deferredMessages.filter(
+      ({ afterSequence }) => afterSequence > sequence,
+    );
     for (const { to, message } of sendable) this.#send(to, message);
     proc.core.persisted(sequence);
   }
@@ -265,8 +274,8 @@ export class ClusterServer {
 
   #receiveSnapshot(proc: ServerProcess, chunk: SnapshotChunk): void {
     const { lastIncludedIndex } = chunk.message;
-    proc.files.push(() => {
-      this.#files.set(lastIncludedIndex, chunk.message);
+    proc.pendingSnapshotOps.push(() => {
+      this.#snapshotFiles.set(lastIncludedIndex, chunk.message);
       const verb = proc.core.snapshotReceived(chunk) ? "installs" : "does not need";
       this.#observer.report(`${this.id} ${verb} the snapshot at ${lastIncludedIndex}`);
     });
@@ -283,7 +292,7 @@ export class ClusterServer {
     this.#observer.coverage.add("snapshotsInstalled");
     proc.core.pauseApplying(true);
     proc.isRestoring = true;
-    proc.files.unshift(() => {
+    proc.pendingSnapshotOps.unshift(() => {
       this.#restore(proc, point);
       proc.isRestoring = false;
       proc.core.pauseApplying(false);
@@ -294,7 +303,11 @@ export class ClusterServer {
     if (lastIncludedIndex === 0) return;
     assert(lastIncludedIndex >= proc.lastApplied, `${this.id} restores an older state`);
     const { machine } = proc;
-    restoreInto(machine, this.#files.get(lastIncludedIndex)?.data ?? new Uint8Array(0), 4096);
+    restoreInto(
+      machine,
+      this.#snapshotFiles.get(lastIncludedIndex)?.data ?? new Uint8Array(0),
+      4096,
+    );
     proc.lastApplied = lastIncludedIndex;
     this.#checker?.restored(this.id, lastIncludedIndex, machine.stateHash());
   }
@@ -306,7 +319,7 @@ export class ClusterServer {
     assert(lastIncludedIndex <= this.disk.lastIndex, "the log ends before its snapshot");
     this.#snapshotIndex = lastIncludedIndex;
     requireInvariant(
-      lastIncludedIndex === 0 || this.#files.has(lastIncludedIndex),
+      lastIncludedIndex === 0 || this.#snapshotFiles.has(lastIncludedIndex),
       "Snapshot Durable",
       () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that has no file`,
     );

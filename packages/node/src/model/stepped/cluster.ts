@@ -43,7 +43,7 @@ export class Cluster implements ServerObserver {
   /** Selects the messages that stay in flight when the cluster settles. */
   shouldHold: (envelope: InFlightMessage) => boolean = () => false;
   readonly #servers: ReadonlyMap<NodeId, ClusterServer>;
-  readonly #blocked = new Set<string>();
+  readonly #blockedLinks = new Set<string>();
   readonly #reads = new Map<string, Read>();
 
   constructor(setup: SteppedClusterSetup) {
@@ -91,8 +91,8 @@ export class Cluster implements ServerObserver {
     return this.server(id).step(input);
   }
 
-  hasWrite(id: NodeId): boolean {
-    return this.server(id).hasWrite;
+  hasPendingWrite(id: NodeId): boolean {
+    return this.server(id).hasPendingWrite;
   }
 
   finishWrite(id: NodeId): void {
@@ -159,7 +159,7 @@ export class Cluster implements ServerObserver {
 
   /** Messages in this direction are dropped on delivery. */
   block(from: NodeId, to: NodeId): void {
-    this.#blocked.add(`${from}>${to}`);
+    this.#blockedLinks.add(`${from}>${to}`);
   }
 
   /** Cuts some servers off from all others, both ways. */
@@ -173,11 +173,11 @@ export class Cluster implements ServerObserver {
   }
 
   heal(): void {
-    this.#blocked.clear();
+    this.#blockedLinks.clear();
   }
 
   isLost({ from, to }: InFlightMessage): boolean {
-    return this.#blocked.has(`${from}>${to}`) || !this.isUp(to);
+    return this.#blockedLinks.has(`${from}>${to}`) || !this.isUp(to);
   }
 
   /** Delivers a message, in any order, even one that was already removed from the network. */
@@ -198,7 +198,7 @@ export class Cluster implements ServerObserver {
     const servers = [...this.#servers.values()];
     let delivered = 0;
     for (let steps = 0; steps < STEPS_MAX; steps += 1) {
-      const writer = servers.find((one) => one.diskPace === "whenSettled" && one.hasWrite);
+      const writer = servers.find((one) => one.diskPace === "whenSettled" && one.hasPendingWrite);
       const envelope = this.network.find((one) => !this.shouldHold(one));
       if (writer !== undefined) writer.finishWrite();
       else if (envelope === undefined) return delivered;

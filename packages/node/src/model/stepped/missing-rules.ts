@@ -3,7 +3,7 @@
  * it is needed. No daemon loads them.
  */
 import type { NodeId, RaftMessage } from "@quorate/wire";
-import { type ConfigurationCodec, type Output, quorumReached, RaftCore } from "../../raft/index.ts";
+import { type ConfigurationCodec, type Output, quorumValue, RaftCore } from "../../raft/index.ts";
 
 /** Commits any entry that a majority has, regardless of its term (violates Raft §5.4.2). */
 export class WithoutCommitRule extends RaftCore {
@@ -16,7 +16,7 @@ export class WithoutCommitRule extends RaftCore {
 export function commitByCounting(core: RaftCore): void {
   const { role, configuration, peers, durableIndex } = core.view();
   if (role !== "leader") return;
-  const commitIndex = quorumReached(
+  const commitIndex = quorumValue(
     configuration,
     (id) => peers.find((peer) => peer.id === id)?.matchIndex ?? durableIndex,
   );

@@ -36,7 +36,7 @@ export function applySelection(
     selection.maxCreateRevision,
   ];
   const isFiltered = bounds.some((bound) => bound > 0);
-  let kvs = records.filter((record) => isWanted(record, selection));
+  let kvs = records.filter((record) => passesRevisionFilters(record, selection));
   // In this case etcd reads only the first `limit + 1` keys before it sorts, even if it sorts by
   // something other than the key.
   if (limit > 0 && sortOrder === "none" && !isFiltered) kvs = kvs.slice(0, limit + 1);
@@ -47,7 +47,7 @@ export function applySelection(
   return { kvs: keysOnly ? kvs.map((record) => ({ ...record, value: "" })) : kvs, count, more };
 }
 
-function isWanted(record: ModelRecord, selection: RangeSelection): boolean {
+function passesRevisionFilters(record: ModelRecord, selection: RangeSelection): boolean {
   const { modRevision, createRevision } = record;
   return (
     isWithin(modRevision, selection.minModRevision, selection.maxModRevision) &&

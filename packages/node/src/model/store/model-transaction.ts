@@ -26,7 +26,7 @@ export interface ModelTransactionAnswer {
 export interface TransactionContext {
   readonly compactRevision: number;
   readonly operationsMax?: number;
-  isAlive(lease: string): boolean;
+  isLeaseAlive(lease: string): boolean;
 }
 
 type Step = Exclude<Operation, { kind: "txn" }>;
@@ -82,7 +82,7 @@ function checkPut(
     (one) => one.kind === "deleteRange" && isKeyInRange(one, key),
   );
   if (keepsOld && (wasDeleted || store.find(key) === null)) return refusal("keyNotFound");
-  return step.lease === null || context.isAlive(step.lease) ? null : refusal("leaseNotFound");
+  return step.lease === null || context.isLeaseAlive(step.lease) ? null : refusal("leaseNotFound");
 }
 
 function checkRange(

@@ -33,7 +33,7 @@ export type ModelOutcome =
   | { readonly kind: "done"; readonly fields: Readonly<Record<string, unknown>> };
 
 /** The store's state after one log entry. */
-export interface ModelPoint {
+export interface ModelState {
   readonly revision: number;
   /** The oldest readable revision; -1 if nothing is compacted. */
   readonly compactRevision: number;
@@ -52,12 +52,12 @@ export class StoreModel {
    * Keyed by log position: the entry's index, plus a fraction for the changes within a batched
    * entry.
    */
-  readonly #points = new Map<number, ModelPoint>();
+  readonly #states = new Map<number, ModelState>();
   #lastIndex = 0;
-  #level = 1;
+  #storeLevel = 1;
   #clusterTimeMs = 0;
   #compactRevision = -1;
-  #retainedFrom = Infinity;
+  #historyCompleteFrom = Infinity;
   /** Called with each lease that expires, and the term of the entry that expires it. */
   onLeaseEnded: (lease: ModelLease, term: Term) => void = () => undefined;
 
@@ -77,8 +77,8 @@ export class StoreModel {
    * The first revision after the upgrade from the data format of release 0.1. That format does not
    * record deletions, so real stores have a complete history only from here on.
    */
-  get retainedFrom(): number {
-    return this.#retainedFrom;
+  get historyCompleteFrom(): number {
+    return this.#historyCompleteFrom;
   }
 
   get lastIndex(): LogIndex {
@@ -91,8 +91,8 @@ export class StoreModel {
   }
 
   /** The state after the entry at `index`, or after one of its changes. */
-  pointAt(index: number): ModelPoint {
-    return this.#points.get(index) ?? { revision: 0, compactRevision: -1, outcome: null };
+  stateAt(index: number): ModelState {
+    return this.#states.get(index) ?? { revision: 0, compactRevision: -1, outcome: null };
   }
 
   /** The index of the first entry after which the store is at `revision` or later. */
@@ -120,8 +120,8 @@ export class StoreModel {
   eventOf(record: ModelRecord, compactRevision: number): ModelEvent {
     const before = record.modRevision - 1;
     // etcd does not look up a previous value for the first version of a key.
-    const isKnown = before >= compactRevision && record.version !== 1;
-    const prevKv = isKnown ? this.find(record.key, before) : null;
+    const includesPrevKv = before >= compactRevision && record.version !== 1;
+    const prevKv = includesPrevKv ? this.find(record.key, before) : null;
     return { type: record.version === 0 ? "delete" : "put", kv: record, prevKv };
   }
 
@@ -151,9 +151,9 @@ export class StoreModel {
         : this.#applyCommand(entry, command, takesEffect);
     // At store level (data format version) 1, as in release 0.1, the store keeps only the latest
     // values.
-    if (this.#level === 1 && this.revision > revision) this.#compactRevision = this.revision;
+    if (this.#storeLevel === 1 && this.revision > revision) this.#compactRevision = this.revision;
     const { revision: newest } = this.#store;
-    this.#points.set(entry.index, {
+    this.#states.set(entry.index, {
       revision: newest,
       compactRevision: this.#compactRevision,
       outcome,
@@ -168,7 +168,7 @@ export class StoreModel {
     takesEffect: boolean,
   ): ModelOutcome | null {
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
-    this.#store.timeMs = this.#level < 8 ? null : (command.proposedAtMs ?? null);
+    this.#store.timeMs = this.#storeLevel < 8 ? null : (command.proposedAtMs ?? null);
     switch (command.kind) {
       case "put":
       case "delete":
@@ -178,7 +178,9 @@ export class StoreModel {
       case "leaseGrant":
       case "leaseRevoke":
         if (!takesEffect) return null;
-        return this.#level < 2 ? refusal("notUpgraded") : this.#applyStoreCommand(index, command);
+        return this.#storeLevel < 2
+          ? refusal("notUpgraded")
+          : this.#applyStoreCommand(index, command);
       case "leaseKeepAlive":
         return this.#renewLeases(command.leaseIds);
       case "maintain":
@@ -192,11 +194,11 @@ export class StoreModel {
         }
         return done({ kind: "maintained", difference: null });
       case "upgrade":
-        if (this.#level < 2) this.#retainedFrom = this.revision + 1;
-        this.#level = Math.max(this.#level, command.level);
+        if (this.#storeLevel < 2) this.#historyCompleteFrom = this.revision + 1;
+        this.#storeLevel = Math.max(this.#storeLevel, command.level);
         return done({ kind: "upgraded" });
       case "markEtcdApi":
-        if (this.#level < 6) return done({ kind: "invalid" });
+        if (this.#storeLevel < 6) return done({ kind: "invalid" });
         // An empty etcd is at revision 1.
         if (command.isServed && this.revision === 0) this.#store.revision = 1;
         return done({ kind: "upgraded" });
@@ -230,8 +232,8 @@ export class StoreModel {
       case "txn": {
         const answer = transact(this.#store, index, command.transaction, {
           compactRevision: this.#compactRevision,
-          ...(this.#level < 7 ? {} : { operationsMax: LONG_OPERATIONS_MAX }),
-          isAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
+          ...(this.#storeLevel < 7 ? {} : { operationsMax: LONG_OPERATIONS_MAX }),
+          isLeaseAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
         });
         return "kind" in answer ? answer : done({ kind: "txnAnswer", answer });
       }

@@ -85,8 +85,8 @@ export class AccessControl {
     this.catchUp((isCaughtUp) =>
       this.passwords.check(request, anonymous.address, (result) => {
         if ("code" in result) {
-          const isKnown = store.access.passwordOf(request.user) !== null;
-          this.audit.loginFailed(isKnown ? request.user : null, anonymous, result);
+          const userHasPassword = store.access.passwordOf(request.user) !== null;
+          this.audit.loginFailed(userHasPassword ? request.user : null, anonymous, result);
           done(isCaughtUp || result.code !== "unauthenticated" ? result : toRetryable(result));
           return;
         }
@@ -127,17 +127,17 @@ export class AccessControl {
   }
 
   /**
-   * Audits a refusal, and returns the error for the caller. `isUnconfirmed` means that this node
+   * Audits a refusal, and returns the error for the caller. `hasFailedToCatchUp` means that this node
    * failed to catch up, so its view of the caller's rights may be stale.
    */
   deny(
     type: ClientRequest["type"],
     caller: Caller,
     refusal: Refusal,
-    isUnconfirmed = false,
+    hasFailedToCatchUp = false,
   ): Refusal {
     this.audit.refused(type, caller, refusal);
-    const mayHaveNewRights = isUnconfirmed && caller.principal?.kind === "user";
+    const mayHaveNewRights = hasFailedToCatchUp && caller.principal?.kind === "user";
     return mayHaveNewRights && refusal.code !== "behind" ? toRetryable(refusal) : refusal;
   }
 

@@ -89,7 +89,7 @@ export class AccessRequests {
     const { driver, store, hold, disk } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    if (hasFeature(store, "access")) return this.#checkSettings(changes) ?? disk.refuseWrites();
+    if (hasFeature(store, "access")) return this.#checkSettings(changes) ?? disk.checkWritable();
     if (!hasFeature({ level: hold.expectedLevel }, "access")) return { code: "notUpgraded" };
     return { code: "notReady", message: "the cluster is still enabling users; retry shortly" };
   }

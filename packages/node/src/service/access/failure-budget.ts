@@ -13,23 +13,23 @@ export class FailureBudget {
    * For each source, the time at which its budget is full again. Ordered by last failure, oldest
    * first.
    */
-  readonly #restoredAtMs = new Map<string, number>();
+  readonly #refilledAtMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, "nowMs">) {
     this.#clock = clock;
   }
 
   isExhausted(source: string): boolean {
-    const refillMs = (this.#restoredAtMs.get(source) ?? -Infinity) - this.#clock.nowMs();
+    const refillMs = (this.#refilledAtMs.get(source) ?? -Infinity) - this.#clock.nowMs();
     return refillMs > (FAILURES_BURST - 1) * FAILURE_INTERVAL_MS;
   }
 
   noteFailure(source: string): void {
-    const restoredAtMs = this.#restoredAtMs;
-    const fromMs = Math.max(restoredAtMs.get(source) ?? -Infinity, this.#clock.nowMs());
-    restoredAtMs.delete(source);
-    restoredAtMs.set(source, fromMs + FAILURE_INTERVAL_MS);
-    const [oldest] = restoredAtMs.keys();
-    if (oldest !== undefined && restoredAtMs.size > SOURCES_MAX) restoredAtMs.delete(oldest);
+    const refilledAtMs = this.#refilledAtMs;
+    const fromMs = Math.max(refilledAtMs.get(source) ?? -Infinity, this.#clock.nowMs());
+    refilledAtMs.delete(source);
+    refilledAtMs.set(source, fromMs + FAILURE_INTERVAL_MS);
+    const [oldest] = refilledAtMs.keys();
+    if (oldest !== undefined && refilledAtMs.size > SOURCES_MAX) refilledAtMs.delete(oldest);
   }
 }

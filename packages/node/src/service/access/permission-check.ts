@@ -24,15 +24,15 @@ export class PermissionCheck {
    * Authorizes the request. Returns null to allow it, a refusal, or `wait` while the node catches
    * up. After `wait`, call again once the wait has ended.
    */
-  judge(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
-    const refusal = this.#access.policy.judge(request, caller);
+  authorize(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
+    const refusal = this.#access.policy.authorize(request, caller);
     if (refusal === null || this.#isCaughtUp !== null) return refusal;
     if (!this.#access.mayBeOutdated(refusal, caller)) return refusal;
     this.#catchUp();
     return "wait";
   }
 
-  /** Audits a refusal from {@link judge}, and returns the error for the caller. */
+  /** Audits a refusal from {@link authorize}, and returns the error for the caller. */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }
@@ -64,7 +64,7 @@ export async function checkPermission(
   const wait = Promise.withResolvers<void>();
   const check = new PermissionCheck(access, () => wait.resolve);
   for (;;) {
-    const result = check.judge(request, caller);
+    const result = check.authorize(request, caller);
     if (result !== "wait") return result === null ? null : check.deny(auditedAs, caller, result);
     await wait.promise;
   }

@@ -106,7 +106,7 @@ function summarize(
 ): EntrySummary {
   return {
     isLeader: driver.view().role === "leader",
-    isRoutine: after?.revision === store.revision && entries.every(isRoutine),
+    isRoutine: after?.revision === store.revision && entries.every(isHousekeeping),
     stamps: entries.map(timestampRange).reduce(joinStamps, null),
   };
 }
@@ -115,7 +115,7 @@ function summarize(
  * Whether the entry is housekeeping that a restore does not need. A restore renews every lease and
  * drops sessions and old revisions anyway.
  */
-function isRoutine({ kind, data }: LogEntry): boolean {
+function isHousekeeping({ kind, data }: LogEntry): boolean {
   if (kind !== "command") return false;
   const command = decodeCommand(data).kind;
   return command === "maintain" || command === "leaseKeepAlive" || command === "keepSession";

@@ -26,7 +26,7 @@ const STREAMING_MAX = 2;
 /** A backup that is not read for this long is dropped. */
 const IDLE_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
-const KNOWN_MAX = 64;
+const REMEMBERED_MAX = 64;
 /**
  * An open backup keeps old values from being freed. However small the backup is, it may retain this
  * many bytes of them. The setting `history-bytes` overrides this.
@@ -48,7 +48,7 @@ interface StreamState {
   readonly account: Account;
   /** The store's sizes when the backup began. */
   readonly supersededBytes: number;
-  readonly changesEnd: number;
+  readonly changesEndAtStart: number;
   readonly usedBytes: number;
   /** The retained history that `account` has been charged for. */
   chargedBytes: number;
@@ -88,7 +88,7 @@ export class BackupRequests {
   readonly #node: Dependencies;
   readonly #guard: Guard;
   readonly #backups = new Map<number, Backup>();
-  readonly #streaming = new Set<Backup>();
+  readonly #activeBackups = new Set<Backup>();
   /**
    * Closed connections, which must not open a backup: a read barrier may complete after its
    * connection has closed.
@@ -115,7 +115,10 @@ export class BackupRequests {
    * maximum and not a sum.
    */
   get retainedBytes(): number {
-    const charges = Array.from(this.#streaming, ({ streaming }) => streaming?.chargedBytes ?? 0);
+    const charges = Array.from(
+      this.#activeBackups,
+      ({ streaming }) => streaming?.chargedBytes ?? 0,
+    );
     return Math.max(0, ...charges);
   }
 
@@ -125,7 +128,7 @@ export class BackupRequests {
     const { store, clock, access } = this.#node;
     if (this.#disconnected.has(owner)) return NOT_OPEN;
     const account: Account = access.openAccount(owner.caller, (reason) => {
-      for (const backup of this.#streaming) {
+      for (const backup of this.#activeBackups) {
         if (backup.streaming?.account !== account) continue;
         this.#drop(backup, "overloaded", `${reason}; ${SLOW_REMEDY}`);
       }
@@ -136,7 +139,7 @@ export class BackupRequests {
       return stream;
     }
     const { supersededBytes, usedBytes, changes } = store;
-    const sizes = { supersededBytes, usedBytes, changesEnd: changes.end };
+    const sizes = { supersededBytes, usedBytes, changesEndAtStart: changes.end };
     const streaming = {
       stream,
       account,
@@ -155,7 +158,7 @@ export class BackupRequests {
     this.#forgetOldest();
     this.#lastHandle += 1;
     this.#backups.set(this.#lastHandle, backup);
-    this.#streaming.add(backup);
+    this.#activeBackups.add(backup);
     this.#dropIfIdle(backup, streaming);
     const { estimatedBytes } = stream;
     return { type: "OpenBackupReply", requestId, handle: this.#lastHandle, estimatedBytes };
@@ -172,7 +175,7 @@ export class BackupRequests {
   ): void {
     const { store, clock } = this.#node;
     const { requestId, handle } = request;
-    if (store.isLoading) this.restored();
+    if (store.isLoading) this.onStoreReplaced();
     const backup = this.#backups.get(handle);
     const filling = backup?.owner === owner ? (backup.streaming?.stream.fill(clock) ?? null) : null;
     if (filling === null) {
@@ -243,8 +246,8 @@ export class BackupRequests {
 
   /** Call after entries were applied. */
   applied(): void {
-    if (this.#streaming.size === 0 || !this.#node.store.isSweepBehind) return;
-    for (const backup of this.#streaming) {
+    if (this.#activeBackups.size === 0 || !this.#node.store.isSweepBehind) return;
+    for (const backup of this.#activeBackups) {
       if (backup.streaming !== null) this.#dropIfCostly(backup, backup.streaming);
     }
   }
@@ -253,19 +256,21 @@ export class BackupRequests {
    * Call when a snapshot has replaced the store. Drops all open backups, because they would keep
    * the old store in memory.
    */
-  restored(): void {
-    for (const backup of this.#streaming) {
+  onStoreReplaced(): void {
+    for (const backup of this.#activeBackups) {
       this.#drop(backup, "behind", "the node fell behind, and replaced its state");
     }
   }
 
   stop(): void {
-    for (const backup of this.#streaming) this.#drop(backup, "stopping", "the node is stopping");
+    for (const backup of this.#activeBackups) {
+      this.#drop(backup, "stopping", "the node is stopping");
+    }
   }
 
   #capture({ isStale, omitsHistory }: OpenBackupRequest, account: Account): BackupStream | Refusal {
     const { identity, driver, store, wallMs } = this.#node;
-    if (this.#streaming.size >= STREAMING_MAX) {
+    if (this.#activeBackups.size >= STREAMING_MAX) {
       const message = `this node is already sending ${STREAMING_MAX} backups; retry later`;
       return { code: "overloaded", message };
     }
@@ -322,7 +327,7 @@ export class BackupRequests {
     const supersededBytes =
       store.supersededBytes -
       streaming.supersededBytes +
-      (store.changes.end - streaming.changesEnd) * VERSION_OVERHEAD_BYTES;
+      (store.changes.end - streaming.changesEndAtStart) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
     // The backup also retains the history from before it began, which uses quota that new keys may
@@ -358,12 +363,12 @@ export class BackupRequests {
     backup.streaming?.stream.release();
     backup.streaming?.account.close();
     backup.streaming = null;
-    this.#streaming.delete(backup);
+    this.#activeBackups.delete(backup);
   }
 
   #forgetOldest(): void {
     for (const [handle, { streaming }] of this.#backups) {
-      if (this.#backups.size < KNOWN_MAX) return;
+      if (this.#backups.size < REMEMBERED_MAX) return;
       if (streaming === null) this.#backups.delete(handle);
     }
   }

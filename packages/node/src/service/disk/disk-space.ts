@@ -41,7 +41,7 @@ interface DiskSpaceCallbacks {
 export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   readonly #node: Replica;
   readonly #callbacks: DiskSpaceCallbacks;
-  readonly #size: SnapshotSize;
+  readonly #snapshotSize: SnapshotSize;
   #space = UNLIMITED;
   #timer: Timer | null = null;
   #isMeasuring = false;
@@ -61,20 +61,20 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    */
   #replaceableBytes = Infinity;
   /** Bytes of entries stored since the last snapshot, in total and while disk space was low. */
-  #logged = { bytes: 0, whileShortBytes: 0 };
-  #pausedUntilMs = 0;
+  #storedSinceSnapshot = { bytes: 0, whileLowBytes: 0 };
+  #nextFollowerSnapshotAtMs = 0;
   /** When the free space last changed by more than a MiB, and to what. */
   #lastChange = { atMs: 0, freeBytes: 0 };
   /**
    * Whether a follower that is low on space needs the snapshot in progress, and will get it once
    * the log is compacted.
    */
-  #isForFollower = false;
+  #isSnapshotForFollower = false;
 
   constructor(node: Replica, callbacks: DiskSpaceCallbacks) {
     this.#node = node;
     this.#callbacks = callbacks;
-    this.#size = new SnapshotSize(node.store);
+    this.#snapshotSize = new SnapshotSize(node.store);
   }
 
   start(): void {
@@ -91,12 +91,12 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   /** Whether the disk lacks space for the next snapshot and the margin. */
-  get isShort(): boolean {
-    return this.#retryAtMs !== null || this.#spareBytes < this.#marginBytes;
+  get isLow(): boolean {
+    return this.#retryAtMs !== null || this.#lowestFreeBytes < this.#marginBytes;
   }
 
   get expectedBytes(): number {
-    return this.#size.bytes;
+    return this.#snapshotSize.bytes;
   }
 
   /**
@@ -108,7 +108,8 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     const { freeBytes, logFreeBytes = freeBytes } = this.#space;
     // Under a disk quota, the measured free space cannot actually be used.
     const usableBytes = Math.min(logFreeBytes, this.#retryAtMs === null ? Infinity : MARGIN_BYTES);
-    const windowBytes = (usableBytes - this.#unmeasuredBytes - this.#logged.whileShortBytes) / 2;
+    const windowBytes =
+      (usableBytes - this.#unmeasuredBytes - this.#storedSinceSnapshot.whileLowBytes) / 2;
     return { freeBytes: wireInteger(freeBytes), windowBytes: wireInteger(windowBytes) };
   }
 
@@ -120,7 +121,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     // Each write is stored twice: in the log, and in the next snapshot.
     if (
       2 * (this.#admittedBytes + this.#unmeasuredBytes) >
-      this.#spareBytes - this.#marginBytes / 2
+      this.#lowestFreeBytes - this.#marginBytes / 2
     ) {
       return false;
     }
@@ -130,15 +131,15 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
 
   /** Whether compaction should keep some entries that the snapshot covers, for lagging followers. */
   get keepsTrailing(): boolean {
-    return !this.#isNearlyLow && !this.#isForFollower;
+    return !this.#isNearlyLow && !this.#isSnapshotForFollower;
   }
 
   /** Call before taking a snapshot. Returns whether the disk has space for it. */
   tryTake(): boolean {
-    const snapshotBytes = this.#size.bytes;
+    const snapshotBytes = this.#snapshotSize.bytes;
     if (!this.#fits(snapshotBytes)) return false;
     this.#replaceableBytes = snapshotBytes;
-    this.#isForFollower = this.#callbacks.isSnapshotAwaited(snapshotBytes);
+    this.#isSnapshotForFollower = this.#callbacks.isSnapshotAwaited(snapshotBytes);
     return true;
   }
 
@@ -163,10 +164,12 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     if (bytes > 0 || snapshot?.keepsLog === false) this.#incomingBytes = 0;
     if (snapshot !== undefined) {
       this.#retryAtMs = null;
-      this.#logged = { bytes: 0, whileShortBytes: 0 };
+      this.#storedSinceSnapshot = { bytes: 0, whileLowBytes: 0 };
     }
-    this.#logged.bytes += bytes;
-    this.#logged.whileShortBytes = this.isShort ? this.#logged.whileShortBytes + bytes : 0;
+    this.#storedSinceSnapshot.bytes += bytes;
+    this.#storedSinceSnapshot.whileLowBytes = this.isLow
+      ? this.#storedSinceSnapshot.whileLowBytes + bytes
+      : 0;
     this.#admittedBytes = Math.max(0, this.#admittedBytes - bytes);
     this.#unmeasuredBytes += bytes;
     if (this.#unmeasuredBytes >= MIB || snapshot !== undefined) this.#measure();
@@ -174,7 +177,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
 
   onSnapshotTaken(_name: SnapshotName, { durationMs }: SnapshotWork): void {
     if (this.keepsTrailing) this.#replaceableBytes = Infinity;
-    this.#pausedUntilMs = this.#node.clock.nowMs() + PAUSE_FACTOR * durationMs;
+    this.#nextFollowerSnapshotAtMs = this.#node.clock.nowMs() + PAUSE_FACTOR * durationMs;
   }
 
   get #marginBytes(): number {
@@ -185,18 +188,21 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    * The free space at its lowest point: when the next snapshot has been written, and the current
    * one is not yet deleted.
    */
-  get #spareBytes(): number {
+  get #lowestFreeBytes(): number {
     const { freeBytes, logFreeBytes = Infinity, transientBytes } = this.#space;
-    const nextBytes = Math.max(this.#size.lastingBytes, this.#incomingBytes);
+    const nextBytes = Math.max(
+      this.#snapshotSize.bytesWithoutOldestTombstones,
+      this.#incomingBytes,
+    );
     return Math.min(logFreeBytes, freeBytes - Math.max(0, nextBytes - transientBytes));
   }
 
   /**
-   * Whether less than twice the margin is spare. The node starts to free space this early, so that
-   * it need not refuse writes.
+   * Whether less than twice the margin would be free after the next snapshot is written. The node
+   * starts to free space this early, so that it need not refuse writes.
    */
   get #isNearlyLow(): boolean {
-    return this.isShort || this.#spareBytes < 2 * this.#marginBytes;
+    return this.isLow || this.#lowestFreeBytes < 2 * this.#marginBytes;
   }
 
   #fits(bytes: number): boolean {
@@ -212,7 +218,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     const measuredBytes = this.#unmeasuredBytes;
     const finish = (space: VolumeSpace | null): void => {
       if (this.#timer === null) return;
-      if (this.#size.advance()) return clock.soon(() => finish(space));
+      if (this.#snapshotSize.advance()) return clock.soon(() => finish(space));
       this.#isMeasuring = false;
       this.#space = space ?? UNLIMITED;
       this.#unmeasuredBytes -= measuredBytes;
@@ -227,7 +233,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   #reclaimSpace(volume: Volume): void {
     const { clock, directory, driver } = this.#node;
     const nowMs = clock.nowMs();
-    if (this.#spareBytes < this.#marginBytes) this.#retryAtMs = null;
+    if (this.#lowestFreeBytes < this.#marginBytes) this.#retryAtMs = null;
     else if (directory.state() === "full") this.#retryAtMs ??= nowMs;
     if (this.#isNearlyLow) volume.reclaim();
     this.#adjustReserve(volume, nowMs);
@@ -248,9 +254,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     // Wait until the free space is stable: a program that is still filling the disk would take the
     // released reserve too.
     const isSettled = nowMs - this.#lastChange.atMs >= MEASURE_MS / 2;
-    if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
+    if (this.#retryAtMs !== null || (this.isLow && isSettled)) volume.setReserve(false);
     else if (
-      this.#spareBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
+      this.#lowestFreeBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
       this.#node.directory.sizeBytes() + this.#node.driver.snapshotStatus().bytes > RESERVE_BYTES
     ) {
       volume.setReserve(true);
@@ -258,12 +264,15 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   #wouldSnapshotHelp(nowMs: number): boolean {
-    if (this.#size.isFalling) return false;
+    if (this.#snapshotSize.isShrinking) return false;
     if (this.#retryAtMs !== null) return nowMs >= this.#retryAtMs;
-    const logBytes = this.#space.logFreeBytes === undefined ? 0 : this.#logged.bytes;
-    const freedBytes = Math.max(logBytes, this.#replaceableBytes - this.#size.bytes);
+    const logBytes = this.#space.logFreeBytes === undefined ? 0 : this.#storedSinceSnapshot.bytes;
+    const freedBytes = Math.max(logBytes, this.#replaceableBytes - this.#snapshotSize.bytes);
     if (this.#isNearlyLow && freedBytes >= this.#marginBytes / 4) return true;
-    return nowMs >= this.#pausedUntilMs && this.#callbacks.isSnapshotAwaited(this.#size.bytes);
+    return (
+      nowMs >= this.#nextFollowerSnapshotAtMs &&
+      this.#callbacks.isSnapshotAwaited(this.#snapshotSize.bytes)
+    );
   }
 }
 

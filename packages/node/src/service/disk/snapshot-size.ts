@@ -19,7 +19,7 @@ export class SnapshotSize {
    * The state and revision that the counts belong to. The reference is weak, because a snapshot may
    * replace the store's state.
    */
-  #counted: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
+  #countedFor: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
   #nextChange = 0;
   #replacedBytes = 0;
   #deletionBytes = 0;
@@ -41,12 +41,12 @@ export class SnapshotSize {
    * writes. Those tombstones can be compacted only after another write, so counting them could
    * block the very write that frees them.
    */
-  get lastingBytes(): number {
+  get bytesWithoutOldestTombstones(): number {
     return this.bytes - this.#ifCurrent(this.#deletionBytes);
   }
 
   /** Whether the estimate is about to fall, because compacted history is being freed. */
-  get isFalling(): boolean {
+  get isShrinking(): boolean {
     return this.#store.isFreeing;
   }
 
@@ -55,7 +55,7 @@ export class SnapshotSize {
     const { oldVersions: versions, compactRevision: revision } = this.#store;
     const { changes } = versions;
     if (!this.#isCurrent) {
-      this.#counted = { versions: new WeakRef(versions), revision };
+      this.#countedFor = { versions: new WeakRef(versions), revision };
       this.#nextChange = changes.placeOf(revision);
       this.#replacedBytes = 0;
       this.#deletionBytes = 0;
@@ -88,7 +88,8 @@ export class SnapshotSize {
   get #isCurrent(): boolean {
     const { oldVersions, compactRevision } = this.#store;
     return (
-      this.#counted?.revision === compactRevision && this.#counted.versions.deref() === oldVersions
+      this.#countedFor?.revision === compactRevision &&
+      this.#countedFor.versions.deref() === oldVersions
     );
   }
 }

@@ -56,7 +56,7 @@ interface Pending {
   readonly callerRequestId: RequestId;
   readonly done: ForwardCallback;
   /** The encoded request. Null once it was sent: from then on the member may have the request. */
-  frame: Uint8Array | null;
+  unsentFrame: Uint8Array | null;
 }
 
 /** A request that is encoded for one link. */
@@ -129,13 +129,13 @@ export class MemberLink {
   send({ request, caller, linkRequestId, frame }: EncodedRequest, done: ForwardCallback): void {
     const { type, requestId: callerRequestId } = request;
     const needsTls = carriesPassword(request);
-    const pending: Pending = { type, caller, needsTls, callerRequestId, done, frame };
+    const pending: Pending = { type, caller, needsTls, callerRequestId, done, unsentFrame: frame };
     this.#pending.set(linkRequestId, pending);
     const connection = this.#connection;
     if (connection === null) {
       // Copy the frame, so that it does not keep the encoder's shared buffer alive while the link
       // connects.
-      pending.frame = new Uint8Array(frame);
+      pending.unsentFrame = new Uint8Array(frame);
       return;
     }
     // A request must not overtake the ActAs that names its caller.
@@ -144,7 +144,7 @@ export class MemberLink {
     if (request.type === "LeaseKeepAlive" && canSkipQueue && supports(connection, type)) {
       // Send the keep-alive ahead of queued frames. On a slow link the lease would otherwise expire
       // behind the caller's large writes.
-      this.#pending.set(linkRequestId, { ...pending, frame: null });
+      this.#pending.set(linkRequestId, { ...pending, unsentFrame: null });
       connection.sendUrgent({ ...request, requestId: linkRequestId });
     } else {
       this.#transmit(connection, linkRequestId, pending);
@@ -161,8 +161,8 @@ export class MemberLink {
     const failed = [...this.#pending.values()];
     this.#pending.clear();
     const { id } = this.route;
-    for (const { frame, done } of failed) {
-      if (frame !== null) {
+    for (const { unsentFrame, done } of failed) {
+      if (unsentFrame !== null) {
         done({ code: "noLeader", message: `cannot forward the request to ${id}: ${reason}` });
       } else {
         const message = `the request was forwarded to ${id}, which did not reply: ${reason}`;
@@ -189,7 +189,7 @@ export class MemberLink {
   }
 
   #transmit(connection: Connection, linkRequestId: RequestId, pending: Pending): void {
-    const { type, caller, needsTls, frame, done } = pending;
+    const { type, caller, needsTls, unsentFrame, done } = pending;
     if (!supports(connection, type)) {
       this.#pending.delete(linkRequestId);
       const message = `${this.route.id} runs an older version that does not support ${type}: upgrade it`;
@@ -197,10 +197,10 @@ export class MemberLink {
     } else if (needsTls && !connection.isEncrypted) {
       this.#pending.delete(linkRequestId);
       done(PASSWORD_NEEDS_TLS);
-    } else if (frame !== null && connection.isOpen) {
+    } else if (unsentFrame !== null && connection.isOpen) {
       if (connection.isEncrypted && caller !== this.#actingAs) this.#actAs(connection, caller);
-      pending.frame = null;
-      connection.sendFrame(frame);
+      pending.unsentFrame = null;
+      connection.sendFrame(unsentFrame);
     }
   }
 

@@ -8,7 +8,7 @@ import type { Caller, RequestContext } from "../request-context.ts";
 import { describeMissingWrite } from "../writes/missing-writes.ts";
 import { QUERY_WORK_PER_MS, QueryWaiters } from "./query-waiters.ts";
 import { ReadPacer } from "./read-pacer.ts";
-import { type ReadRequests, REVISION_TIMEOUT_MS, tooStale } from "./read-requests.ts";
+import { type ReadRequests, REVISION_TIMEOUT_MS, tooStaleRefusal } from "./read-requests.ts";
 import { RevisionWaits } from "./revision-waits.ts";
 
 /**
@@ -21,7 +21,7 @@ interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
-type Done = Parameters<ReadRequests["whenFresh"]>[0];
+type Done = Parameters<ReadRequests["whenUpToDate"]>[0];
 
 interface PendingQuery {
   readonly request: QueryRequest;
@@ -64,15 +64,15 @@ export class QueryRequests {
     const query = { request, context, caller: context.caller, deadlineMs, done };
     const serve = (): void => this.#serve(query);
     if (request.consistency === "stale") this.#whenApplied(request.minIndex, done, serve);
-    else if (driver.leaseRead() === null) this.#reads.whenFresh(done, serve);
+    else if (driver.leaseRead() === null) this.#reads.whenUpToDate(done, serve);
     else serve();
   }
 
   /** Call after entries were applied, or a snapshot was loaded. */
-  applied(): void {
+  onApplied(): void {
     const application = this.#node.store.queryable;
     if (application === null) return;
-    this.#indexWaits.reached(this.#node.driver.lastApplied);
+    this.#indexWaits.onReached(this.#node.driver.lastApplied);
     if (application.changeCount === this.#changeCount) return;
     this.#changeCount = application.changeCount;
     this.#waiters.recheck();
@@ -118,7 +118,7 @@ export class QueryRequests {
   #evaluate({ request, caller }: PendingQuery): QueryReply | Refusal {
     const { store, driver, access } = this.#node;
     const result =
-      access.policy.judge(request, caller) ??
+      access.policy.authorize(request, caller) ??
       this.#checkAge(request) ??
       store.queryable?.query(request.query) ??
       behindRefusal("it is loading a snapshot");
@@ -136,7 +136,9 @@ export class QueryRequests {
     if (consistency !== "stale") return null;
     const { freshness, driver } = this.#node;
     const ageMs = freshness.ageMs(driver.live, driver.lastApplied);
-    if (maxStalenessMs !== null && ageMs > maxStalenessMs) return tooStale(ageMs, maxStalenessMs);
+    if (maxStalenessMs !== null && ageMs > maxStalenessMs) {
+      return tooStaleRefusal(ageMs, maxStalenessMs);
+    }
     const missing = ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
     return missing === null ? null : behindRefusal(missing);
   }

@@ -29,7 +29,7 @@ export class QueryWaiters {
    * The waiters that were checked against the current state. Every other waiter has exactly one
    * check queued, no matter how many commands are applied meanwhile.
    */
-  readonly #idle = new Set<Waiter>();
+  readonly #checkedWaiters = new Set<Waiter>();
   #probe: Timer | null = null;
 
   constructor(node: ServiceDependencies) {
@@ -41,16 +41,18 @@ export class QueryWaiters {
   add(waitMs: number, waiter: Waiter): () => void {
     const giveUp = (): void => this.#end(waiter, false);
     this.#timeouts.set(waiter, this.#node.clock.after(waitMs, giveUp));
-    this.#idle.add(waiter);
+    this.#checkedWaiters.add(waiter);
     if (this.#probe === null) this.#scheduleProbe();
     return giveUp;
   }
 
   /** Call when the state has changed. The waiters are checked over the next event loop iterations. */
   recheck(): void {
-    if (this.#idle.size === 0) return;
-    for (const waiter of this.#idle) this.#checkQueue.add(waiter.owner, () => this.#check(waiter));
-    this.#idle.clear();
+    if (this.#checkedWaiters.size === 0) return;
+    for (const waiter of this.#checkedWaiters) {
+      this.#checkQueue.add(waiter.owner, () => this.#check(waiter));
+    }
+    this.#checkedWaiters.clear();
   }
 
   #check(waiter: Waiter): void {
@@ -58,7 +60,7 @@ export class QueryWaiters {
     const { clock } = this.#node;
     const beganMs = clock.nowMs();
     if (waiter.isReady()) this.#end(waiter, true);
-    else this.#idle.add(waiter);
+    else this.#checkedWaiters.add(waiter);
     this.#checkQueue.charge((clock.nowMs() - beganMs) * QUERY_WORK_PER_MS);
   }
 
@@ -82,7 +84,7 @@ export class QueryWaiters {
   #end(waiter: Waiter, isReady: boolean): void {
     this.#timeouts.get(waiter)?.cancel();
     if (!this.#timeouts.delete(waiter)) return;
-    this.#idle.delete(waiter);
+    this.#checkedWaiters.delete(waiter);
     if (this.#timeouts.size === 0) {
       this.#probe?.cancel();
       this.#probe = null;

@@ -50,7 +50,7 @@ export class ReadRequests {
     if (!isKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
     } else if (request.consistency === "stale") {
-      this.#atRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
+      this.#whenAtRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
     } else if (driver.leaseRead() !== null) {
       // The leader lease is only known to be valid right now, so a read that has to wait for a
       // revision uses a read index instead.
@@ -63,7 +63,7 @@ export class ReadRequests {
   }
 
   /** Calls `read` once the store has every write acknowledged so far, or `done` with a refusal. */
-  whenFresh(done: Done, read: () => void, whenWritable: WhenWritable = AT_ONCE): void {
+  whenUpToDate(done: Done, read: () => void, whenWritable: WhenWritable = AT_ONCE): void {
     this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
   }
 
@@ -74,17 +74,17 @@ export class ReadRequests {
   ): void {
     if (request.type === "History" && !isKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
-    } else this.whenFresh(done, () => done(this.#readHistory(request)), whenWritable);
+    } else this.whenUpToDate(done, () => done(this.#readHistory(request)), whenWritable);
   }
 
   /** Call after entries were applied. */
-  applied(): void {
-    this.#waits.reached(this.#node.store.revision);
+  onApplied(): void {
+    this.#waits.onReached(this.#node.store.revision);
   }
 
   #readLinearizable(request: Pick<ReadRequest, "minRevision">, done: Done, read: () => void): void {
     this.#awaitReadIndex((outcome) => {
-      if (outcome.kind === "ready") this.#atRevision(request, done, read);
+      if (outcome.kind === "ready") this.#whenAtRevision(request, done, read);
       else done(outcome);
     });
   }
@@ -108,7 +108,7 @@ export class ReadRequests {
   }
 
   /** Waits for `minRevision`. The read stays linearizable, because the state only advances. */
-  #atRevision(
+  #whenAtRevision(
     { minRevision }: Pick<ReadRequest, "minRevision">,
     done: Done,
     read: () => void,
@@ -154,7 +154,7 @@ export class ReadRequests {
         message: `this node cannot serve the read yet: ${missing}`,
       };
     }
-    return tooStale(ageMs, maxStalenessMs);
+    return tooStaleRefusal(ageMs, maxStalenessMs);
   }
 
   #findMissingWrite(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
@@ -179,7 +179,7 @@ export class ReadRequests {
   }
 }
 
-export function tooStale(ageMs: number, maxStalenessMs: number): Refusal {
+export function tooStaleRefusal(ageMs: number, maxStalenessMs: number): Refusal {
   const age = ageMs === UNKNOWN_AGE_MS ? "of unknown age" : `up to ${ageMs} ms old`;
   const message = `this node's state is ${age}, but the read allows at most ${maxStalenessMs} ms; use another node, or a linearizable read`;
   return { code: "tooStale", message };

@@ -28,7 +28,7 @@ export class RevisionWaits {
   }
 
   /** Call when the store has advanced to `revision`. */
-  reached(revision: number): void {
+  onReached(revision: number): void {
     for (const wait of this.#waits) {
       if (wait.revision > revision) continue;
       this.#waits.delete(wait);

@@ -14,7 +14,8 @@ export interface WatchCursor {
   readonly request: WatchRequest;
   readonly range: KeyRange;
   /**
-   * The first change that was neither sent nor skipped: its revision, and its offset (`sub`) in it.
+   * The first change that was neither sent nor skipped: its revision, and its offset in that
+   * revision.
    */
   revision: number;
   sub: number;
@@ -24,7 +25,7 @@ export interface WatchCursor {
   partRevision: number;
 }
 
-/** The events of one message. All watchers that it {@link fits} share it, so it never changes. */
+/** The events of one message. It never changes, because watchers share it ({@link canShareWith}). */
 export class EventBatch {
   readonly events: WatchEvent[] = [];
   /** The revision of the last event, or 0 if there is none. */
@@ -33,7 +34,7 @@ export class EventBatch {
    * How many changes the batch consumes. They come from the cursor's `pending` list, or from the
    * history if the watcher is scanning it.
    */
-  readonly count: number;
+  readonly changeCount: number;
   readonly #store: KvStateMachine;
   /**
    * The cursor before the batch. Its `pending` list holds only the covered changes and the next
@@ -47,15 +48,15 @@ export class EventBatch {
     const { request, range, revision, sub, pending, partRevision } = cursor;
     this.#store = store;
     this.#startCursor = { request, range, revision, sub, pending: null, partRevision };
-    this.count = pending === null ? this.#scan() : this.#collect(pending);
-    this.#startCursor.pending = pending?.slice(0, this.count + 1) ?? null;
+    this.changeCount = pending === null ? this.#scan() : this.#collect(pending);
+    this.#startCursor.pending = pending?.slice(0, this.changeCount + 1) ?? null;
   }
 
   /**
    * Whether the watcher at `cursor` can share this batch: it is due the same events, and would end
    * at the same position.
    */
-  fits({ request, range, revision, sub, pending, partRevision }: WatchCursor): boolean {
+  canShareWith({ request, range, revision, sub, pending, partRevision }: WatchCursor): boolean {
     const startCursor = this.#startCursor;
     const isAtStart =
       revision === startCursor.revision &&
@@ -66,7 +67,7 @@ export class EventBatch {
       return startCursor.pending === null && isSameRange(range, startCursor.range);
     }
     if (startCursor.pending === null) return false;
-    for (let at = 0; at <= this.count; at++) {
+    for (let at = 0; at <= this.changeCount; at++) {
       if (pending[at] !== startCursor.pending[at]) return false;
     }
     return true;

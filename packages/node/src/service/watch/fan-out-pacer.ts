@@ -51,12 +51,12 @@ export class FanOutPacer<W extends PacedWatcher> {
     }
     for (const watcher of watchers) this.#delayedWatchers.push(watcher);
     const leftMs = this.#pauseEndMs - this.#clock.nowMs();
-    if (leftMs <= 0) this.release();
-    else this.#timer ??= this.#clock.after(leftMs, () => this.release());
+    if (leftMs <= 0) this.flush();
+    else this.#timer ??= this.#clock.after(leftMs, () => this.flush());
   }
 
   /** Notifies the waiting watchers now. */
-  release(): void {
+  flush(): void {
     const delayedWatchers = this.#delayedWatchers;
     this.clear();
     const pauseMs = [...pausesByRecipient(delayedWatchers).values()].reduce(

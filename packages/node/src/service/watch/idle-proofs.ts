@@ -4,14 +4,11 @@ import { keyText } from "../../kv/primitives/compare-bytes.ts";
 import type { IdleRange } from "../../kv/mvcc/idle-range.ts";
 import type { WatchCursor } from "./event-batch.ts";
 
-/**
- * An incremental check that a key range had no events in compacted revisions. `watchers` counts the
- * watchers that share it.
- */
+/** An incremental check that a key range had no events in compacted revisions. */
 interface Proof {
   readonly id: string;
   readonly range: IdleRange;
-  watchers: number;
+  watcherCount: number;
   hasBegun: boolean;
 }
 
@@ -45,10 +42,10 @@ export class IdleProofs {
     let proof = this.#byRange.get(id);
     if (proof?.range.covers(watcher.revision) !== true) {
       const range = this.#store.idleRange({ key, rangeEnd, noPut });
-      proof = { id, range, watchers: 0, hasBegun: false };
+      proof = { id, range, watcherCount: 0, hasBegun: false };
       this.#byRange.set(id, proof);
     }
-    proof.watchers += 1;
+    proof.watcherCount += 1;
     this.#byWatcher.set(watcher, proof);
     return proof.range;
   }
@@ -73,7 +70,7 @@ export class IdleProofs {
   leave(watcher: WatchCursor): void {
     const proof = this.#byWatcher.get(watcher);
     this.#byWatcher.delete(watcher);
-    if (proof === undefined || --proof.watchers > 0) return;
+    if (proof === undefined || --proof.watcherCount > 0) return;
     this.#queue.delete(proof);
     if (this.#byRange.get(proof.id) === proof) this.#byRange.delete(proof.id);
   }

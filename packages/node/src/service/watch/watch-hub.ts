@@ -62,6 +62,7 @@ export interface WatchSink {
 /** The next message for a watcher. */
 export interface WatchMessage {
   readonly revision: number;
+  /** Whether further messages follow for the same revision. */
   readonly isPart: boolean;
   readonly events: readonly WatchEvent[];
 }
@@ -92,7 +93,7 @@ export class WatchHub {
   readonly #watchers = new Set<Watcher>();
   readonly #index = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
-  readonly #turns: TurnQueue;
+  readonly #turnQueue: TurnQueue;
   /** Checks that a watcher's key range had no events in compacted revisions. */
   readonly #idleRangeProofs: IdleProofs;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
@@ -104,15 +105,15 @@ export class WatchHub {
   #positionAtLastTick = 0;
   /** The last revision that was dispatched in full. */
   #dispatchedRevision = 0;
-  #isScheduled = false;
+  #isDispatchScheduled = false;
   /**
    * Whether the last dispatch used up its work budget, and will continue in the next event loop
    * iteration.
    */
-  #isPaused = false;
+  #isDispatchPaused = false;
   #isStopping = false;
   /** The store's compactRevision when watchers were last checked against it. */
-  #compactRevision = 0;
+  #checkedCompactRevision = 0;
   #lastBatch: EventBatch | null = null;
   #retentionTimer: Timer | null = null;
   #progressTimer: Timer | null = null;
@@ -121,7 +122,7 @@ export class WatchHub {
     this.#store = store;
     this.#clock = clock;
     this.#pacer = new FanOutPacer(clock, (watcher) => this.#wake(watcher));
-    this.#turns = new TurnQueue(clock);
+    this.#turnQueue = new TurnQueue(clock);
     this.#idleRangeProofs = new IdleProofs(store);
   }
 
@@ -135,7 +136,7 @@ export class WatchHub {
   beginStop(): void {
     this.#isStopping = true;
     this.#dispatch();
-    this.#pacer.release();
+    this.#pacer.flush();
     this.#notifyIdle();
   }
 
@@ -169,7 +170,7 @@ export class WatchHub {
     // Without watchers nothing was dispatched, so skip those changes.
     if (this.#watchers.size === 0) this.#skipToEnd();
     this.#watchers.add(watcher);
-    if (start > revision) this.#catchUp(watcher);
+    if (start > revision) this.#markCaughtUp(watcher);
     else sink.ready(watcher);
     this.#retentionTimer ??= this.#clock.after(RETENTION_INTERVAL_MS, () => this.#retentionTick());
     this.#progressTimer ??= this.#clock.after(PROGRESS_MIN_MS, () => this.#progressTick());
@@ -189,19 +190,19 @@ export class WatchHub {
    * Call after entries were applied. Dispatches their changes at the end of this loop iteration,
    * and returns whether such a dispatch is due.
    */
-  applied(): boolean {
+  onApplied(): boolean {
     // Discard the cached batch: a compaction may have removed the previous values (`prevKv`) that
     // its events carry.
     this.#lastBatch = null;
-    if (this.#isScheduled || this.#watchers.size === 0) return this.#isScheduled;
-    const isCompacted = this.#store.compactRevision > this.#compactRevision;
+    if (this.#isDispatchScheduled || this.#watchers.size === 0) return this.#isDispatchScheduled;
+    const isCompacted = this.#store.compactRevision > this.#checkedCompactRevision;
     if (!isCompacted && this.#skipUnwatched()) return false;
-    this.#schedule();
+    this.#scheduleDispatch();
     return true;
   }
 
   /** Call after a snapshot has replaced the state, which invalidates all positions. */
-  restored(): void {
+  onSnapshotLoaded(): void {
     this.#lastBatch = null;
     for (const watcher of this.#watchers) {
       // Nothing was pending for this watcher, so it is up to date with the last dispatch.
@@ -209,7 +210,7 @@ export class WatchHub {
         watcher.revision = this.#dispatchedRevision + 1;
         watcher.sub = 0;
       }
-      this.#fallBehind(watcher);
+      this.#markBehind(watcher);
       this.#idleRangeProofs.leave(watcher);
       watcher.sink.ready(watcher);
     }
@@ -223,7 +224,7 @@ export class WatchHub {
   next(watcher: Watcher): WatchMessage | "compacted" | null {
     if (this.#isCompacted(watcher)) return this.#skipCompacted(watcher);
     const last = this.#lastBatch;
-    if (last?.fits(watcher) === true) {
+    if (last?.canShareWith(watcher) === true) {
       if (watcher.sink.isSentPerWatch !== true) encodeEventsOnce(last.events);
       return this.#advance(watcher, last);
     }
@@ -232,7 +233,7 @@ export class WatchHub {
     if (watcher.pending?.length !== 0 && this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
-    this.#turns.charge(this.#store.work - work + CHANGE_WORK * batch.count);
+    this.#turnQueue.charge(this.#store.work - work + CHANGE_WORK * batch.changeCount);
     if (batch.events.length > 0) this.#lastBatch = batch;
     return this.#advance(watcher, batch);
   }
@@ -241,16 +242,16 @@ export class WatchHub {
    * If the watcher's next message is the one with these `events`, which {@link next} has just
    * returned, counts it as sent to this watcher too. Otherwise returns false and changes nothing.
    */
-  share(watcher: Watcher, events: readonly WatchEvent[]): boolean {
+  tryShare(watcher: Watcher, events: readonly WatchEvent[]): boolean {
     const batch = this.#lastBatch;
-    if (batch?.events !== events || !batch.fits(watcher)) return false;
+    if (batch?.events !== events || !batch.canShareWith(watcher)) return false;
     this.#advance(watcher, batch);
     return true;
   }
 
   /** Moves the watcher back to the start of `revision`, from where it scans the history. */
   rewind(watcher: Watcher, revision: number): void {
-    this.#fallBehind(watcher);
+    this.#markBehind(watcher);
     this.#idleRangeProofs.leave(watcher);
     watcher.revision = revision;
     watcher.sub = 0;
@@ -259,20 +260,22 @@ export class WatchHub {
   }
 
   /** Whether the watcher is behind, current or ahead. Do not call while entries are being applied. */
-  standing(watcher: Watcher): WatchSyncState {
-    if (!this.#isPaused && this.#dispatchPosition < this.#store.changes.end) this.#dispatch();
-    if (this.#isPaused || watcher.pending?.length !== 0) return "behind";
+  syncState(watcher: Watcher): WatchSyncState {
+    if (!this.#isDispatchPaused && this.#dispatchPosition < this.#store.changes.end) {
+      this.#dispatch();
+    }
+    if (this.#isDispatchPaused || watcher.pending?.length !== 0) return "behind";
     return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
+  #scheduleDispatch(): void {
+    if (this.#isDispatchScheduled) return;
+    this.#isDispatchScheduled = true;
     this.#clock.soon(() => {
-      this.#isScheduled = false;
+      this.#isDispatchScheduled = false;
       this.#dispatch();
-      if (this.#store.compactRevision <= this.#compactRevision) return;
-      this.#compactRevision = this.#store.compactRevision;
+      if (this.#store.compactRevision <= this.#checkedCompactRevision) return;
+      this.#checkedCompactRevision = this.#store.compactRevision;
       this.#notifyIdle();
     });
   }
@@ -287,8 +290,8 @@ export class WatchHub {
   }
 
   #deferIfOverBudget(watcher: Watcher): boolean {
-    if (this.#turns.hasBudget()) return false;
-    this.#turns.add(watcher.sink, () => this.#wake(watcher));
+    if (this.#turnQueue.hasBudget()) return false;
+    this.#turnQueue.add(watcher.sink, () => this.#wake(watcher));
     return true;
   }
 
@@ -300,7 +303,7 @@ export class WatchHub {
     const { work } = this.#store;
     this.#idleRangeProofs.step(watcher);
     const events = proof.isComplete ? proof.eventsAt(revision, request) : [];
-    this.#turns.charge(this.#store.work - work);
+    this.#turnQueue.charge(this.#store.work - work);
     if (events === null || proof.hasMissedChange(revision)) return "compacted";
     sink.ready(watcher);
     if (!proof.isComplete) return null;
@@ -310,17 +313,17 @@ export class WatchHub {
     return events.length === 0 ? null : { revision, isPart: false, events };
   }
 
-  /** Moves the watcher past a batch that fits it. */
+  /** Moves the watcher past `batch`, which must hold its next events. */
   #advance(watcher: Watcher, batch: EventBatch): WatchMessage | null {
     const { changes } = this.#store;
     const { pending } = watcher;
     if (pending === null) {
-      const position = changes.placeOf(watcher.revision) + watcher.sub + batch.count;
+      const position = changes.placeOf(watcher.revision) + watcher.sub + batch.changeCount;
       this.#moveTo(watcher, position);
-      if (position === changes.end) this.#catchUp(watcher);
+      if (position === changes.end) this.#markCaughtUp(watcher);
       else watcher.sink.ready(watcher);
     } else {
-      pending.splice(0, batch.count);
+      pending.splice(0, batch.changeCount);
       const [nextPending] = pending;
       // A watcher that has scanned, or starts later, can be ahead of the dispatch.
       const watcherPosition =
@@ -332,20 +335,20 @@ export class WatchHub {
     // The dispatch has paused within this revision, and may find no further event for this watcher.
     // Wake the watcher later, so that it sends the revision's final message.
     if (watcher.partRevision > 0 && pending?.length === 0) {
-      this.#turns.add(watcher.sink, () => this.#wake(watcher));
+      this.#turnQueue.add(watcher.sink, () => this.#wake(watcher));
     }
     return message;
   }
 
   #buildMessage(watcher: Watcher, { events, lastRevision }: EventBatch): WatchMessage | null {
     const { revision } = watcher;
-    const hadPart = watcher.partRevision > 0;
+    const wasMidRevision = watcher.partRevision > 0;
     const isPart = lastRevision === revision || watcher.partRevision === revision;
     watcher.partRevision = isPart ? revision : 0;
     const nowMs = this.#clock.nowMs();
-    const isOverdue = !isPart && this.#needsProgress(watcher, nowMs);
+    const isProgressDue = !isPart && this.#needsProgress(watcher, nowMs);
     // After a partial revision the client waits for the final message, even if that has no events.
-    if (events.length === 0 && !isOverdue && (isPart || !hadPart)) return null;
+    if (events.length === 0 && !isProgressDue && (isPart || !wasMidRevision)) return null;
     if (!isPart) watcher.sentRevision = Math.max(watcher.sentRevision, revision - 1);
     watcher.sentMs = nowMs;
     return { revision: isPart ? revision : revision - 1, isPart, events };
@@ -364,13 +367,13 @@ export class WatchHub {
   }
 
   /** Ends the watcher's scan. From now on, changes are dispatched to it through the index. */
-  #catchUp(watcher: Watcher): void {
+  #markCaughtUp(watcher: Watcher): void {
     if (watcher.pending !== null) return;
     watcher.pending = [];
     this.#index.add(watcher);
   }
 
-  #fallBehind(watcher: Watcher): void {
+  #markBehind(watcher: Watcher): void {
     if (watcher.pending === null) return;
     watcher.pending = null;
     this.#index.remove(watcher);
@@ -385,7 +388,7 @@ export class WatchHub {
     // Leave a large number of changes to `#dispatch`, which can pause, unlike this loop.
     if (end - this.#dispatchPosition > TURN_WORK / 4) return false;
     for (let position = this.#dispatchPosition; position < end; position++) {
-      if (this.#index.mayWatch(this.#store.changedDigestAt(position))) return false;
+      if (this.#index.mayHaveWatchers(this.#store.changedDigestAt(position))) return false;
     }
     this.#dispatchPosition = end;
     this.#dispatchedRevision = this.#store.revision;
@@ -393,7 +396,7 @@ export class WatchHub {
   }
 
   #dispatch(): void {
-    this.#isPaused = false;
+    this.#isDispatchPaused = false;
     // Without watchers no changes are retained, so the dispatch position may be compacted and must
     // not be read.
     if (this.#watchers.size === 0) return;
@@ -402,7 +405,7 @@ export class WatchHub {
     let position = this.#dispatchPosition;
     for (let work = 0; position < changes.end && work < TURN_WORK; position++) {
       work += 1;
-      if (!this.#index.mayWatch(this.#store.changedDigestAt(position))) continue;
+      if (!this.#index.mayHaveWatchers(this.#store.changedDigestAt(position))) continue;
       const revision = changes.revisionAt(position);
       const key = this.#store.changedKeyAt(position);
       const woken: Watcher[] = [];
@@ -417,18 +420,18 @@ export class WatchHub {
         watcher.pending.push(position);
         queued += 1;
         if (watcher.pending.length > this.#pendingMax || queued > DISPATCHED_MAX) {
-          this.#fallBehind(watcher);
+          this.#markBehind(watcher);
         }
       });
       this.#pacer.add(woken);
       work += LOOKUP_WORK * (woken.length > 0 ? 2 : 1) + workOfBytes(key.length);
     }
     this.#dispatchPosition = position;
-    this.#isPaused = position < changes.end;
-    this.#dispatchedRevision = this.#isPaused
+    this.#isDispatchPaused = position < changes.end;
+    this.#dispatchedRevision = this.#isDispatchPaused
       ? changes.revisionAt(position) - 1
       : this.#store.revision;
-    if (this.#isPaused) this.#schedule();
+    if (this.#isDispatchPaused) this.#scheduleDispatch();
   }
 
   /** Treats all changes so far as dispatched. */

@@ -58,9 +58,9 @@ export class WatchRequests {
         }
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
-      share: ({ events }) => hub.share(watcher, events),
+      share: ({ events }) => hub.tryShare(watcher, events),
       rewind: (to) => hub.rewind(watcher, to),
-      standing: () => hub.standing(watcher),
+      standing: () => hub.syncState(watcher),
       close: () => hub.close(watcher),
     };
   }

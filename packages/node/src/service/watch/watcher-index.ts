@@ -60,7 +60,7 @@ export class WatcherIndex<W extends Watched> {
   /**
    * A filter that is much faster than {@link visit}. False if no key with this digest is watched.
    */
-  mayWatch(digest: number): boolean {
+  mayHaveWatchers(digest: number): boolean {
     return !this.#byRange.isEmpty || this.#keysInBucket.has(digest & BUCKET_MASK);
   }
 

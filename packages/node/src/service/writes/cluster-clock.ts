@@ -50,8 +50,8 @@ export class ClusterClock {
    * The local time at which this leader was last known to be able to commit, and the cluster time
    * at that moment.
    */
-  #lastWorkingLocalMs = 0;
-  #lastWorkingClusterMs = 0;
+  #lastAvailableLocalMs = 0;
+  #lastAvailableClusterMs = 0;
 
   /** `newestMs` returns the timestamp of the newest command in the log, or null. */
   constructor(
@@ -70,7 +70,7 @@ export class ClusterClock {
   /** Call after each step of the core, and several times a second on a leader. */
   onStep(before: RaftView, after: RaftView, acceptsWrites = true): void {
     const nowMs = this.#nowMs();
-    if (this.#currentTerm === null && before.lastLogIndex > 0) this.#outages.restarted(nowMs);
+    if (this.#currentTerm === null && before.lastLogIndex > 0) this.#outages.onRestart(nowMs);
     this.#currentTerm = after.currentTerm;
     this.#trackLeader(before, after, nowMs);
     const isSameLog =
@@ -81,11 +81,11 @@ export class ClusterClock {
     // do count as received, because this node may be elected again.
     if (!isSameLog && !becameLeader) this.#lastEntryReceivedMs = nowMs;
     if (after.role === "leader") {
-      if (after.currentTerm !== this.#leaderTerm) this.#takeOver(after.currentTerm, nowMs);
+      if (after.currentTerm !== this.#leaderTerm) this.#beginLeadership(after.currentTerm, nowMs);
       const wasIdle = before.commitIndex === before.lastLogIndex;
-      if (acceptsWrites && (hasCommitted || wasIdle)) this.#noteWorking(nowMs);
+      if (acceptsWrites && (hasCommitted || wasIdle)) this.#recordAvailable(nowMs);
     }
-    if (hasCommitted || isSettled(after)) this.#endOutage(after, nowMs);
+    if (hasCommitted || isFullyCommitted(after)) this.#endOutage(after, nowMs);
   }
 
   /** Call before the core receives `message`. */
@@ -98,7 +98,7 @@ export class ClusterClock {
   onApplied(term: Term): void {
     if (this.#isCaughtUp || term !== this.#leaderTerm) return;
     this.#isCaughtUp = true;
-    this.#noteWorking(this.#nowMs());
+    this.#recordAvailable(this.#nowMs());
   }
 
   /** On a leader: the time that the store would have after a command that is proposed now. */
@@ -109,7 +109,7 @@ export class ClusterClock {
   /** The timestamp, in whole ms, for a command that is proposed now in `term`. */
   stamp(term: Term): number {
     const nowMs = this.#nowMs();
-    if (term !== this.#leaderTerm) this.#takeOver(term, nowMs);
+    if (term !== this.#leaderTerm) this.#beginLeadership(term, nowMs);
     return Math.floor(this.#timeAt(nowMs));
   }
 
@@ -130,11 +130,11 @@ export class ClusterClock {
    */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostMs === null) return;
-    if (role !== "leader") this.#outages.ended(nowMs - this.#leaderLostMs, nowMs);
+    if (role !== "leader") this.#outages.recordDowntime(nowMs - this.#leaderLostMs, nowMs);
     this.#leaderLostMs = null;
   }
 
-  #takeOver(term: Term, nowMs: number): void {
+  #beginLeadership(term: Term, nowMs: number): void {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
     const silentMs = nowMs - this.#lastEntryReceivedMs;
@@ -144,29 +144,29 @@ export class ClusterClock {
     const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
     this.#leaderTerm = term;
     this.#isCaughtUp = false;
-    this.#lastWorkingLocalMs = nowMs;
+    this.#lastAvailableLocalMs = nowMs;
     // A new store's clock starts at the longest grace period, so that it can be set back.
-    if (newestMs === 0) this.#lastWorkingClusterMs = GRACE_MAX_MS;
+    if (newestMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
     else if (this.#outages.isOutage(downMs, nowMs)) {
-      this.#lastWorkingClusterMs = this.#setBack(newestMs, downMs);
+      this.#lastAvailableClusterMs = this.#setBack(newestMs, downMs);
     } else {
       const countedMs = Math.max(0, silentMs - downMs + this.#outages.chargedMs(downMs));
-      this.#lastWorkingClusterMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
+      this.#lastAvailableClusterMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
     }
-    this.#outages.ended(downMs, nowMs);
+    this.#outages.recordDowntime(downMs, nowMs);
   }
 
-  #noteWorking(nowMs: number): void {
-    this.#lastWorkingClusterMs = this.#timeAt(nowMs);
-    this.#outages.ended(nowMs - this.#lastWorkingLocalMs, nowMs);
-    this.#lastWorkingLocalMs = nowMs;
+  #recordAvailable(nowMs: number): void {
+    this.#lastAvailableClusterMs = this.#timeAt(nowMs);
+    this.#outages.recordDowntime(nowMs - this.#lastAvailableLocalMs, nowMs);
+    this.#lastAvailableLocalMs = nowMs;
   }
 
   #timeAt(nowMs: number): number {
-    const downMs = nowMs - this.#lastWorkingLocalMs;
+    const downMs = nowMs - this.#lastAvailableLocalMs;
     const timeMs = this.#outages.isOutage(downMs, nowMs)
-      ? this.#setBack(this.#lastWorkingClusterMs, downMs)
-      : this.#lastWorkingClusterMs + this.#outages.chargedMs(downMs);
+      ? this.#setBack(this.#lastAvailableClusterMs, downMs)
+      : this.#lastAvailableClusterMs + this.#outages.chargedMs(downMs);
     // Without leases there is no grace period: it would only prolong the leases that are granted
     // next.
     const { clusterTimeMs, leaseCount } = this.#store;
@@ -182,7 +182,12 @@ export class ClusterClock {
 }
 
 /** Whether the whole log is committed, including an entry of the current term. */
-function isSettled({ commitIndex, lastLogIndex, lastLogTerm, currentTerm }: RaftView): boolean {
+function isFullyCommitted({
+  commitIndex,
+  lastLogIndex,
+  lastLogTerm,
+  currentTerm,
+}: RaftView): boolean {
   return commitIndex === lastLogIndex && lastLogTerm === currentTerm;
 }
 

@@ -6,14 +6,14 @@ import type { ClientRequest } from "@quorate/wire";
 import type { Refusal } from "../refusal.ts";
 import { writesIn } from "../../kv/transaction/transaction-size.ts";
 
-const EARLIER_VALUE_MAX_BYTES: number = 1024 * 1024;
-export const EARLIER_ENTRY_MAX_BYTES: number = 1536 * 1024;
+const LEGACY_VALUE_MAX_BYTES: number = 1024 * 1024;
+export const LEGACY_ENTRY_MAX_BYTES: number = 1536 * 1024;
 
 /** Returns null if every version can store the request's values. */
 export function checkValueSizes(request: ClientRequest): Refusal | null {
   const sizeBytes = largestValueOf(request);
-  if (sizeBytes <= EARLIER_VALUE_MAX_BYTES) return null;
-  return largeValueRefusal("a value", EARLIER_VALUE_MAX_BYTES, sizeBytes);
+  if (sizeBytes <= LEGACY_VALUE_MAX_BYTES) return null;
+  return largeValueRefusal("a value", LEGACY_VALUE_MAX_BYTES, sizeBytes);
 }
 
 export function largeValueRefusal(what: string, maxBytes: number, sizeBytes: number): Refusal {

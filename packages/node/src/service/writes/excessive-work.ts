@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
 import { BODY_VALUES_MAX, LIMITS } from "@quorate/wire";
-import { lengthOf, valuesIn } from "../../kv/transaction/transaction-size.ts";
+import { lengthOf, countEncodedValues } from "../../kv/transaction/transaction-size.ts";
 import type { Refusal } from "../refusal.ts";
 
 function nestedTransaction(levels: number): Transaction {
@@ -37,12 +37,14 @@ export function checkTransactionLength(
   const isTooLong = lengthOf(transaction) > max;
   // With the default limit, also cap the number of encoded values: a member on an older version
   // would skip an entry that has too many.
-  if (!isTooLong && (max > defaultMax || valuesIn(transaction) < BODY_VALUES_MAX)) return null;
-  const fault = isTooLong
+  if (!isTooLong && (max > defaultMax || countEncodedValues(transaction) < BODY_VALUES_MAX)) {
+    return null;
+  }
+  const problem = isTooLong
     ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
   const remedy = describeHowToRaiseLimit(lengthOf(transaction), maxTxnOps, hasLongTransactions);
-  return { code: "tooManyOperations", message: `${fault}: split it; ${remedy}` };
+  return { code: "tooManyOperations", message: `${problem}: split it; ${remedy}` };
 }
 
 function describeHowToRaiseLimit(length: number, setting: number, isEnabled: boolean): string {

@@ -24,7 +24,7 @@ export class Outages {
    * The rate limit on short outages is a token bucket. This is the time at which the bucket is full
    * again.
    */
-  #refilledMs = -Infinity;
+  #bucketFullAtMs = -Infinity;
   readonly #minMs: number;
 
   /**
@@ -55,21 +55,21 @@ export class Outages {
    * Empties the token bucket, because a restarted node does not know how many grace periods were
    * granted.
    */
-  restarted(nowMs: number): void {
-    this.#refilledMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;
+  onRestart(nowMs: number): void {
+    this.#bucketFullAtMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;
   }
 
   /** Whether the `downMs` before `nowMs` are an outage. */
   isOutage(downMs: number, nowMs: number): boolean {
     if (downMs <= this.#minMs) return false;
     const hasAllowance =
-      this.#refilledMs - nowMs <= (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
+      this.#bucketFullAtMs - nowMs <= (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
     return hasAllowance || downMs > SHORT_OUTAGE_MAX_MS;
   }
 
   /** Call once on every node when a period without commits has ended, whatever its length. */
-  ended(downMs: number, nowMs: number): void {
+  recordDowntime(downMs: number, nowMs: number): void {
     if (downMs > SHORT_OUTAGE_MAX_MS || !this.isOutage(downMs, nowMs)) return;
-    this.#refilledMs = Math.max(this.#refilledMs, nowMs) + SHORT_OUTAGE_INTERVAL_MS;
+    this.#bucketFullAtMs = Math.max(this.#bucketFullAtMs, nowMs) + SHORT_OUTAGE_INTERVAL_MS;
   }
 }

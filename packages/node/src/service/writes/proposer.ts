@@ -7,7 +7,7 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
-import { EARLIER_ENTRY_MAX_BYTES, largeValueRefusal } from "./earlier-limits.ts";
+import { LEGACY_ENTRY_MAX_BYTES, largeValueRefusal } from "./earlier-limits.ts";
 import type { Refusal } from "../refusal.ts";
 
 type Command = Parameters<typeof encodeCommand>[0];
@@ -72,9 +72,9 @@ export class Proposer {
       return { code: "tooLarge", message };
     }
     const needsUpgrade =
-      data.length > EARLIER_ENTRY_MAX_BYTES && !hasFeature(this.#store, "largeValues");
+      data.length > LEGACY_ENTRY_MAX_BYTES && !hasFeature(this.#store, "largeValues");
     if (needsUpgrade && role === "leader") {
-      return largeValueRefusal("an encoded request", EARLIER_ENTRY_MAX_BYTES, data.length);
+      return largeValueRefusal("an encoded request", LEGACY_ENTRY_MAX_BYTES, data.length);
     }
     this.#driver.propose(markLasting(data), done);
     return null;

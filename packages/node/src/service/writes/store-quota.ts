@@ -2,8 +2,8 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { tooManyLeases } from "../../kv/state/lease-table.ts";
 import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import {
-  allowancesOf,
-  ASSURED_REPLIES,
+  leaseAndReplyLimits,
+  GUARANTEED_REPLIES,
   chargedBytes,
   overdraftBytes,
 } from "../../kv/state/store-limits.ts";
@@ -20,7 +20,7 @@ export class StoreQuota {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #backups: BackupRequests | undefined;
-  readonly #allowances: ReturnType<typeof allowancesOf>;
+  readonly #allowances: ReturnType<typeof leaseAndReplyLimits>;
 
   /**
    * An open backup keeps old values in memory. Those are charged to the memory budget, not to this
@@ -30,7 +30,7 @@ export class StoreQuota {
     this.#backups = backups;
     this.#store = store;
     this.#limits = limits;
-    this.#allowances = allowancesOf(limits);
+    this.#allowances = leaseAndReplyLimits(limits);
   }
 
   /** Returns null if the write is allowed. */
@@ -57,11 +57,11 @@ export class StoreQuota {
     const { extraReplies } = this.#allowances;
     if (this.#store.extraReplies < extraReplies) return null;
     const session = "session" in request ? (request.session ?? null) : null;
-    if (session === null || session.serial - session.ackedBelow < ASSURED_REPLIES) return null;
+    if (session === null || session.serial - session.ackedBelow < GUARANTEED_REPLIES) return null;
     if (this.#store.hasReplyTo(session)) return null;
     const message =
       `sessions hold the ${extraReplies} unacknowledged replies that the store's quota allows, so each ` +
-      `may have only ${ASSURED_REPLIES} writes in flight: retry, close idle clients, ` +
+      `may have only ${GUARANTEED_REPLIES} writes in flight: retry, close idle clients, ` +
       "or raise the nodes' memory limit or their setting store-max-bytes";
     return { code: "overloaded", message };
   }

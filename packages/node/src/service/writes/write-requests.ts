@@ -78,7 +78,7 @@ interface Waiter {
    * When the write was proposed, for the latency metric. In a batch only the first write is
    * measured, and the others have null.
    */
-  readonly proposedMs: number | null;
+  readonly proposedAtMs: number | null;
 }
 
 /** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
@@ -89,23 +89,26 @@ export class WriteRequests {
   constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#batcher = new WriteBatcher(node.driver, node.proposer, {
-      checkDisk: () => node.disk.refuseWrites(),
+      checkDisk: () => node.disk.checkWritable(),
       refuse: ({ reply, requestId }, refusal) => reply(errorReply(node, requestId, refusal)),
       settle: (waiter, outcome) => this.#settle(waiter, outcome),
     });
   }
 
-  /** Calls `reply` once, now or later. `sharesEntries` allows batching with other writes. */
+  /**
+   * Calls `reply` once, now or later. With `allowsBatching`, the write may share a log entry with
+   * others.
+   */
   write(
     request: WriteRequest,
     reply: Reply,
-    sharesEntries = false,
+    allowsBatching = false,
     principal: Principal | null = null,
   ): void {
     if (request.type === "Txn" && this.#refuseIfTooLong(request, reply, principal)) return;
     const refusal = validateWrite(request) ?? this.#checkSupported(request);
     if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
-    else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
+    else if (allowsBatching && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
     else this.#proposeAlone(request, reply, principal);
   }
 
@@ -150,15 +153,20 @@ export class WriteRequests {
 
   #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
     const { requestId } = request;
-    const proposedMs = this.#batcher.isEmpty ? this.#node.clock.nowMs() : null;
-    this.#batcher.add(toChange(request, principal), { reply, requestId, leaseId: "", proposedMs });
+    const proposedAtMs = this.#batcher.isEmpty ? this.#node.clock.nowMs() : null;
+    this.#batcher.add(toChange(request, principal), {
+      reply,
+      requestId,
+      leaseId: "",
+      proposedAtMs,
+    });
   }
 
   #proposeAlone(request: WriteRequest, reply: Reply, principal: Principal | null): void {
     const { proposer, clock } = this.#node;
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
-    const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
+    const waiter = { reply, requestId, leaseId, proposedAtMs: clock.nowMs() };
     // Propose the pending batch first, to keep each connection's requests in order.
     this.flush();
     const refusal = proposer.propose(
@@ -172,13 +180,13 @@ export class WriteRequests {
 
   #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
     const { clock, telemetry, store } = this.#node;
-    const { reply, requestId, leaseId, proposedMs } = waiter;
+    const { reply, requestId, leaseId, proposedAtMs } = waiter;
     if (outcome.kind !== "applied") {
       const { code, leaderId, kind } = outcome;
       reply(errorReply(this.#node, requestId, { code, leaderId, outcome: kind }));
       return;
     }
-    if (proposedMs !== null) telemetry.noteCommit(clock.nowMs() - proposedMs);
+    if (proposedAtMs !== null) telemetry.noteCommit(clock.nowMs() - proposedAtMs);
     const response = replyFor(requestId, leaseId, outcome, store);
     reply("type" in response ? response : errorReply(this.#node, requestId, response));
   }
@@ -339,7 +347,9 @@ const FORGOTTEN_REPLY: Refusal = {
  * The reply field that tells a client that sessions also deduplicate application commands, if they
  * do.
  */
-function sessionCoverage(store: ServiceDependencies["store"]): { readonly coversCommands?: true } {
+function coverageField(store: ServiceDependencies["store"]): {
+  readonly coversCommands?: true;
+} {
   return store.hasApplication && hasFeature(store, "commandSessions")
     ? { coversCommands: true }
     : {};
@@ -371,7 +381,7 @@ function replyFor(
     case "sessionOpened":
     case "sessionKept": {
       const { sessionId, ttlMs } = result;
-      return { type: "SessionReply", requestId, sessionId, ttlMs, ...sessionCoverage(store) };
+      return { type: "SessionReply", requestId, sessionId, ttlMs, ...coverageField(store) };
     }
     case "sessionClosed":
       return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
@@ -393,7 +403,7 @@ function replyFor(
       if (result.isMalformed === true) return MALFORMED_REPLY;
       const { index, term } = result.original ?? applied;
       const { answer } = result;
-      return { type: "ApplyReply", requestId, index, term, answer, ...sessionCoverage(store) };
+      return { type: "ApplyReply", requestId, index, term, answer, ...coverageField(store) };
     }
     case "commandApplied":
       return FORGOTTEN_REPLY;

@@ -80,7 +80,7 @@ export class WriteWindow {
   }
 
   /** If true, `request` is admitted, and skips {@link add}. */
-  tryPass(request: WriteRequest, { address }: Caller): boolean {
+  tryAdmit(request: WriteRequest, { address }: Caller): boolean {
     const sizeBytes = loggedBytes(request);
     if (sizeBytes >= LARGE_BYTES || this.#queues.has(address)) return false;
     return this.#logGrowthAllowance.tryAdmit(address, sizeBytes);

@@ -96,7 +96,7 @@ export class StagedRestore implements RestoreStaging {
    *
    * @throws StorageError `io`.
    */
-  format(state: InitialState): number {
+  formatVersion(state: InitialState): number {
     const path = join(this.#guard.directory, RESTORE_FOLDER, stagedFileName(state));
     const bytes = Buffer.alloc(4);
     try {

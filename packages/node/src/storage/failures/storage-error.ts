@@ -23,7 +23,7 @@ export const STORAGE_ERROR_CODES = [
 export type StorageErrorCode = (typeof STORAGE_ERROR_CODES)[number];
 
 /** The parts of a {@link StorageError}'s message: "subject verb. remedy". */
-export interface StorageErrorFacts {
+export interface StorageErrorFields {
   readonly code: StorageErrorCode;
   /** The path of the affected directory or file. */
   readonly subject: string;
@@ -44,25 +44,25 @@ export class StorageError extends QuorateError {
   readonly remedy: string;
   readonly owner?: string | undefined;
 
-  constructor(facts: StorageErrorFacts, options?: ErrorOptions) {
-    super(`${facts.subject} ${facts.verb}. ${facts.remedy}`, options);
-    this.code = facts.code;
-    this.subject = facts.subject;
-    this.verb = facts.verb;
-    this.remedy = facts.remedy;
-    this.owner = facts.owner;
+  constructor(fields: StorageErrorFields, options?: ErrorOptions) {
+    super(`${fields.subject} ${fields.verb}. ${fields.remedy}`, options);
+    this.code = fields.code;
+    this.subject = fields.subject;
+    this.verb = fields.verb;
+    this.remedy = fields.remedy;
+    this.owner = fields.owner;
   }
 }
 
 /** An error as the storage thread sends it: `postMessage` would drop its class and fields. */
-export interface StorageErrorRecord extends StorageErrorFacts {
+export interface StorageErrorRecord extends StorageErrorFields {
   readonly cause: string | null;
 }
 
 export function toErrorRecord(error: StorageError): StorageErrorRecord {
   const { code, subject, verb, remedy, owner, cause } = error;
-  const facts = { code, subject, verb, remedy, ...(owner === undefined ? {} : { owner }) };
-  return { ...facts, cause: cause === undefined ? null : describeCause(cause) };
+  const fields = { code, subject, verb, remedy, ...(owner === undefined ? {} : { owner }) };
+  return { ...fields, cause: cause === undefined ? null : describeCause(cause) };
 }
 
 export function fromErrorRecord(record: StorageErrorRecord): StorageError {

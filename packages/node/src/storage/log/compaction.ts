@@ -31,13 +31,13 @@ interface RowSlice {
  *
  * Writes wait for the current step, and SQLite reads every page that it frees or moves. These pages
  * are old. If they have left the page cache, they are read from disk one at a time, and a full step
- * would take 50 ms or more. A step therefore ends early once `isLate` returns true.
+ * would take 50 ms or more. A step therefore ends early once `isPastDeadline` returns true.
  */
 export class Compaction {
   readonly #database: Database;
   readonly #selectOldestRows: Statement<[LogIndex, number], [index: LogIndex, bytes: number]>;
-  readonly #remove: Statement<[LogIndex]>;
-  readonly #freePages: Statement<[], number>;
+  readonly #deleteRows: Statement<[LogIndex]>;
+  readonly #countFreePages: Statement<[], number>;
   readonly #begin: Statement<[]>;
   readonly #commit: Statement<[]>;
   readonly #pageBytes: number;
@@ -54,8 +54,8 @@ export class Compaction {
         "SELECT idx, length(data) FROM log WHERE idx <= ? ORDER BY idx LIMIT ?",
       )
       .raw();
-    this.#remove = database.prepare("DELETE FROM log WHERE idx <= ?");
-    this.#freePages = database.prepare<[], number>("PRAGMA freelist_count").pluck();
+    this.#deleteRows = database.prepare("DELETE FROM log WHERE idx <= ?");
+    this.#countFreePages = database.prepare<[], number>("PRAGMA freelist_count").pluck();
     this.#begin = database.prepare("BEGIN");
     this.#commit = database.prepare("COMMIT");
   }
@@ -68,7 +68,7 @@ export class Compaction {
   }
 
   /** Records that `bytes` of rows were appended to the log. */
-  added(bytes: number): void {
+  onAppended(bytes: number): void {
     if (this.#hasRowsToDelete) this.#addedBytes += bytes;
   }
 
@@ -76,7 +76,7 @@ export class Compaction {
    * Deletes some of the oldest rows in one transaction. After an error, the transaction is still
    * open. Returns false if there are no rows to delete.
    */
-  removeRows(isLate: () => boolean): boolean {
+  removeRows(isPastDeadline: () => boolean): boolean {
     if (!this.#hasRowsToDelete) return false;
     const minBytes = DELETE_RATIO * this.#addedBytes;
     this.#addedBytes = 0;
@@ -85,10 +85,10 @@ export class Compaction {
     if (slice === null) return false;
     this.#begin.run();
     for (let count = 0, bytes = 0; slice !== null; slice = this.#oldestRows(STEP_ROWS - count)) {
-      this.#remove.run(slice.lastIndex);
+      this.#deleteRows.run(slice.lastIndex);
       count += slice.count;
       bytes += slice.bytes;
-      if (bytes >= STEP_BYTES || (bytes >= minBytes && isLate())) break;
+      if (bytes >= STEP_BYTES || (bytes >= minBytes && isPastDeadline())) break;
     }
     this.#commit.run();
     return true;
@@ -98,13 +98,13 @@ export class Compaction {
    * Returns some free pages to the file system in one transaction. After an error, the transaction
    * is still open. Returns false if too few pages are free.
    */
-  shrink(isLate: () => boolean): boolean {
-    const freeBytes = (this.#freePages.get() ?? 0) * this.#pageBytes;
+  shrink(isPastDeadline: () => boolean): boolean {
+    const freeBytes = (this.#countFreePages.get() ?? 0) * this.#pageBytes;
     if (freeBytes < SPARE_BYTES + SHRINK_STEP_BYTES) return false;
     this.#begin.run();
     for (let bytes = 0; bytes < SHRINK_STEP_BYTES; bytes += SLICE_BYTES) {
       this.#database.pragma(`incremental_vacuum(${SLICE_BYTES / this.#pageBytes})`);
-      if (isLate()) break;
+      if (isPastDeadline()) break;
     }
     this.#commit.run();
     return true;

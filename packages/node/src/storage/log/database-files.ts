@@ -21,10 +21,10 @@ export class DatabaseFiles {
   readonly #head = new Uint8Array(HEAD_BYTES);
   #databaseFingerprint: string;
   /**
-   * The write-ahead log's length and checksum (`mark`) at the last check. Committed frames must not
-   * change until they are checkpointed.
+   * The write-ahead log's length and checksum at the last check. Committed frames must not change
+   * until they are checkpointed.
    */
-  #lastWal: { readonly frames: number; readonly mark: string | null } | null = null;
+  #lastWal: { readonly frames: number; readonly checksum: string | null } | null = null;
 
   constructor(path: string, wal: WalFile) {
     this.#path = path;
@@ -38,7 +38,7 @@ export class DatabaseFiles {
   }
 
   /** Call after each checkpoint, even a failed one. Nothing else writes to the database file. */
-  checkpointed(): void {
+  onCheckpoint(): void {
     this.#databaseFingerprint = this.#fingerprintDatabase();
     this.#lastWal = null;
   }
@@ -63,10 +63,14 @@ export class DatabaseFiles {
     const previousWal = this.#lastWal;
     const firstFrameToCheck = Math.min(previousWal?.frames ?? 0, frames - 1);
     this.#lastWal =
-      frames === 0 ? null : { frames, mark: this.#wal.checksumAfter(frames, firstFrameToCheck) };
+      frames === 0
+        ? null
+        : { frames, checksum: this.#wal.checksumAfter(frames, firstFrameToCheck) };
     const isChanged =
-      previousWal !== null && this.#wal.checksumAfter(previousWal.frames) !== previousWal.mark;
-    return isChanged || this.#lastWal?.mark === null ? `${this.#path}-wal was overwritten` : null;
+      previousWal !== null && this.#wal.checksumAfter(previousWal.frames) !== previousWal.checksum;
+    return isChanged || this.#lastWal?.checksum === null
+      ? `${this.#path}-wal was overwritten`
+      : null;
   }
 
   /** Close the database first: closing any descriptor of a file releases the process's locks on it. */

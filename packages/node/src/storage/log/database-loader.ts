@@ -134,7 +134,7 @@ export class DatabaseLoader {
       ...storedHardState,
       commitIndex: Math.min(storedHardState.commitIndex, log.last.index),
     };
-    const voteFloor = higherVoteFloor(bounds.voteFloor, log.lostEnd);
+    const voteFloor = higherVoteFloor(bounds.voteFloor, log.endBeforeDamage);
     const { beforeFirst, damage: warning } = log;
     const contents = {
       identity,

@@ -54,8 +54,8 @@ export class LogDatabase {
   readonly #database: Database;
   readonly #wal: WalFile;
   readonly #statements: Readonly<Record<StatementName, Statement<Values>>>;
-  readonly #walFrames: WalFramesQuery;
-  readonly #pageCount: Statement<[], number>;
+  readonly #walFramesQuery: WalFramesQuery;
+  readonly #pageCountQuery: Statement<[], number>;
   readonly #pageBytes: number;
   readonly #compaction: Compaction;
   #files: DatabaseFiles | null = null;
@@ -76,11 +76,11 @@ export class LogDatabase {
     this.#database = database;
     this.#wal = wal;
     this.#statements = prepareStatements(database);
-    this.#walFrames = prepareFramesQuery(database);
-    this.#pageCount = database.prepare<[], number>("PRAGMA page_count").pluck();
+    this.#walFramesQuery = prepareFramesQuery(database);
+    this.#pageCountQuery = database.prepare<[], number>("PRAGMA page_count").pluck();
     this.#pageBytes = Number(database.pragma("page_size", { simple: true }));
-    const lastRow = database.prepare<[], LogIndex>("SELECT max(idx) FROM log").pluck().get();
-    this.#lastIndex = Math.max(lastRow ?? 0, contents.beforeFirst.index);
+    const lastRowIndex = database.prepare<[], LogIndex>("SELECT max(idx) FROM log").pluck().get();
+    this.#lastIndex = Math.max(lastRowIndex ?? 0, contents.beforeFirst.index);
     this.#identity = contents.identity;
     this.#bounds = { beforeFirst: contents.beforeFirst, voteFloor: contents.voteFloor };
     this.#compaction = new Compaction(database, contents.beforeFirst.index);
@@ -116,7 +116,7 @@ export class LogDatabase {
     if (files === null) return null;
     // A write that has failed leaves its transaction open.
     const hasFailedWrite = this.#database.inTransaction;
-    const frames = hasFailedWrite || this.walBytes() === 0 ? 0 : countFrames(this.#walFrames);
+    const frames = hasFailedWrite || this.walBytes() === 0 ? 0 : countFrames(this.#walFramesQuery);
     const overwritten = files.findOverwritten(frames);
     if (overwritten !== null) return { what: overwritten, mayClose: false };
     const moved = files.findMoved();
@@ -166,18 +166,19 @@ export class LogDatabase {
   /**
    * Runs one small compaction step: it deletes rows that the snapshot covers or, once they are
    * gone, frees pages. The step is synced like a commit, because no transaction may begin before
-   * the previous one is durable. It ends early once `isLate` returns true. Returns whether more
-   * work may remain.
+   * the previous one is durable. It ends early once `isPastDeadline` returns true. Returns whether
+   * more work may remain.
    *
    * @throws StorageError as {@link LogDatabase.commit} does.
    */
-  compact(mayShrink: boolean, isLate: () => boolean = () => false): boolean {
+  compact(mayShrink: boolean, isPastDeadline: () => boolean = () => false): boolean {
     if (!this.#finishRollback()) return false;
     const operation = "compacting the log";
     let didWork = false;
     try {
       didWork =
-        this.#compaction.removeRows(isLate) || (mayShrink && this.#compaction.shrink(isLate));
+        this.#compaction.removeRows(isPastDeadline) ||
+        (mayShrink && this.#compaction.shrink(isPastDeadline));
     } catch (error) {
       this.#rollBackIfOutOfSpace(operation, error);
       return false;
@@ -188,7 +189,7 @@ export class LogDatabase {
 
   /** Bytes of the write-ahead log that have not been checkpointed. */
   walBytes(): number {
-    const [, frames, checkpointed] = this.#walFrames.get() ?? [0, 0, 0];
+    const [, frames, checkpointed] = this.#walFramesQuery.get() ?? [0, 0, 0];
     return (frames - checkpointed) * this.#pageBytes;
   }
 
@@ -216,7 +217,7 @@ export class LogDatabase {
       this.#throwUnlessOutOfSpace("checkpointing it", error, this.#databaseBytes());
       return false;
     } finally {
-      this.#files?.checkpointed();
+      this.#files?.onCheckpoint();
     }
   }
 
@@ -243,7 +244,7 @@ export class LogDatabase {
   }
 
   #databaseBytes(): number {
-    return (this.#pageCount.get() ?? 0) * this.#pageBytes;
+    return (this.#pageCountQuery.get() ?? 0) * this.#pageBytes;
   }
 
   /**
@@ -280,7 +281,7 @@ export class LogDatabase {
     try {
       // SQLite may have rolled back already.
       if (this.#database.inTransaction) this.#statements.rollback.run();
-      this.#wal.eraseAfter(countFrames(this.#walFrames));
+      this.#wal.eraseAfter(countFrames(this.#walFramesQuery));
       this.#hasStaleFrames = false;
       return true;
     } catch (failure) {
@@ -306,12 +307,12 @@ export class LogDatabase {
         this.#statements.setPeer.run(...peerValues(write.nodeId, write.peer));
         return;
       case "persist":
-        if (write.snapshot !== null) this.#switchTo(write.snapshot);
+        if (write.snapshot !== null) this.#switchToSnapshot(write.snapshot);
         if (write.clearsVoteFloor) this.#setBounds({ ...this.#bounds, voteFloor: null });
         if (write.hardState !== null) {
           this.#statements.setHardState.run(...hardStateValues(write.hardState));
         }
-        if (write.records !== null) this.#replaceLog(write.records);
+        if (write.records !== null) this.#writeEntries(write.records);
     }
   }
 
@@ -319,7 +320,7 @@ export class LogDatabase {
    * Switches to a new snapshot, and moves the start of the log. Compaction deletes the rows before
    * the new start later.
    */
-  #switchTo({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
+  #switchToSnapshot({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
     this.#statements.setSnapshot.run(...snapshotValues(point));
     if (!keepsLog) {
       this.#statements.truncateLog.run(beforeFirst.index + 1);
@@ -338,7 +339,7 @@ export class LogDatabase {
    * row reuses its encoded entry's checksum, which therefore also covers the transfer between
    * threads.
    */
-  #replaceLog(records: Uint8Array): void {
+  #writeEntries(records: Uint8Array): void {
     let isFirst = true;
     visitRecords(records, ({ index, term, kind, data }, checksum) => {
       if (isFirst && index <= this.#lastIndex) {
@@ -350,7 +351,7 @@ export class LogDatabase {
       assert(index === this.#lastIndex, `entry ${index} would leave a gap`);
       this.#statements.insertEntry.run(index, term, kind, data, checksum);
     });
-    this.#compaction.added(records.length);
+    this.#compaction.onAppended(records.length);
   }
 }
 

@@ -48,7 +48,7 @@ export interface LogReadResult {
    * An upper bound on where the log ended before it was damaged: at least as up-to-date (Raft
    * §5.4.1) as its last entry. Null if nothing is lost, or only entries that the snapshot covers.
    */
-  readonly lostEnd: EntryId | null;
+  readonly endBeforeDamage: EntryId | null;
 }
 
 /**
@@ -87,16 +87,16 @@ export class LogReader {
       this.#requireIntactLastRow();
       this.#requireNoMisplacedLastEntry();
     }
-    let lostEnd = damage === null ? null : this.#findEnd();
+    let endBeforeDamage = damage === null ? null : this.#findEnd();
     if (damage !== null && this.#last.index < index) {
       // The snapshot covers the damaged entry, so start the log after the snapshot.
       this.#last = this.#beforeFirst = { index, term };
       const laterDamage = this.#scan();
-      if (laterDamage === null) lostEnd = null;
+      if (laterDamage === null) endBeforeDamage = null;
       damage = laterDamage ?? damage;
     }
     this.#flush();
-    return { beforeFirst: this.#beforeFirst, last: this.#last, damage, lostEnd };
+    return { beforeFirst: this.#beforeFirst, last: this.#last, damage, endBeforeDamage };
   }
 
   /**

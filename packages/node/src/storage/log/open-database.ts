@@ -232,7 +232,7 @@ function replaceDamaged({ connection, contents, lastIndex }: LoadedDatabase, pat
 /**
  * Where a damaged write-ahead log is kept. While this file exists, the database cannot be opened.
  */
-function keptWalPath(path: string): string {
+function damagedWalPath(path: string): string {
   return `${path}-wal${DAMAGED_SUFFIX}`;
 }
 
@@ -243,7 +243,7 @@ function keptWalPath(path: string): string {
  */
 function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): WalFile {
   const walPath = `${path}-wal`;
-  const keptPath = keptWalPath(path);
+  const keptPath = damagedWalPath(path);
   if (fs.existsSync(keptPath)) {
     throw damaged(path, `its write-ahead log lost durable entries, and was moved to ${keptPath}`);
   }
@@ -274,7 +274,7 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
  */
 function closeUnverified(connection: Database, path: string, error: unknown): void {
   const walPath = `${path}-wal`;
-  const keptPath = keptWalPath(path);
+  const keptPath = damagedWalPath(path);
   const mustPreserveWal = !isLocked(error) && fs.existsSync(walPath) && !fs.existsSync(keptPath);
   if (mustPreserveWal) fs.renameSync(walPath, keptPath);
   connection.close();

@@ -41,13 +41,13 @@ export class WalFile {
   readonly #prefillBytes: number;
   readonly #descriptor: number;
   /** Kept open too, so that the directory can be synced when no file descriptor is free. */
-  readonly #folder: number;
+  readonly #folderDescriptor: number;
 
   constructor(path: string, prefillBytes: number = WAL_PREFILL_BYTES) {
     this.#prefillBytes = prefillBytes;
     this.#descriptor = fs.openSync(path, "r+");
     try {
-      this.#folder = fs.openSync(dirname(path), "r");
+      this.#folderDescriptor = fs.openSync(dirname(path), "r");
     } catch (error) {
       fs.closeSync(this.#descriptor);
       throw error;
@@ -99,7 +99,7 @@ export class WalFile {
       if (mustFit || !isOutOfSpace(error)) throw error;
     }
     fs.fsyncSync(this.#descriptor);
-    fs.fsyncSync(this.#folder);
+    fs.fsyncSync(this.#folderDescriptor);
   }
 
   /**
@@ -121,18 +121,18 @@ export class WalFile {
       return this.#isEmpty() ? null : "the header of the write-ahead log is missing";
     }
     if (!isValidHeader(header)) return "the header of the write-ahead log has a wrong checksum";
-    let commitLost = false;
+    let isPastLostCommit = false;
     for (let frame = validFrames; ; frame += 1) {
       const position = positionOf(frame, header);
       const frameHeader = this.#read(position, FRAME_HEADER_BYTES);
       if (frameHeader === null) return null;
       if (!belongsToLog(frameHeader, header)) continue;
-      if (commitLost) {
+      if (isPastLostCommit) {
         return `frame ${validFrames + 1} of the write-ahead log is corrupted, and later transactions follow it`;
       }
-      commitLost =
+      isPastLostCommit =
         frameHeader.getUint32(COMMIT_OFFSET) !== 0 &&
-        (!isSplit(position) || this.#isComplete(position, header));
+        (!isSplitAcrossSectors(position) || this.#isComplete(position, header));
     }
   }
 
@@ -187,7 +187,7 @@ export class WalFile {
   }
 
   close(): void {
-    fs.closeSync(this.#folder);
+    fs.closeSync(this.#folderDescriptor);
     fs.closeSync(this.#descriptor);
   }
 
@@ -245,7 +245,7 @@ function belongsToLog(frameHeader: DataView, header: DataView): boolean {
  * Whether a sector boundary separates the commit marker of the frame at `position` from its salts.
  * A crash can then leave an earlier log's commit marker in front of this log's salts.
  */
-function isSplit(position: number): boolean {
+function isSplitAcrossSectors(position: number): boolean {
   return (position + SALTS_OFFSET) % SECTOR_BYTES === 0;
 }
 

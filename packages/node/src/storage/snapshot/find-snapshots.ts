@@ -7,7 +7,7 @@ import type { SnapshotPoint } from "../../raft/index.ts";
 import { RESERVE_FILE } from "../contracts/schema.ts";
 import { HEADER_BYTES, verifyContent, readHeader, snapshotFileName } from "./snapshot-file.ts";
 import type { FoundSnapshots, StoredSnapshot } from "./snapshot-store.ts";
-import type { PartFile } from "./snapshot-writers.ts";
+import type { PartialFile } from "./snapshot-writers.ts";
 import { damaged, errorCode, fromSystemError } from "../failures/storage-error.ts";
 
 /** The last entry that a snapshot covers. The file is named after it. */
@@ -47,12 +47,12 @@ export async function findSnapshots(
   try {
     const names = await namesIn(folder);
     const fileName = snapshotFileName(point.lastIncludedIndex, point.lastIncludedTerm);
-    let partialFile: PartFile | null = null;
+    let partialFile: PartialFile | null = null;
     for (const name of names) {
       const isCurrent = current !== null && name === fileName;
       if (isCurrent || !/\.(?:snap|part)$/u.test(name)) continue;
       const path = join(folder, name);
-      partialFile ??= name.endsWith(".part") ? await openPart(path, point) : null;
+      partialFile ??= name.endsWith(".part") ? await openPartialFile(path, point) : null;
       if (partialFile?.path !== path) await fs.rm(path, { force: true });
     }
     return { current, part: partialFile };
@@ -109,7 +109,7 @@ async function openCurrent(
 }
 
 /** Returns null if the file has nothing to resume. */
-async function openPart(path: string, point: SnapshotPoint): Promise<PartFile | null> {
+async function openPartialFile(path: string, point: SnapshotPoint): Promise<PartialFile | null> {
   const handle = await openExisting(path);
   if (handle === null) return null;
   const header = await readHeader(handle);

@@ -24,14 +24,14 @@ export class SnapshotDisk {
   readonly folder: string;
   readonly #onFailure: (error: Error) => void;
   readonly #guard: DirectoryGuard;
-  readonly #stop: AbortController = new AbortController();
-  #shrinking: AbortController = new AbortController();
+  readonly #stopController: AbortController = new AbortController();
+  #shrinkController: AbortController = new AbortController();
   /** The open files, and the bytes of content in each. */
   readonly #handles: Map<FileHandle, number> = new Map();
   readonly #inFlight: Set<Promise<unknown>> = new Set();
-  #hasFolder = false;
+  #isFolderDurable = false;
   /** The retryable operations in flight, and the resource that each is waiting for. */
-  readonly #waiting: Set<{ shortage: Shortage | null }> = new Set();
+  readonly #retryableOperations: Set<{ shortage: Shortage | null }> = new Set();
 
   constructor(
     folder: string,
@@ -45,19 +45,19 @@ export class SnapshotDisk {
 
   /** True once the storage has closed or failed. No callback runs after that. */
   get isStopped(): boolean {
-    return this.#stop.signal.aborted;
+    return this.#stopController.signal.aborted;
   }
 
   /** An exhausted resource that some operation is waiting for, or null. */
   get shortage(): Shortage | null {
-    for (const { shortage } of this.#waiting) if (shortage !== null) return shortage;
+    for (const { shortage } of this.#retryableOperations) if (shortage !== null) return shortage;
     return null;
   }
 
   /** Suppresses all further callbacks. Operations in flight continue. */
   stop(): void {
-    this.#stop.abort();
-    this.#shrinking.abort();
+    this.#stopController.abort();
+    this.#shrinkController.abort();
   }
 
   /** Stops, waits for the operations in flight, and closes every file. */
@@ -90,7 +90,7 @@ export class SnapshotDisk {
   /** Like {@link release}, for a file that was unlinked. Frees a large one gradually. */
   async releaseRemoved(handle: FileHandle): Promise<void> {
     try {
-      const sizes = shrinkDeletedFile(handle, this.folder, this.#shrinking.signal);
+      const sizes = shrinkDeletedFile(handle, this.folder, this.#shrinkController.signal);
       for await (const bytes of sizes) this.noteSize(handle, bytes);
     } catch {
       // Nothing relies on the file, and closing it frees the rest.
@@ -103,8 +103,8 @@ export class SnapshotDisk {
    * space is needed.
    */
   freeRemovedNow(): void {
-    this.#shrinking.abort();
-    if (!this.isStopped) this.#shrinking = new AbortController();
+    this.#shrinkController.abort();
+    if (!this.isStopped) this.#shrinkController = new AbortController();
   }
 
   path(name: string): string {
@@ -154,7 +154,9 @@ export class SnapshotDisk {
         const isMissing = errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR";
         if (!isMissing || (isRetry && !waitsForFolder)) throw error;
       }
-      if (isRetry) await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stop.signal });
+      if (isRetry) {
+        await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stopController.signal });
+      }
     }
   }
 
@@ -162,9 +164,9 @@ export class SnapshotDisk {
     const createdFolder = await this.#runPathOperation(() =>
       fs.mkdir(this.folder, { recursive: true, mode: 0o700 }),
     );
-    if (!this.#hasFolder || createdFolder !== undefined) {
+    if (!this.#isFolderDurable || createdFolder !== undefined) {
       await this.#syncFolder(dirname(this.folder));
-      this.#hasFolder = true;
+      this.#isFolderDurable = true;
     }
     const handle = await this.#runPathOperation(() => fs.open(path, "wx+", 0o600));
     this.adopt(handle);
@@ -236,7 +238,7 @@ export class SnapshotDisk {
     waitsForSpace = true,
   ): Promise<Result> {
     const waiting: { shortage: Shortage | null } = { shortage: null };
-    this.#waiting.add(waiting);
+    this.#retryableOperations.add(waiting);
     try {
       for (;;) {
         try {
@@ -246,10 +248,10 @@ export class SnapshotDisk {
           if (waiting.shortage === null) throw error;
           if (waiting.shortage.isOfRoom && !waitsForSpace) throw error;
         }
-        await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stop.signal });
+        await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stopController.signal });
       }
     } finally {
-      this.#waiting.delete(waiting);
+      this.#retryableOperations.delete(waiting);
     }
   }
 }

@@ -27,7 +27,7 @@ import {
   FileSnapshotReceiver,
   FileSnapshotWriter,
   noop,
-  type PartFile,
+  type PartialFile,
 } from "./snapshot-writers.ts";
 
 /** A complete, durable file. It stays open until it has been replaced and has no readers. */
@@ -47,7 +47,7 @@ export interface StoredSnapshot extends SnapshotHeader {
 /** The files found in the folder at startup. */
 export interface FoundSnapshots {
   readonly current: StoredSnapshot | null;
-  readonly part: PartFile | null;
+  readonly part: PartialFile | null;
 }
 
 /**
@@ -58,9 +58,9 @@ export interface FoundSnapshots {
 export class FileSnapshotStore implements SnapshotStore {
   readonly #disk: SnapshotDisk;
   /** Complete files that the database has not switched to yet, by file name. */
-  readonly #finished: Map<string, StoredSnapshot> = new Map();
+  readonly #finishedFiles: Map<string, StoredSnapshot> = new Map();
   #current: StoredSnapshot | null;
-  #partialFile: PartFile | null;
+  #partialFile: PartialFile | null;
   #receiver: FileSnapshotReceiver | null = null;
 
   /** Use `openStorage` instead. */
@@ -79,7 +79,7 @@ export class FileSnapshotStore implements SnapshotStore {
     lastIncludedTerm: Term,
     onDiscarded: OnDiscarded = noop,
   ): SnapshotWriter {
-    const path = this.#partPath(lastIncludedIndex, lastIncludedTerm);
+    const path = this.#partialFilePath(lastIncludedIndex, lastIncludedTerm);
     const onFinished = (header: SnapshotHeader, handle: FileHandle): Promise<void> =>
       this.#publish(header, handle, path);
     return new FileSnapshotWriter(
@@ -95,13 +95,13 @@ export class FileSnapshotStore implements SnapshotStore {
     totalBytes: number,
     onDiscarded: OnDiscarded = noop,
   ): SnapshotReceiver {
-    let part = this.#partialFile;
-    if (part === null || !isSameSnapshot(part, { name, totalBytes })) {
-      if (part !== null) this.#drop(part);
-      part = this.#newPart(name, totalBytes);
-      this.#partialFile = part;
+    let partialFile = this.#partialFile;
+    if (partialFile === null || !isSameSnapshot(partialFile, { name, totalBytes })) {
+      if (partialFile !== null) this.#drop(partialFile);
+      partialFile = this.#newPartialFile(name, totalBytes);
+      this.#partialFile = partialFile;
     }
-    const onEnd = async (received: PartFile, isValid: boolean): Promise<void> => {
+    const onEnd = async (received: PartialFile, isValid: boolean): Promise<void> => {
       if (this.#partialFile === received) this.#partialFile = null;
       const { handle, path } = received;
       if (isValid && handle !== null) {
@@ -111,9 +111,9 @@ export class FileSnapshotStore implements SnapshotStore {
       if (handle !== null) await this.#disk.release(handle);
       await this.#disk.remove(path);
     };
-    this.#receiver = new FileSnapshotReceiver(this.#disk, part, onEnd, (isOutOfSpace) => {
-      if (this.#partialFile === part) this.#partialFile = null;
-      this.#drop(part);
+    this.#receiver = new FileSnapshotReceiver(this.#disk, partialFile, onEnd, (isOutOfSpace) => {
+      if (this.#partialFile === partialFile) this.#partialFile = null;
+      this.#drop(partialFile);
       onDiscarded(isOutOfSpace);
     });
     return this.#receiver;
@@ -164,25 +164,25 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /** Whether a complete, durable file for `point` is ready to be switched to. */
   holds({ lastIncludedIndex, lastIncludedTerm }: SnapshotPoint): boolean {
-    return this.#finished.has(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
+    return this.#finishedFiles.has(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
   }
 
   /** Called once the database has durably switched to `point`. Deletes the older files. */
   switched({ lastIncludedIndex, lastIncludedTerm }: SnapshotPoint): void {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
-    const next = this.#finished.get(fileName);
+    const next = this.#finishedFiles.get(fileName);
     assert(next !== undefined, `there is no snapshot ${fileName}`);
-    this.#finished.delete(fileName);
-    const older = [...this.#finished.values()].filter(
+    this.#finishedFiles.delete(fileName);
+    const older = [...this.#finishedFiles.values()].filter(
       ({ name }) => name.lastIncludedIndex <= lastIncludedIndex,
     );
     if (this.#current !== null) older.push(this.#current);
     this.#current = next;
     for (const stored of older) this.#removeReplaced(stored);
-    const part = this.#partialFile;
-    if (part === null || part.name.lastIncludedIndex > lastIncludedIndex) return;
+    const partialFile = this.#partialFile;
+    if (partialFile === null || partialFile.name.lastIncludedIndex > lastIncludedIndex) return;
     this.#partialFile = null;
-    this.#drop(part);
+    this.#drop(partialFile);
   }
 
   /** Closes the files. No callback runs afterwards. */
@@ -207,13 +207,13 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   /** Unique for each file, so that a deletion or rename never affects another one. */
-  #partPath(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): string {
+  #partialFilePath(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): string {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     return this.#disk.path(`${fileName}.${randomBytes(8).toString("hex")}.part`);
   }
 
-  #newPart(name: SnapshotName, totalBytes: number): PartFile {
-    const path = this.#partPath(name.lastIncludedIndex, name.lastIncludedTerm);
+  #newPartialFile(name: SnapshotName, totalBytes: number): PartialFile {
+    const path = this.#partialFilePath(name.lastIncludedIndex, name.lastIncludedTerm);
     const tail = Promise.resolve();
     return { name, totalBytes, path, handle: null, storedBytes: 0, tail, isDropped: false };
   }
@@ -242,8 +242,8 @@ export class FileSnapshotStore implements SnapshotStore {
       this.#closeUnused(current);
       return;
     }
-    const previousFile = this.#finished.get(fileName);
-    this.#finished.set(fileName, stored);
+    const previousFile = this.#finishedFiles.get(fileName);
+    this.#finishedFiles.set(fileName, stored);
     if (previousFile !== undefined) await this.#disk.release(previousFile.handle);
   }
 
@@ -251,7 +251,7 @@ export class FileSnapshotStore implements SnapshotStore {
   #removeReplaced(stored: StoredSnapshot): void {
     const { lastIncludedIndex, lastIncludedTerm } = stored.name;
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
-    this.#finished.delete(fileName);
+    this.#finishedFiles.delete(fileName);
     const path = this.#disk.path(fileName);
     const onRemoved = (): void => {
       stored.isReplaced = true;
@@ -265,12 +265,12 @@ export class FileSnapshotStore implements SnapshotStore {
     this.#disk.run("closing a snapshot", () => this.#disk.releaseRemoved(stored.handle), noop);
   }
 
-  #drop(part: PartFile): void {
-    part.isDropped = true;
+  #drop(partialFile: PartialFile): void {
+    partialFile.isDropped = true;
     const remove = async (): Promise<void> => {
-      await part.tail;
-      if (part.handle !== null) await this.#disk.release(part.handle);
-      await this.#disk.remove(part.path);
+      await partialFile.tail;
+      if (partialFile.handle !== null) await this.#disk.release(partialFile.handle);
+      await this.#disk.remove(partialFile.path);
     };
     this.#disk.run("removing a partly received snapshot", remove, noop);
   }

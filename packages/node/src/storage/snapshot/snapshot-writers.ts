@@ -22,7 +22,7 @@ import {
 const SYNC_BYTES = 2 * 1024 * 1024;
 
 /** A partly received file. It is kept when its receiver aborts, so that the transfer can resume. */
-export interface PartFile extends SnapshotHeader {
+export interface PartialFile extends SnapshotHeader {
   readonly path: string;
   /** Null until the file is created. */
   handle: FileHandle | null;
@@ -141,8 +141,8 @@ export class FileSnapshotWriter implements SnapshotWriter {
 
 export class FileSnapshotReceiver implements SnapshotReceiver {
   readonly #disk: SnapshotDisk;
-  readonly #part: PartFile;
-  readonly #onEnd: (part: PartFile, isValid: boolean) => Promise<void>;
+  readonly #partialFile: PartialFile;
+  readonly #onEnd: (partialFile: PartialFile, isValid: boolean) => Promise<void>;
   #unsyncedBytes = 0;
   #isAborted = false;
   #isTooLong = false;
@@ -150,12 +150,12 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
 
   constructor(
     disk: SnapshotDisk,
-    part: PartFile,
-    onEnd: (part: PartFile, isValid: boolean) => Promise<void>,
+    partialFile: PartialFile,
+    onEnd: (partialFile: PartialFile, isValid: boolean) => Promise<void>,
     onDiscarded: OnDiscarded,
   ) {
     this.#disk = disk;
-    this.#part = part;
+    this.#partialFile = partialFile;
     this.#onEnd = onEnd;
     this.#onDiscarded = onDiscarded;
   }
@@ -165,20 +165,20 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   }
 
   get name(): SnapshotName {
-    return this.#part.name;
+    return this.#partialFile.name;
   }
 
   get nextOffset(): number {
-    return this.#part.storedBytes;
+    return this.#partialFile.storedBytes;
   }
 
   write(chunk: Uint8Array, done: () => void): void {
-    const part = this.#part;
+    const partialFile = this.#partialFile;
     const append = async (): Promise<void> => {
-      if (part.storedBytes + chunk.length > part.totalBytes) this.#isTooLong = true;
-      if (this.#isTooLong || this.#isAborted || part.isDropped) return;
+      if (partialFile.storedBytes + chunk.length > partialFile.totalBytes) this.#isTooLong = true;
+      if (this.#isTooLong || this.#isAborted || partialFile.isDropped) return;
       const handle = await this.#open();
-      await this.#disk.write(handle, chunk, HEADER_BYTES + part.storedBytes);
+      await this.#disk.write(handle, chunk, HEADER_BYTES + partialFile.storedBytes);
       this.#unsyncedBytes += chunk.length;
       if (this.#unsyncedBytes >= SYNC_BYTES) {
         this.#unsyncedBytes = 0;
@@ -186,23 +186,23 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
       }
       // Bytes written after an abort do not count: a resumed receiver starts at the offset before
       // them.
-      if (!this.#isAborted) part.storedBytes += chunk.length;
-      this.#disk.noteSize(handle, part.storedBytes);
+      if (!this.#isAborted) partialFile.storedBytes += chunk.length;
+      this.#disk.noteSize(handle, partialFile.storedBytes);
     };
     this.#run("writing a received snapshot chunk", append, done);
   }
 
   finish(done: (isValid: boolean) => void, check?: ContentCheck): void {
-    const part = this.#part;
+    const partialFile = this.#partialFile;
     const finish = async (): Promise<boolean> => {
-      if (part.isDropped) return false;
+      if (partialFile.isDropped) return false;
       const handle = await this.#open();
       await handle.datasync();
       const isWanted = (): boolean => !this.#disk.isStopped;
-      const isIntact = !this.#isTooLong && (await readBack(handle, part, check, isWanted));
+      const isIntact = !this.#isTooLong && (await readBack(handle, partialFile, check, isWanted));
       if (!isWanted()) return false;
       const isValid = isIntact && (check?.finish(true) ?? true);
-      if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isValid);
+      if (!this.#isAborted && !partialFile.isDropped) await this.#onEnd(partialFile, isValid);
       return isValid;
     };
     this.#run("finishing a received snapshot", finish, done);
@@ -214,11 +214,11 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   }
 
   async #open(): Promise<FileHandle> {
-    const part = this.#part;
-    if (part.handle !== null) return part.handle;
-    const handle = await this.#disk.create(part.path);
-    part.handle = handle;
-    await this.#disk.write(handle, encodeHeader(part), 0);
+    const partialFile = this.#partialFile;
+    if (partialFile.handle !== null) return partialFile.handle;
+    const handle = await this.#disk.create(partialFile.path);
+    partialFile.handle = handle;
+    await this.#disk.write(handle, encodeHeader(partialFile), 0);
     return handle;
   }
 
@@ -228,9 +228,9 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
     work: () => Promise<Result>,
     done: (result: Result) => void,
   ): void {
-    const previousOperation = this.#part.tail;
+    const previousOperation = this.#partialFile.tail;
     const promise = previousOperation.then(work);
-    this.#part.tail = promise.then(noop, noop);
+    this.#partialFile.tail = promise.then(noop, noop);
     this.#disk.run(
       operation,
       () => promise,

@@ -71,13 +71,13 @@ export class StorageLoop {
   #unmeasuredBytes = 0;
   #reportedBytes = 0;
   /** Size of the write-ahead log that forces the next checkpoint, even under load. */
-  #checkpointBytes: number;
+  #checkpointThresholdBytes: number;
   /** Whether a request has arrived since the idle timer was set. */
   #hadRequest = false;
   #isFull = false;
   #retryTimer: Timer | null = null;
   #isShrinking = false;
-  #fileTimer: Timer | null = null;
+  #fileCheckTimer: Timer | null = null;
   #loss: FileLoss | null = null;
 
   /** `openWal` replaces the default way of opening the write-ahead log. */
@@ -85,7 +85,7 @@ export class StorageLoop {
     this.#host = host;
     this.#options = options;
     this.#openWal = openWal;
-    this.#checkpointBytes = randomCheckpointBytes(host.random);
+    this.#checkpointThresholdBytes = randomCheckpointBytes(host.random);
   }
 
   /**
@@ -111,7 +111,7 @@ export class StorageLoop {
       host.report({ kind: "refused", error: toErrorRecord(this.#toStorageError(error)) });
       return;
     }
-    this.#awaitIdle(IDLE_MS);
+    this.#scheduleIdleMaintenance(IDLE_MS);
   }
 
   /** Handles `first` together with any requests queued behind it. */
@@ -207,10 +207,10 @@ export class StorageLoop {
       this.#waitForSpace(database);
       return;
     }
-    if (isDue) this.#checkpointBytes = randomCheckpointBytes(this.#host.random);
+    if (isDue) this.#checkpointThresholdBytes = randomCheckpointBytes(this.#host.random);
     this.#clearFull();
     if (compacted || isIdle) this.#reportSize(database);
-    if (!isIdle || compacted) this.#awaitIdle(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
+    if (!isIdle || compacted) this.#scheduleIdleMaintenance(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
   }
 
   #isCheckpointDue(database: LogDatabase, isIdle: boolean, compacted: boolean): boolean {
@@ -220,21 +220,24 @@ export class StorageLoop {
     const shouldMeasure = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
     if (shouldMeasure) this.#unmeasuredBytes = 0;
     const walBytes = shouldMeasure ? database.walBytes() : 0;
-    return needsTruncation || walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
+    return (
+      needsTruncation ||
+      walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointThresholdBytes)
+    );
   }
 
   /**
    * Schedules maintenance for when the thread is idle. The timer is not reset for each request:
    * when it fires, it restarts if any request arrived meanwhile.
    */
-  #awaitIdle(delayMs: number): void {
+  #scheduleIdleMaintenance(delayMs: number): void {
     if (this.#idleTimer !== null) return;
     this.#hadRequest = false;
     this.#idleTimer = this.#host.after(delayMs, () => {
       this.#idleTimer = null;
       // While the disk is full, the retry timer does this work.
       if (this.#isFull || this.#loss !== null) return;
-      if (this.#hadRequest) this.#awaitIdle(IDLE_MS);
+      if (this.#hadRequest) this.#scheduleIdleMaintenance(IDLE_MS);
       else this.#maintainWhileIdle();
     });
   }
@@ -248,7 +251,7 @@ export class StorageLoop {
   }
 
   #checkFilesLater(database: LogDatabase): void {
-    this.#fileTimer = this.#host.after(FILE_CHECK_MS, () => {
+    this.#fileCheckTimer = this.#host.after(FILE_CHECK_MS, () => {
       try {
         if (!this.#hasLostFiles(database)) this.#checkFilesLater(database);
       } catch (error) {
@@ -282,7 +285,7 @@ export class StorageLoop {
     this.#idleTimer?.cancel();
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
-    this.#fileTimer?.cancel();
+    this.#fileCheckTimer?.cancel();
     if (this.#loss?.mayClose === false) throw new Error(this.#loss.what);
     database.close();
     this.#host.report({ kind: "closed" });
@@ -291,7 +294,7 @@ export class StorageLoop {
   /** Leaves the database open, because closing it would write to a disk that has just failed. */
   #fail(error: unknown): void {
     if (this.#isExplainedByLoss()) return;
-    this.#fileTimer?.cancel();
+    this.#fileCheckTimer?.cancel();
     this.#database = null;
     this.#host.report({ kind: "failed", error: toErrorRecord(this.#toStorageError(error)) });
   }

@@ -24,7 +24,7 @@ const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
  */
 const SENT_COUNT = 0;
 /** The number of the request in shared memory, and the size of its records. */
-const SHARED_NUMBER = 1;
+const SHARED_REQUEST_NUMBER = 1;
 const SHARED_BYTES = 2;
 /** 1 while the thread will check for requests before it yields, and so needs no wake-up message. */
 const IS_RECEIVING = 3;
@@ -78,7 +78,7 @@ export class RequestSender {
     }
     this.#ticket[0] = ticket;
     Atomics.store(this.#words, SHARED_BYTES, sizeBytes);
-    Atomics.store(this.#words, SHARED_NUMBER, this.#sentCount + 1);
+    Atomics.store(this.#words, SHARED_REQUEST_NUMBER, this.#sentCount + 1);
     this.#incrementSentCount();
     if (Atomics.load(this.#words, IS_RECEIVING) === 0) this.#port.postMessage(null);
   }
@@ -154,7 +154,7 @@ export class RequestReceiver {
   take(): StorageRequest | null {
     if (Atomics.load(this.#words, SENT_COUNT) === this.#takenCount) return null;
     this.#takenCount = (this.#takenCount + 1) | 0;
-    const isShared = Atomics.load(this.#words, SHARED_NUMBER) === this.#takenCount;
+    const isShared = Atomics.load(this.#words, SHARED_REQUEST_NUMBER) === this.#takenCount;
     const ticket = this.#ticket[0] ?? 0;
     if (!isShared || ticket === this.#sharedTicket) return this.#takeMessage();
     this.#sharedTicket = ticket;

@@ -107,7 +107,7 @@ test("membership checker: can look up the log index at which a learner's promoti
   const alone = configurationOf({ voters: ["n1"] });
   const log = [alone, staged, staged].map(encodeConfiguration);
   const mirror = new ConfigurationMirror();
-  mirror.follow(1, log.length, (index) => ({
+  mirror.update(1, log.length, (index) => ({
     index,
     term: 1,
     kind: "configuration",

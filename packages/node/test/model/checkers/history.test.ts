@@ -164,7 +164,7 @@ test("history checker: expects a put to be rejected if the put's lease expires a
     for (const [at, data] of commands.entries()) {
       history.entryCommitted({ index: at + 1, term: 1, kind: "command", data });
     }
-    return history.store.model.pointAt(changePosition(3, 0)).outcome?.kind;
+    return history.store.model.stateAt(changePosition(3, 0)).outcome?.kind;
   };
   assert.deepEqual([4999, 5000].map(outcomeAt), ["done", "refused"]);
 });

@@ -7,7 +7,7 @@ import { entryOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 
 function follow(mirror: LogMirror, log: readonly LogEntry[]): LogChange {
-  return mirror.follow(log.length, (index) => log[index - 1] ?? null);
+  return mirror.update(log.length, (index) => log[index - 1] ?? null);
 }
 
 test("LogMirror: detects appended, replaced and truncated entries", () => {
@@ -42,7 +42,7 @@ test("LogMirror: an entry's chained hash depends on all earlier entries", () => 
 test("LogMirror: detects a gap in the log and an entry at the wrong index (§5.3)", () => {
   for (const log of [[entryOf(1, 1)], [entryOf(1, 1), entryOf(3, 1)]]) {
     assertViolates("Log Matching", () => {
-      new LogMirror().follow(2, (index) => log[index - 1] ?? null);
+      new LogMirror().update(2, (index) => log[index - 1] ?? null);
     });
   }
 });
@@ -53,7 +53,7 @@ test("LogMirror: follows a log whose prefix was replaced by a snapshot (§7)", (
   const log = [entryOf(1, 1, "a"), entryOf(2, 1, "b"), entryOf(3, 1, "c"), entryOf(4, 1, "d")];
   follow(whole, log);
   const from = (firstIndex: number, last: number): LogChange =>
-    mirror.follow(last, (index) => log[index - 1] ?? null, firstIndex);
+    mirror.update(last, (index) => log[index - 1] ?? null, firstIndex);
   from(1, 3);
   assert.deepEqual(from(3, 4), { truncatedFrom: null, newFrom: 4 });
   assert.equal(mirror.entryAt(2), null);

@@ -102,21 +102,21 @@ test("commit quorum: a joint configuration needs a majority of each half, not co
 test("replication check: catches a matchIndex whose entry is not on the follower's disk (§5.3)", () => {
   const view = viewOf({ role: "leader", currentTerm: 3, lastLogIndex: 4 });
   const peer = peerOf({ matchIndex: 2, nextIndex: 3 });
-  const own = (index: number): number => index * 11;
+  const leaderHashAt = (index: number): number => index * 11;
   const disk = (currentTerm: number, hash: number | null) => ({
     hardState: { currentTerm },
     chainHashAt: () => hash,
   });
-  checkFollowerProgress("n1", view, peer, { own, peer: disk(3, 22) });
-  checkFollowerProgress("n1", view, peer, { own, peer: disk(4, null) });
+  checkFollowerProgress("n1", view, peer, { leaderHashAt, peer: disk(3, 22) });
+  checkFollowerProgress("n1", view, peer, { leaderHashAt, peer: disk(4, null) });
   for (const hash of [23, null]) {
     assertViolates("Replication Belief", () => {
-      checkFollowerProgress("n1", view, peer, { own, peer: disk(3, hash) });
+      checkFollowerProgress("n1", view, peer, { leaderHashAt, peer: disk(3, hash) });
     });
   }
   assertViolates("Replication Belief", () => {
     const behind = peerOf({ matchIndex: 2, nextIndex: 2 });
-    checkFollowerProgress("n1", view, behind, { own, peer: disk(3, 22) });
+    checkFollowerProgress("n1", view, behind, { leaderHashAt, peer: disk(3, 22) });
   });
 });
 

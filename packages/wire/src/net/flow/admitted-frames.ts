@@ -46,7 +46,7 @@ export class AdmittedFrames {
   readonly #admission: FrameAdmission;
   readonly #sink: FrameSink;
   /** The nested reader for the frames that Fragments carry. Null in the nested reader itself. */
-  readonly #fragments: AdmittedFrames | null;
+  readonly #fragmentReader: AdmittedFrames | null;
   #chunks: Uint8Array[] = [];
   /** Position in the first chunk. */
   #chunkOffset = 0;
@@ -68,18 +68,20 @@ export class AdmittedFrames {
   constructor(admission: FrameAdmission, sink: FrameSink, fragmentSink: FrameSink | null) {
     this.#admission = admission;
     this.#sink = sink;
-    this.#fragments =
+    this.#fragmentReader =
       fragmentSink === null ? null : new AdmittedFrames(admission, fragmentSink, null);
   }
 
   get isWaiting(): boolean {
-    return this.#isStopped || this.#fragments?.isWaiting === true;
+    return this.#isStopped || this.#fragmentReader?.isWaiting === true;
   }
 
   /** Bytes buffered for incomplete bodies and unprocessed input. */
   get heldBytes(): number {
     let bytes =
-      this.#buffer.length + (this.#completeBody?.length ?? 0) + (this.#fragments?.heldBytes ?? 0);
+      this.#buffer.length +
+      (this.#completeBody?.length ?? 0) +
+      (this.#fragmentReader?.heldBytes ?? 0);
     for (const chunk of this.#chunks) bytes += chunk.length;
     return bytes;
   }
@@ -92,15 +94,15 @@ export class AdmittedFrames {
 
   /** Takes the data of a Fragment. */
   pushFragment(isFirst: boolean, data: Uint8Array): void {
-    if (this.#fragments === null) return;
-    if (isFirst) this.#fragments.#reset();
+    if (this.#fragmentReader === null) return;
+    if (isFirst) this.#fragmentReader.#reset();
     if (data.length >= PACED_MIN_BYTES) this.#exemptPings = 2;
-    this.#fragments.push(data);
+    this.#fragmentReader.push(data);
   }
 
   /** @throws as {@link push}. */
   resume(): void {
-    this.#fragments?.resume();
+    this.#fragmentReader?.resume();
     this.#isStopped = false;
     this.#read();
   }
@@ -117,8 +119,8 @@ export class AdmittedFrames {
   }
 
   #deliver(body: Uint8Array): void {
-    const isPaced = this.#fragments !== null && body.length >= PACED_MIN_BYTES;
-    const dataAt = isPaced ? fragmentDataAt(body, body.length) : null;
+    const mayBeFragment = this.#fragmentReader !== null && body.length >= PACED_MIN_BYTES;
+    const dataAt = mayBeFragment ? fragmentDataAt(body, body.length) : null;
     if (this.#exemptPings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
       this.#exemptPings -= 1;
     } else if (dataAt === null && !this.#admission.isReady()) {
@@ -177,7 +179,7 @@ export class AdmittedFrames {
 
   #admit(): void {
     const head = this.#buffer;
-    const dataAt = this.#fragments === null ? null : fragmentDataAt(head, this.#bodyBytes);
+    const dataAt = this.#fragmentReader === null ? null : fragmentDataAt(head, this.#bodyBytes);
     if (dataAt !== null) {
       this.#state = "fragment";
       this.#buffer = NO_BYTES;

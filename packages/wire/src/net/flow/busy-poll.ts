@@ -46,7 +46,7 @@ export class BusyPoll {
   }
 
   /** Call after sending a frame, to poll for the other side's next one. */
-  wait(): void {
+  startPolling(): void {
     if (this.#waitsToSkip > 0) {
       this.#waitsToSkip -= 1;
       return;

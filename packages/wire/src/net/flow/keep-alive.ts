@@ -39,7 +39,7 @@ export class KeepAlive {
   #nonce = 0;
   #pingSentAt: number | null = null;
   /** Whether the outstanding Ping rechecks an unexpectedly long round trip. */
-  #isConfirming = false;
+  #isRemeasuring = false;
   #stopped = false;
 
   constructor(options: KeepAliveOptions, stack: NetworkStack, connection: KeepAliveConnection) {
@@ -58,7 +58,7 @@ export class KeepAlive {
   }
 
   /** How long writes have been blocked; 0 if they are not. */
-  get unreadMs(): number {
+  get writeBlockedMs(): number {
     return this.#blockedSince === null ? 0 : this.#stack.nowMs() - this.#blockedSince;
   }
 
@@ -87,14 +87,14 @@ export class KeepAlive {
       this.roundTripMs === null ? this.#options.intervalMs : 2 * this.roundTripMs + JUMP_MARGIN_MS;
     // Measure an outlier again: a Pong delayed by a partition or a process pause reflects the
     // outage, not the link.
-    this.#isConfirming = !this.#isConfirming && sampleMs > expectedMaxMs;
-    if (this.#isConfirming) this.#ping();
+    this.#isRemeasuring = !this.#isRemeasuring && sampleMs > expectedMaxMs;
+    if (this.#isRemeasuring) this.#ping();
     else this.roundTripMs = sampleMs;
   }
 
   /** Pings at once after a partition has healed, because the outstanding Ping may have been lost. */
-  renew(): void {
-    this.#isConfirming = false;
+  pingNow(): void {
+    this.#isRemeasuring = false;
     this.#pingSentAt = null;
     this.#ping();
   }
@@ -130,7 +130,7 @@ export class KeepAlive {
   }
 
   #isOverdue(): boolean {
-    return Math.max(this.silentMs, this.unreadMs) >= this.#options.silenceMs;
+    return Math.max(this.silentMs, this.writeBlockedMs) >= this.#options.silenceMs;
   }
 
   #ping(): void {

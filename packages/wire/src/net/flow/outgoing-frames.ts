@@ -24,13 +24,13 @@ export class OutgoingFrames {
   #first = 0;
   #sizeBytes = 0;
   /**
-   * The tail of the queue is bytes [#runStart, #runEnd) of this buffer. A frame that directly
+   * The tail of the queue is bytes [#tailStart, #tailEnd) of this buffer. A frame that directly
    * follows in the same buffer just extends that range
    * (docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md).
    */
-  #run: Uint8Array = NO_BYTES;
-  #runStart = 0;
-  #runEnd = 0;
+  #tailBuffer: Uint8Array = NO_BYTES;
+  #tailStart = 0;
+  #tailEnd = 0;
   #copyBlock: Uint8Array = NO_BYTES;
   #blockUsedBytes = 0;
 
@@ -40,12 +40,12 @@ export class OutgoingFrames {
 
   /** Adds the bytes in [`start`, `end`). */
   add(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
-    if (bytes !== this.#run || start !== this.#runEnd) {
-      this.#endRun();
-      this.#run = bytes;
-      this.#runStart = start;
+    if (bytes !== this.#tailBuffer || start !== this.#tailEnd) {
+      this.#finishTail();
+      this.#tailBuffer = bytes;
+      this.#tailStart = start;
     }
-    this.#runEnd = end;
+    this.#tailEnd = end;
     this.#sizeBytes += end - start;
   }
 
@@ -53,7 +53,7 @@ export class OutgoingFrames {
    * Like {@link add}, for bytes that may stay queued for long. Small frames are copied, so that
    * they retain only about their own size in memory.
    */
-  addWaiting(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+  addLongLived(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (end - start >= VIEW_BELOW_BYTES) return this.add(bytes, start, end);
     for (let at = start; at < end;) {
       if (this.#blockUsedBytes === this.#copyBlock.length) {
@@ -79,13 +79,13 @@ export class OutgoingFrames {
    * small ones as one buffer. A frame that crosses the limit is split without a copy.
    */
   take(maxBytes: number = Infinity): Uint8Array[] {
-    this.#endRun();
+    this.#finishTail();
     const frames = this.#sizeBytes <= maxBytes ? this.#takeAll() : this.#takeSome(maxBytes);
     return frames.length <= 1 ? frames : concatSmallFrames(frames);
   }
 
   clear(): void {
-    this.#endRun();
+    this.#finishTail();
     this.#frames = [];
     this.#first = 0;
     this.#sizeBytes = 0;
@@ -93,15 +93,17 @@ export class OutgoingFrames {
     this.#blockUsedBytes = 0;
   }
 
-  #endRun(): void {
-    const run = this.#run;
-    const runBytes = this.#runEnd - this.#runStart;
-    if (runBytes > 0) {
-      this.#frames.push(runBytes === run.length ? run : run.subarray(this.#runStart, this.#runEnd));
+  #finishTail(): void {
+    const tail = this.#tailBuffer;
+    const tailBytes = this.#tailEnd - this.#tailStart;
+    if (tailBytes > 0) {
+      this.#frames.push(
+        tailBytes === tail.length ? tail : tail.subarray(this.#tailStart, this.#tailEnd),
+      );
     }
-    this.#run = NO_BYTES;
-    this.#runStart = 0;
-    this.#runEnd = 0;
+    this.#tailBuffer = NO_BYTES;
+    this.#tailStart = 0;
+    this.#tailEnd = 0;
   }
 
   #takeAll(): Uint8Array[] {
@@ -112,21 +114,21 @@ export class OutgoingFrames {
 
   #takeSome(maxBytes: number): Uint8Array[] {
     const taken: Uint8Array[] = [];
-    let leftBytes = maxBytes;
-    for (let frame = this.#frames[this.#first]; frame !== undefined && leftBytes > 0;) {
-      if (frame.byteLength > leftBytes) {
-        taken.push(frame.subarray(0, leftBytes));
-        this.#frames[this.#first] = frame.subarray(leftBytes);
-        leftBytes = 0;
+    let remainingBytes = maxBytes;
+    for (let frame = this.#frames[this.#first]; frame !== undefined && remainingBytes > 0;) {
+      if (frame.byteLength > remainingBytes) {
+        taken.push(frame.subarray(0, remainingBytes));
+        this.#frames[this.#first] = frame.subarray(remainingBytes);
+        remainingBytes = 0;
       } else {
         taken.push(frame);
-        leftBytes -= frame.byteLength;
+        remainingBytes -= frame.byteLength;
         this.#frames[this.#first] = NO_BYTES;
         this.#first += 1;
         frame = this.#frames[this.#first];
       }
     }
-    this.#sizeBytes -= maxBytes - leftBytes;
+    this.#sizeBytes -= maxBytes - remainingBytes;
     if (this.#first >= CONSUMED_SLOTS_MAX) {
       this.#frames.splice(0, this.#first);
       this.#first = 0;

@@ -12,7 +12,7 @@ const FRAGMENT_MAX_BYTES: number = 1024 * 1024;
 /** What a {@link Pacer} sends on. */
 export interface PacedConnection {
   readonly write: PartSink;
-  /** Sends a Ping, and reports it by {@link Pacer.pinged}. */
+  /** Sends a Ping, and reports it by calling {@link Pacer.onPingSent}. */
   ping(): void;
 }
 
@@ -35,7 +35,7 @@ export class Pacer {
    * backlog.
    */
   #expectedBytes = 0;
-  #isDirect = false;
+  #bypassesBacklog = false;
   #isSuspended = false;
 
   constructor(stack: NetworkStack, connection: PacedConnection) {
@@ -50,7 +50,7 @@ export class Pacer {
   }
 
   /** Bytes in the backlog, excluding the frame that is being sent. */
-  get waitingBytes(): number {
+  get bytesBehindCurrentFrame(): number {
     return this.backlogBytes - ((this.#frameSizes[0] ?? 0) - this.#fragmentedBytes);
   }
 
@@ -61,15 +61,15 @@ export class Pacer {
 
   /** Whether a significant amount of data is queued or in flight. */
   get isDelivering(): boolean {
-    return this.backlogBytes > 0 || this.#window.inFlightBytes >= this.#window.stepBytes;
+    return this.backlogBytes > 0 || this.#window.inFlightBytes >= this.#window.bytesPerPing;
   }
 
   /** Accepts a frame, or its parts in order. The first part must hold the whole length prefix. */
   write(bytes: Uint8Array, start: number, end: number): void {
     if (this.#expectedBytes === 0) this.#beginFrame(frameBytesAt(bytes, start));
     this.#expectedBytes -= end - start;
-    if (this.#isDirect) this.#transmit(bytes, start, end);
-    else this.#backlog.addWaiting(bytes, start, end);
+    if (this.#bypassesBacklog) this.#transmit(bytes, start, end);
+    else this.#backlog.addLongLived(bytes, start, end);
     if (this.#expectedBytes === 0) this.#pump();
   }
 
@@ -80,8 +80,8 @@ export class Pacer {
   }
 
   /** Call when a Ping is sent. Its Pong will acknowledge all bytes sent before it. */
-  pinged(nonce: number): void {
-    this.#window.marked(nonce);
+  onPingSent(nonce: number): void {
+    this.#window.onPingSent(nonce);
   }
 
   /**
@@ -93,15 +93,15 @@ export class Pacer {
   }
 
   /** A Pong arrived. Returns whether it acknowledges anything new. */
-  acknowledged({ nonce, busyMs = 0 }: Pong): boolean {
-    this.#window.stalled(busyMs + this.#pongStalls.take());
-    const bytes = this.#window.acknowledged(nonce);
+  onPong({ nonce, busyMs = 0 }: Pong): boolean {
+    this.#window.recordStall(busyMs + this.#pongStalls.take());
+    const bytes = this.#window.onPong(nonce);
     this.#pump();
     return bytes > 0;
   }
 
   /** While suspended, everything is written at once and only the socket applies backpressure. */
-  suspend(isSuspended: boolean): void {
+  setSuspended(isSuspended: boolean): void {
     this.#isSuspended = isSuspended;
     this.#pump();
   }
@@ -115,12 +115,12 @@ export class Pacer {
 
   #beginFrame(frameBytes: number): void {
     this.#expectedBytes = frameBytes;
-    this.#isDirect = this.#frameSizes.length === 0 && this.#admits(frameBytes);
-    if (!this.#isDirect) this.#frameSizes.push(frameBytes);
+    this.#bypassesBacklog = this.#frameSizes.length === 0 && this.#canSendWhole(frameBytes);
+    if (!this.#bypassesBacklog) this.#frameSizes.push(frameBytes);
   }
 
-  #admits(frameBytes: number): boolean {
-    return this.#isSuspended || this.#window.admits(frameBytes);
+  #canSendWhole(frameBytes: number): boolean {
+    return this.#isSuspended || this.#window.canSendWhole(frameBytes);
   }
 
   #pump(): void {
@@ -131,7 +131,7 @@ export class Pacer {
   #sendNext(): boolean {
     const frameBytes = this.#frameSizes[0];
     if (frameBytes === undefined) return false;
-    if (this.#fragmentedBytes === 0 && this.#admits(frameBytes)) {
+    if (this.#fragmentedBytes === 0 && this.#canSendWhole(frameBytes)) {
       for (const part of this.#backlog.take(frameBytes)) this.#transmit(part, 0, part.length);
     } else if (this.#window.isFull && !this.#isSuspended) {
       return false;
@@ -145,9 +145,9 @@ export class Pacer {
   }
 
   #sendFragments(leftBytes: number): void {
-    const stepBytes = this.#isSuspended ? Infinity : this.#window.stepBytes;
+    const bytesPerPing = this.#isSuspended ? Infinity : this.#window.bytesPerPing;
     const roundTripMs = Math.round(this.roundTripMs);
-    for (const data of this.#backlog.take(Math.min(leftBytes, stepBytes, FRAGMENT_MAX_BYTES))) {
+    for (const data of this.#backlog.take(Math.min(leftBytes, bytesPerPing, FRAGMENT_MAX_BYTES))) {
       const isFirst = this.#fragmentedBytes === 0;
       encodeFrameParts({ type: "Fragment", isFirst, roundTripMs, data }, this.#transmit);
       this.#fragmentedBytes += data.length;
@@ -155,12 +155,12 @@ export class Pacer {
   }
 
   readonly #transmit: PartSink = (bytes, start, end) => {
-    this.#window.sent(end - start);
+    this.#window.recordSent(end - start);
     this.#connection.write(bytes, start, end);
   };
 
   #pingIfDue(): void {
-    if (this.#window.isMarkDue) this.#connection.ping();
+    if (this.#window.isPingDue) this.#connection.ping();
   }
 }
 

@@ -36,10 +36,10 @@ const IDLE_CHECK_BYTES: number = 4 * 1024;
 const LONG_STALL_MS = 250;
 
 /**
- * A position in the sent stream, marked by a Ping. The Pong acknowledges everything that was sent
- * before it.
+ * A Ping that awaits its Pong, and its position in the sent stream. The Pong acknowledges
+ * everything that was sent before the Ping.
  */
-interface Mark {
+interface PendingPing {
   readonly nonce: number;
   readonly offset: number;
   readonly inFlightBytes: number;
@@ -52,7 +52,7 @@ interface Mark {
  * When each process (identified by its network stack) last caused queueing delay on any connection.
  * Its connections share this value, because they usually use one uplink.
  */
-const queuedAtMs = new WeakMap<NetworkStack, number>();
+const lastQueueingAtMs = new WeakMap<NetworkStack, number>();
 
 /**
  * How many bytes a connection may have in flight. TCP alone fills the socket buffer and the queue of the
@@ -62,17 +62,17 @@ const queuedAtMs = new WeakMap<NetworkStack, number>();
  */
 export class SendWindow {
   readonly #stack: NetworkStack;
-  readonly #marks: Mark[] = [];
+  readonly #pendingPings: PendingPing[] = [];
   #sizeBytes = INITIAL_BYTES;
   #sentBytes = 0;
-  #markedBytes = 0;
+  #sentBytesAtLastPing = 0;
   #acknowledgedBytes = 0;
   #idleCheckAtBytes = 0;
   /** Acknowledged bytes, decaying exponentially: what the path has lately been shown to carry. */
-  #recentBytes = 0;
-  #recentAtMs = 0;
+  #recentlyAckedBytes = 0;
+  #lastDecayAtMs = 0;
   /** The round trip without queueing. */
-  #baseMs = Infinity;
+  #baseRoundTripMs = Infinity;
   #roundTripMs = 0;
   /** The part of the newest round trip that was spent in a busy process, and not in the network. */
   #stallMs = 0;
@@ -93,7 +93,7 @@ export class SendWindow {
   }
 
   /** Bytes to send between two Pings. Several Pings per window keep the stream flowing evenly. */
-  get stepBytes(): number {
+  get bytesPerPing(): number {
     return Math.floor(this.#sizeBytes / 4);
   }
 
@@ -101,30 +101,30 @@ export class SendWindow {
     return this.inFlightBytes >= this.#sizeBytes;
   }
 
-  get isMarkDue(): boolean {
-    return this.#sentBytes - this.#markedBytes >= this.stepBytes;
+  get isPingDue(): boolean {
+    return this.#sentBytes - this.#sentBytesAtLastPing >= this.bytesPerPing;
   }
 
   /** Whether a frame of this size may be sent whole now. */
-  admits(bytes: number): boolean {
+  canSendWhole(bytes: number): boolean {
     if (this.#sentBytes + bytes >= this.#idleCheckAtBytes) {
       this.#idleCheckAtBytes = this.#sentBytes + IDLE_CHECK_BYTES;
       this.#decay(this.#stack.nowMs());
       this.#resize(this.#sizeBytes);
     }
     if (this.inFlightBytes + bytes <= this.#sizeBytes) return true;
-    return bytes <= this.stepBytes && !this.isFull;
+    return bytes <= this.bytesPerPing && !this.isFull;
   }
 
-  sent(bytes: number): void {
+  recordSent(bytes: number): void {
     this.#sentBytes += bytes;
   }
 
   /** A Ping was sent. Nonces increase. */
-  marked(nonce: number): void {
+  onPingSent(nonce: number): void {
     const { inFlightBytes } = this;
-    this.#markedBytes = this.#sentBytes;
-    this.#marks.push({
+    this.#sentBytesAtLastPing = this.#sentBytes;
+    this.#pendingPings.push({
       nonce,
       offset: this.#sentBytes,
       inFlightBytes,
@@ -137,22 +137,22 @@ export class SendWindow {
    * Records that the local or remote event loop was busy for this long. That time is subtracted
    * from the round trip, because mistaking it for queueing would throttle a fast link.
    */
-  stalled(durationMs: number): void {
+  recordStall(durationMs: number): void {
     if (durationMs === 0) return;
-    for (const mark of this.#marks) mark.stallMs = Math.max(mark.stallMs, durationMs);
+    for (const ping of this.#pendingPings) ping.stallMs = Math.max(ping.stallMs, durationMs);
   }
 
   /** A Pong arrived. Returns the number of bytes that it acknowledges. */
-  acknowledged(nonce: number): number {
-    const at = this.#marks.findIndex((mark) => mark.nonce === nonce);
-    const mark = this.#marks.splice(0, at + 1).at(-1);
-    if (mark === undefined) return 0;
+  onPong(nonce: number): number {
+    const at = this.#pendingPings.findIndex((ping) => ping.nonce === nonce);
+    const ping = this.#pendingPings.splice(0, at + 1).at(-1);
+    if (ping === undefined) return 0;
     const nowMs = this.#stack.nowMs();
-    const bytes = mark.offset - this.#acknowledgedBytes;
-    this.#acknowledgedBytes = mark.offset;
+    const bytes = ping.offset - this.#acknowledgedBytes;
+    this.#acknowledgedBytes = ping.offset;
     this.#decay(nowMs);
-    this.#recentBytes += bytes;
-    this.#measure(mark, nowMs);
+    this.#recentlyAckedBytes += bytes;
+    this.#measure(ping, nowMs);
     this.#resize(this.#sizeBytes + bytes * this.#gain());
     return bytes;
   }
@@ -162,19 +162,20 @@ export class SendWindow {
    * programs keep a queue full. But a delay that this process causes must not count as the base, or
    * its connections would keep enlarging their windows against each other.
    */
-  #measure({ sentAtMs, inFlightBytes, stallMs }: Mark, nowMs: number): void {
+  #measure({ sentAtMs, inFlightBytes, stallMs }: PendingPing, nowMs: number): void {
     const roundTripMs = nowMs - sentAtMs;
     const isLightLoad = inFlightBytes <= 1.5 * MIN_BYTES;
-    const isDrained = sentAtMs - (queuedAtMs.get(this.#stack) ?? -Infinity) > DRAINED_MS;
+    const isDrained = sentAtMs - (lastQueueingAtMs.get(this.#stack) ?? -Infinity) > DRAINED_MS;
     this.#roundTripMs = roundTripMs;
     this.#stallMs = Math.min(stallMs, roundTripMs);
     this.#growthFactor = this.#stallMs >= LONG_STALL_MS && isDrained ? 4 : 2;
-    this.#baseMs = isLightLoad && isDrained ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
-    if (!isLightLoad && !this.#isPathClear()) queuedAtMs.set(this.#stack, nowMs);
+    this.#baseRoundTripMs =
+      isLightLoad && isDrained ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
+    if (!isLightLoad && !this.#isPathClear()) lastQueueingAtMs.set(this.#stack, nowMs);
   }
 
   #isPathClear(): boolean {
-    return this.roundTripMs - this.#baseMs < TARGET_DELAY_MS / 4;
+    return this.roundTripMs - this.#baseRoundTripMs < TARGET_DELAY_MS / 4;
   }
 
   /**
@@ -183,15 +184,15 @@ export class SendWindow {
    */
   #gain(): number {
     if (this.#isPathClear()) return this.#growthFactor - 1;
-    const targetRatio = (this.#baseMs + TARGET_DELAY_MS) / this.roundTripMs;
+    const targetRatio = (this.#baseRoundTripMs + TARGET_DELAY_MS) / this.roundTripMs;
     const gain = targetRatio + FAIR_SHARE_BYTES / this.#sizeBytes - 1;
     return Math.max(-0.5, Math.min(1, gain));
   }
 
   #decay(nowMs: number): void {
-    const elapsedMs = Math.max(0, nowMs - this.#recentAtMs);
-    this.#recentBytes *= Math.exp(-elapsedMs / (this.#roundTripMs + RECENT_MS));
-    this.#recentAtMs = nowMs;
+    const elapsedMs = Math.max(0, nowMs - this.#lastDecayAtMs);
+    this.#recentlyAckedBytes *= Math.exp(-elapsedMs / (this.#roundTripMs + RECENT_MS));
+    this.#lastDecayAtMs = nowMs;
   }
 
   /**
@@ -199,7 +200,10 @@ export class SendWindow {
    * intended: the path may change before it is used again.
    */
   #resize(wantedBytes: number): void {
-    const throughputCapBytes = Math.max(INITIAL_BYTES, this.#growthFactor * this.#recentBytes);
+    const throughputCapBytes = Math.max(
+      INITIAL_BYTES,
+      this.#growthFactor * this.#recentlyAckedBytes,
+    );
     this.#sizeBytes = Math.max(MIN_BYTES, Math.min(wantedBytes, throughputCapBytes, MAX_BYTES));
   }
 }

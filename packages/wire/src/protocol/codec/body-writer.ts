@@ -72,12 +72,16 @@ export function packFrameParts(
   bodyMaxBytes: number,
   take: PartSink,
 ): number {
-  const at = fields.findLastIndex((field) => isShared(field) || field instanceof PackedField);
+  const at = fields.findLastIndex(
+    (field) => isSentWithoutCopy(field) || field instanceof PackedField,
+  );
   const shared = at === -1 ? null : fields[at];
   if (shared instanceof PackedField) {
     return packWithPackedField(fields, at, shared, { bodyMaxBytes, take });
   }
-  if (isShared(shared)) return packWithSharedBytes(fields, at, shared, { bodyMaxBytes, take });
+  if (isSentWithoutCopy(shared)) {
+    return packWithSharedBytes(fields, at, shared, { bodyMaxBytes, take });
+  }
   const arena = pack(fields);
   const { start, end } = arena;
   arena.writeUInt32BE(checkedBodyBytes(fields, end - start, bodyMaxBytes), start);
@@ -198,7 +202,7 @@ function renewArena(): void {
   packr.useBuffer(Buffer.allocUnsafeSlow(ARENA_BYTES));
 }
 
-function isShared(field: unknown): field is Uint8Array | ByteParts {
+function isSentWithoutCopy(field: unknown): field is Uint8Array | ByteParts {
   if (typeof field !== "object") return false;
   if (field instanceof ByteParts) return true;
   return field instanceof Uint8Array && field.byteLength >= SHARED_BYTES_MIN;

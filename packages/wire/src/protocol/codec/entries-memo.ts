@@ -11,7 +11,7 @@ let lastEntries: readonly LogEntry[] = [];
 let lastRecords: Uint8Array = NO_RECORDS;
 
 /** Encodes `entries`. The result is shared with later callers: do not modify or keep it. */
-export function recordsOf(entries: readonly LogEntry[]): Uint8Array {
+export function encodeEntriesCached(entries: readonly LogEntry[]): Uint8Array {
   if (entries.length === 0) return NO_RECORDS; // a heartbeat must not evict the cached encoding
   if (!areSameEntries(entries, lastEntries)) {
     lastRecords = encodeEntries(entries);

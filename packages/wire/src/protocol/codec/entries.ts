@@ -19,11 +19,11 @@ import { ByteParts } from "./byte-parts.ts";
 
 const HEADER_BYTES = 25;
 const CHECKSUM_AT = 4;
-const CHECKED_FROM = 8;
+const CHECKSUMMED_FROM = 8;
 const INDEX_AT = 8;
 const TERM_AT = 16;
 const KIND_AT = 24;
-const CHECKED_HEADER_BYTES = HEADER_BYTES - CHECKED_FROM;
+const CHECKSUMMED_HEADER_BYTES = HEADER_BYTES - CHECKSUMMED_FROM;
 
 const KINDS: readonly EntryKind[] = ["noop", "command", "configuration"];
 
@@ -113,7 +113,7 @@ export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
     writeHeader(view, 0, entry);
     const checksum =
       checksumCache.get(entry) ??
-      cacheChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKED_FROM))));
+      cacheChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKSUMMED_FROM))));
     view.setUint32(CHECKSUM_AT, checksum);
     parts.push(header);
     if (entry.data.length > 0) parts.push(entry.data);
@@ -230,14 +230,14 @@ export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntr
 
 /** Writes every header field except the checksum. Returns the end offset of the record. */
 function writeHeader(view: DataView, at: number, entry: LogEntry): number {
-  if (!isPosition(entry.index) || !isPosition(entry.term)) {
+  if (!isValidIndexOrTerm(entry.index) || !isValidIndexOrTerm(entry.term)) {
     throw new EncodeError("badField", `entry ${entry.index} of term ${entry.term} is out of range`);
   }
   if (entry.data.byteLength > ENTRY_DATA_MAX_BYTES) {
     throw new EncodeError("tooLarge", `entry ${entry.index} has ${entry.data.byteLength} bytes`);
   }
   const end = at + entryRecordBytes(entry);
-  view.setUint32(at, end - at - CHECKED_FROM);
+  view.setUint32(at, end - at - CHECKSUMMED_FROM);
   writeUint64(view, at + INDEX_AT, entry.index);
   writeUint64(view, at + TERM_AT, entry.term);
   view.setUint8(at + KIND_AT, KINDS.indexOf(entry.kind));
@@ -249,24 +249,26 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   copyShared(entry.data, bytes, at + HEADER_BYTES);
   const checksum =
     checksumCache.get(entry) ??
-    cacheChecksum(entry, checksumOf(bytes.subarray(at + CHECKED_FROM, end)));
+    cacheChecksum(entry, checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end)));
   view.setUint32(at + CHECKSUM_AT, checksum);
   return end;
 }
 
 function readRecord(bytes: Uint8Array, view: DataView, at: number, isChecked: boolean): LogEntry {
-  const left = bytes.byteLength - at;
-  if (left < HEADER_BYTES) throw new DecodeError("truncated", "the bytes end inside an entry");
-  const size = view.getUint32(at);
-  if (size < CHECKED_HEADER_BYTES || size > CHECKED_HEADER_BYTES + ENTRY_DATA_MAX_BYTES) {
-    throw badEntry("size", `has an invalid size of ${size} bytes`);
-  }
-  if (CHECKED_FROM + size > left) {
+  const remainingBytes = bytes.byteLength - at;
+  if (remainingBytes < HEADER_BYTES) {
     throw new DecodeError("truncated", "the bytes end inside an entry");
   }
-  const end = at + CHECKED_FROM + size;
+  const size = view.getUint32(at);
+  if (size < CHECKSUMMED_HEADER_BYTES || size > CHECKSUMMED_HEADER_BYTES + ENTRY_DATA_MAX_BYTES) {
+    throw badEntry("size", `has an invalid size of ${size} bytes`);
+  }
+  if (CHECKSUMMED_FROM + size > remainingBytes) {
+    throw new DecodeError("truncated", "the bytes end inside an entry");
+  }
+  const end = at + CHECKSUMMED_FROM + size;
   const stored = view.getUint32(at + CHECKSUM_AT);
-  const checksum = isChecked ? stored : checksumOf(bytes.subarray(at + CHECKED_FROM, end));
+  const checksum = isChecked ? stored : checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end));
   const index = readUint64(view, at + INDEX_AT);
   const term = readUint64(view, at + TERM_AT);
   if (checksum !== stored) {
@@ -274,12 +276,12 @@ function readRecord(bytes: Uint8Array, view: DataView, at: number, isChecked: bo
   }
   const kind = KINDS[view.getUint8(at + KIND_AT)];
   if (kind === undefined) throw badEntry("kind", "has an unknown kind");
-  if (!isPosition(index)) throw badEntry("index", "has an index outside 1 to 2^53 - 1");
-  if (!isPosition(term)) throw badEntry("term", "has a term outside 1 to 2^53 - 1");
+  if (!isValidIndexOrTerm(index)) throw badEntry("index", "has an index outside 1 to 2^53 - 1");
+  if (!isValidIndexOrTerm(term)) throw badEntry("term", "has a term outside 1 to 2^53 - 1");
   return { index, term, kind, data: bytes.subarray(at + HEADER_BYTES, end) };
 }
 
-function isPosition(value: number): boolean {
+function isValidIndexOrTerm(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 1;
 }
 

@@ -7,7 +7,7 @@ import { NODE_EVENT } from "../node-event.ts";
 import { NODE_STATUS } from "../node-status.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const OPERATE = { answeredBy: "leader", permission: "operate", effect: "write" } as const;
+const OPERATOR_RULES = { answeredBy: "leader", permission: "operate", effect: "write" } as const;
 
 /** Requests a node's status. */
 export const Status = define(
@@ -31,7 +31,7 @@ export type StatusReply = ReplyOf<typeof Status>;
  * null.
  */
 export const MoveLeader = define(
-  OPERATE,
+  OPERATOR_RULES,
   message("MoveLeader", 0x24, { target: t.nullable(t.identifier) }),
   message("MoveLeaderReply", 0x34, { leaderId: t.identifier, term: t.integer }),
 );
@@ -43,7 +43,7 @@ export type MoveLeaderReply = ReplyOf<typeof MoveLeader>;
  * operator.
  */
 export const FinishUpgrade = define(
-  { ...OPERATE, capability: LARGE_REVISIONS_CAPABILITY },
+  { ...OPERATOR_RULES, capability: LARGE_REVISIONS_CAPABILITY },
   message("FinishUpgrade", 0xb0, {
     /** Only check that it is possible. */
     dryRun: t.boolean,
@@ -89,7 +89,7 @@ function onlyFor(field: t.Field<string>, ...kinds: MembersChange["kind"][]) {
 
 /** Asks the leader for a membership change (Raft §6). */
 export const ChangeMembers = define(
-  OPERATE,
+  OPERATOR_RULES,
   t.converted(
     message("ChangeMembers", 0x2a, {
       kind: t.word(["add", "promote", "remove", "replace", "updateAddress"]),

@@ -12,14 +12,14 @@ import {
 } from "../recovery.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const STEP = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
+const ADMIN_STEP_RULES = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
 
 /**
  * One of the two steps of `quorate init`, `reserve` or `create`, at a blank node (a node without
  * data). The node makes the step durable before it replies.
  */
 export const Found = define(
-  { ...STEP, capability: FOUNDING_CAPABILITY },
+  { ...ADMIN_STEP_RULES, capability: FOUNDING_CAPABILITY },
   message("Found", 0x80, {
     /**
      * `create` may be sent only once every founder (initial member) has accepted `reserve` with
@@ -41,7 +41,7 @@ export type FoundReply = ReplyOf<typeof Found>;
  * the progress.
  */
 export const Upload = define(
-  { ...STEP, capability: RESTORE_CAPABILITY },
+  { ...ADMIN_STEP_RULES, capability: RESTORE_CAPABILITY },
   message("Upload", 0x82, {
     /** The reservation's ballot. Send this request only once every founder has accepted it. */
     ballot: t.integer,
@@ -99,7 +99,7 @@ export type JoinState = JoinReply["state"];
 
 /** A step of `quorate recover` at one node. Each is idempotent, and durable before the reply. */
 export const Recover = define(
-  { ...STEP, capability: RECOVERY_CAPABILITY },
+  { ...ADMIN_STEP_RULES, capability: RECOVERY_CAPABILITY },
   message("Recover", 0xa0, {
     /**
      * `inspect` changes nothing. `seal` takes the node out of its old cluster and sets its data
@@ -122,7 +122,7 @@ export type RecoverReply = ReplyOf<typeof Recover>;
  * or not. The first request makes the node write that file.
  */
 export const ReadCopy = define(
-  { ...STEP, effect: "read", capability: RECOVERY_CAPABILITY },
+  { ...ADMIN_STEP_RULES, effect: "read", capability: RECOVERY_CAPABILITY },
   message("ReadCopy", 0xa1, { offset: t.integer }),
   message("CopyReply", 0xa9, {
     /** Null while the copy is being written. */

@@ -4,7 +4,11 @@ import * as t from "../codec/schema.ts";
 import { LAB_CAPABILITY } from "../hello.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-const LAB = { answeredBy: "anyNode", effect: "read", capability: LAB_CAPABILITY } as const;
+const DIAGNOSTIC_RULES = {
+  answeredBy: "anyNode",
+  effect: "read",
+  capability: LAB_CAPABILITY,
+} as const;
 
 /**
  * Replaces the node's link faults with `rules`. An empty list heals all links. The node must have
@@ -33,7 +37,7 @@ export type SetFaultsReply = ReplyOf<typeof SetFaults>;
  * must have been started with `--allow-faults`.
  */
 export const AimFault = define(
-  { ...LAB, permission: "faults" },
+  { ...DIAGNOSTIC_RULES, permission: "faults" },
   message("AimFault", 0x5a, {
     /** Null removes all faults that AimFault has injected. */
     fault: t.nullable(AIMED_FAULT),
@@ -74,7 +78,7 @@ const ENTRY = t.map("described entry", {
 
 /** Requests descriptions of entries in the node's own log, committed or not. */
 export const ReadLog = define(
-  { ...LAB, permission: "root" },
+  { ...DIAGNOSTIC_RULES, permission: "root" },
   message("ReadLog", 0x5b, {
     /** Index of the last entry to return. Null means the latest. */
     lastIndex: t.nullable(t.integer),
@@ -91,7 +95,7 @@ export type ReadLogReply = ReplyOf<typeof ReadLog>;
 
 /** Requests the next page of the trace of the Raft core's inputs and outputs. */
 export const ReadTrace = define(
-  { ...LAB, permission: "root" },
+  { ...DIAGNOSTIC_RULES, permission: "root" },
   message("ReadTrace", 0x5c, {
     /**
      * Copy `bootId` and `position` from the previous reply. Pass null and 0 to start at the oldest
@@ -121,7 +125,7 @@ export interface TracePage extends Omit<ReadTraceReply, "type" | "requestId"> {}
 
 /** Asks the node to measure its event loop delay and disk latency for a while. */
 export const Measure = define(
-  { ...LAB, permission: "monitor" },
+  { ...DIAGNOSTIC_RULES, permission: "monitor" },
   message("Measure", 0x5d, {
     /** At most 10,000. With 0, the node reports only its clock. */
     durationMs: t.number,

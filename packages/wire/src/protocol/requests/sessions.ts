@@ -4,7 +4,7 @@ import { FORWARDING_CAPABILITY } from "../hello.ts";
 import { define, message, type RequestOf } from "./definition.ts";
 
 const RULES = { answeredBy: "leader", permission: "user", effect: "read" } as const;
-const CONNECTION = { answeredBy: "session", permission: "open", effect: "read" } as const;
+const CONNECTION_RULES = { answeredBy: "session", permission: "open", effect: "read" } as const;
 
 /** The reply to OpenSession, KeepSession and CloseSession. */
 export type SessionReply = t.Of<typeof REPLY>;
@@ -40,7 +40,7 @@ export const CloseSession = define(
 export type CloseSessionRequest = RequestOf<typeof CloseSession>;
 
 /** Ends the stream `requestId`. It has no reply. */
-export const Cancel = define(CONNECTION, message("Cancel", 0x26, {}));
+export const Cancel = define(CONNECTION_RULES, message("Cancel", 0x26, {}));
 export type CancelRequest = RequestOf<typeof Cancel>;
 
 /**
@@ -48,7 +48,7 @@ export type CancelRequest = RequestOf<typeof Cancel>;
  * `notLeader`. It has no reply.
  */
 export const EnableForwarding = define(
-  { ...CONNECTION, capability: FORWARDING_CAPABILITY },
+  { ...CONNECTION_RULES, capability: FORWARDING_CAPABILITY },
   message("EnableForwarding", 0x2c, {}),
 );
 export type EnableForwardingRequest = RequestOf<typeof EnableForwarding>;

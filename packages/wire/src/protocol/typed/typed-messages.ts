@@ -16,7 +16,7 @@ import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
 const MAGIC = Buffer.from("\u00C1QTA1", "latin1");
 const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
 const NAME = /^[\w.:/-]{1,64}/u;
-const FRAME_CELLS = 1024;
+const CELLS_PER_FRAME = 1024;
 const DESCRIBED_MAX_BYTES = 4096;
 
 /**
@@ -39,8 +39,8 @@ export type TypedStatus = (typeof STATUSES)[number];
 export function packData(value: unknown, options?: FlattenOptions): Uint8Array {
   const cells = flatten(value, options);
   const frames: Uint8Array[] = [];
-  for (let at = 0; at < cells.length; at += FRAME_CELLS) {
-    frames.push(packFrame(cells.slice(at, at + FRAME_CELLS), Infinity));
+  for (let at = 0; at < cells.length; at += CELLS_PER_FRAME) {
+    frames.push(packFrame(cells.slice(at, at + CELLS_PER_FRAME), Infinity));
   }
   return Buffer.concat(frames);
 }

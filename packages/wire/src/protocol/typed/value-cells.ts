@@ -149,7 +149,7 @@ function payload(value: object, kind: DataKind): unknown {
   return (kind === "Array" ? (value as unknown[]) : Object.keys(value)).length;
 }
 
-function checkProperties(value: object, kind: DataKind, place: unknown): void {
+function checkProperties(value: object, kind: DataKind, parentKey: unknown): void {
   if (kind === "Uint8Array" || kind === "Buffer") return;
   const keys = Reflect.ownKeys(value);
   if (kind === "Object" || kind === "Dictionary") {
@@ -160,7 +160,7 @@ function checkProperties(value: object, kind: DataKind, place: unknown): void {
       }
     }
   } else if (keys.length !== (Array.isArray(value) ? value.length + 1 : 0)) {
-    throw notDataError(`a gap or an extra property in the ${kind}`, place);
+    throw notDataError(`a gap or an extra property in the ${kind}`, parentKey);
   }
 }
 

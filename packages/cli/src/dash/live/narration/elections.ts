@@ -6,21 +6,21 @@ import {
   type TraceEvent,
 } from "../../../playback/trace-event.ts";
 import type { LiveEvent } from "../activity.ts";
-import { idsOf, isRecent, reaches, type LiveContext, stillLeading } from "../live-context.ts";
+import { idsOf, isRecent, reaches, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
 
 type VoteReply = TraceEvent<MessageFact>;
 
 export function narrateElections(context: LiveContext): Narration[] {
-  const { recent, running } = context;
-  const wins = recent.filter(
-    (one) => isTransition(one, "won") && stillLeading(one, context) !== undefined,
+  const { recentEvents, runningNodes } = context;
+  const wins = recentEvents.filter(
+    (one) => isTransition(one, "won") && stateIfStillLeader(one, context) !== undefined,
   );
   const isRunning = ({ nodeId }: LiveEvent): boolean =>
-    running.some((one) => one.nodeId === nodeId);
+    runningNodes.some((one) => one.nodeId === nodeId);
   // Narrate only each node's latest campaign, and skip it if the node has left that term or follows
   // the winner.
-  const campaigns = running.flatMap(({ nodeId, after, detail }) => {
+  const campaigns = runningNodes.flatMap(({ nodeId, after, detail }) => {
     const campaign = context.events.findLast(
       (one) =>
         one.nodeId === nodeId && (isTransition(one, "candidate") || isTransition(one, "preVote")),
@@ -36,7 +36,7 @@ export function narrateElections(context: LiveContext): Narration[] {
       : [campaign];
   });
   return [
-    ...recent.filter(isRunning).flatMap(narrateTermChange),
+    ...recentEvents.filter(isRunning).flatMap(narrateTermChange),
     ...campaigns
       .map((campaign) => narrateCampaign(campaign, context))
       .filter(({ atMs }) => isRecent(atMs, context)),
@@ -144,7 +144,7 @@ function lateCampaignText(
 function campaignText(
   { term, configuration }: LiveEvent,
   replies: readonly VoteReply[],
-  { events, running }: LiveContext,
+  { events, runningNodes }: LiveContext,
 ): string {
   const candidates = candidatesIn(term, events);
   const granted = replies.filter(isGranted);
@@ -161,7 +161,7 @@ function campaignText(
   );
   const hasAnswered = ({ nodeId }: LiveEvent): boolean =>
     replies.some((one) => one.nodeId === nodeId);
-  const nonCandidates = running.filter(({ nodeId }) => !candidates.includes(nodeId));
+  const nonCandidates = runningNodes.filter(({ nodeId }) => !candidates.includes(nodeId));
   const awaitsReplies =
     nonCandidates.length === 0 ? replies.length === 0 : !nonCandidates.some(hasAnswered);
   let sentenceEnd = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
@@ -219,12 +219,12 @@ function voteRepliesIn(term: number, events: readonly LiveEvent[]): VoteReply[] 
   return events
     .filter(isMessageEvent)
     .filter(
-      ({ fact: { kind, peer, message, reason } }) =>
+      ({ fact: { kind, peer, message, refusalReason } }) =>
         message.term === term &&
         candidates.includes(peer) &&
         (kind === "send"
           ? message.type === "RequestVoteReply"
-          : message.type === "RequestVote" && reason !== null),
+          : message.type === "RequestVote" && refusalReason !== null),
     );
 }
 
@@ -258,7 +258,9 @@ function voteClauses(replies: readonly VoteReply[]): string[] {
  * are removed so that the reasons can be grouped.
  */
 function refusalClauses(refusals: readonly VoteReply[]): string[] {
-  const byReason = Map.groupBy(refusals, ({ fact }) => fact.reason?.replace(/ \(.*\)$/u, ""));
+  const byReason = Map.groupBy(refusals, ({ fact }) =>
+    fact.refusalReason?.replace(/ \(.*\)$/u, ""),
+  );
   return Array.from(byReason, ([reason, group]) =>
     reason === undefined
       ? subjectAndVerb(idsOf(group), "refuses", "refuse")

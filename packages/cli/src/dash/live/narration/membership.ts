@@ -1,15 +1,15 @@
 import { formatList } from "../../../output/format-list.ts";
 import type { LiveEvent } from "../activity.ts";
 import { appendedBy, entriesBetween, committedBy } from "../entries.ts";
-import { knownCopies, type LiveContext, stillLeading } from "../live-context.ts";
+import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
 export function narrateMembership(context: LiveContext): Narration[] {
-  return context.recent.flatMap((event) => {
+  return context.recentEvents.flatMap((event) => {
     const { nodeId, atMs, configuration, detail } = event;
     const isCurrentConfiguration = ({ index }: { readonly index: number }): boolean =>
       index === detail?.configurationIndex;
-    const isRunning = context.running.some((one) => one.nodeId === nodeId);
+    const isRunning = context.runningNodes.some((one) => one.nodeId === nodeId);
     if (
       isRunning &&
       committedBy(event).some((entry) => entry.kind === "new" && isCurrentConfiguration(entry))
@@ -20,7 +20,7 @@ export function narrateMembership(context: LiveContext): Narration[] {
       const text = `${nodeId} commits C_new, which ends the joint phase: from now on only the votes of ${formatList(configuration.voters)} count.${retirementText}`;
       return [{ text, atMs, weight: 0.9 }];
     }
-    const leader = stillLeading(event, context);
+    const leader = stateIfStillLeader(event, context);
     const entry = appendedBy(event).find(isCurrentConfiguration);
     if (
       leader === undefined ||
@@ -29,7 +29,7 @@ export function narrateMembership(context: LiveContext): Narration[] {
     ) {
       return [];
     }
-    const text = entry.kind === "members" ? learnerText(event) : changeText(leader);
+    const text = entry.kind === "members" ? learnerText(event) : membershipChangeText(leader);
     return text === null ? [] : [{ text, atMs, weight: 0.85 }];
   });
 }
@@ -46,13 +46,13 @@ function learnerText({ nodeId, configuration, detailBefore }: LiveEvent): string
  * Describes the step of a membership change that a leader has appended but not committed. Null if
  * there is none.
  */
-export function changeText(leader: LiveEvent): string | null {
+export function membershipChangeText(leader: LiveEvent): string | null {
   const { nodeId, after, configuration, detail } = leader;
   const entry = entriesBetween(leader, after.commitIndex).find(
     ({ index }) => index === detail?.configurationIndex,
   );
   if (entry?.term !== after.term || entry.kind === "members") return null;
-  const copiesClause = `${nodeId} knows of ${describeQuorumCount(configuration, knownCopies(leader, entry.index), "copies")}`;
+  const copiesClause = `${nodeId} knows of ${describeQuorumCount(configuration, knownHoldersOf(leader, entry.index), "copies")}`;
   if (entry.kind === "joint") {
     return `${nodeId} appends C_old,new: in this joint phase, every decision needs both majorities. ${copiesClause}…`;
   }

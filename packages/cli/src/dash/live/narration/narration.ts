@@ -16,7 +16,7 @@ export interface Narration {
   readonly atMs: number;
   /**
    * Makes the sentence count as more recent, or as older if negative: sentences are ranked by `atMs
-   * + weight * messageDelayMs`. Default: 0.
+   * + recencyBonus * messageDelayMs`. Default: 0.
    */
   readonly weight?: number;
 }
@@ -38,10 +38,10 @@ export function describeQuorumCount(
   what: keyof typeof SINGULAR,
   purpose = "",
 ): string {
-  const { count, needed, inNew } = countVoters(configuration, ids);
-  return inNew === undefined
+  const { count, needed, inNewConfig } = countVoters(configuration, ids);
+  return inNewConfig === undefined
     ? `${count} of the ${needed} ${what} that it needs${purpose}`
-    : `${count} ${count === 1 ? SINGULAR[what] : what} in C_old (needs ${needed}) and ${inNew.count} in C_new (needs ${inNew.needed})`;
+    : `${count} ${count === 1 ? SINGULAR[what] : what} in C_old (needs ${needed}) and ${inNewConfig.count} in C_new (needs ${inNewConfig.needed})`;
 }
 
 /**

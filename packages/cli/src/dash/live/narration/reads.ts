@@ -5,13 +5,13 @@ import {
   isClientRead,
   reaches,
   type LiveContext,
-  stillLeading,
+  stateIfStillLeader,
 } from "../live-context.ts";
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
 export function narrateReads(context: LiveContext): Narration[] {
-  return context.recent.flatMap((event) => {
-    const isRunning = context.running.some(({ nodeId }) => nodeId === event.nodeId);
+  return context.recentEvents.flatMap((event) => {
+    const isRunning = context.runningNodes.some(({ nodeId }) => nodeId === event.nodeId);
     const text = isRunning ? readText(event, context) : null;
     return text === null ? [] : [{ text, atMs: event.atMs }];
   });
@@ -34,7 +34,8 @@ function readText(event: LiveEvent, context: LiveContext): string | null {
   if (isForwarded && fact.kind === "send") {
     return `${nodeId} is asked for a read, but its own data may be stale, so it asks ${fact.peer} how far the log is committed…`;
   }
-  const leader = isForwarded || fact.kind === "read" ? stillLeading(event, context) : undefined;
+  const leader =
+    isForwarded || fact.kind === "read" ? stateIfStillLeader(event, context) : undefined;
   return leader === undefined ? null : confirmationText(leader, context);
 }
 

@@ -17,7 +17,7 @@ type Rejection = TraceEvent<MessageFact & { readonly message: AppendEntriesReply
 
 export function narrateRepairs(context: LiveContext): Narration[] {
   // A leader's actions are no longer narrated once it has died or has been deposed.
-  const messageEvents = context.recent
+  const messageEvents = context.recentEvents
     .filter(isMessageEvent)
     .filter(({ fact }) => context.leaders.some(({ after }) => after.term === fact.message.term));
   const rejections = messageEvents.filter(isMismatch);
@@ -29,7 +29,7 @@ export function narrateRepairs(context: LiveContext): Narration[] {
   const lastOverwrites = lastBatch(overwrites, context);
   return [
     ...narrateRejections(lastBatch(sentRejections, context), lastOverwrites, context),
-    ...narrateStepBack(lastBatch(rejections.filter(stepsBack), context)),
+    ...narrateStepBack(lastBatch(rejections.filter(lowersNextIndex), context)),
     ...narrateCatchUp(lastBatch(appends.filter(catchesUp), context), context),
     ...narrateOverwrites(lastOverwrites, context),
   ];
@@ -59,8 +59,8 @@ function narrateRejections(
     ids.length === 1
       ? `${rejectClause}, which continues from ${peer}'s entry ${prevLogIndex}: ${mismatch}. A log grows only from an entry that matches.`
       : firstThatFits(
-          `${rejectClause}, as the entry before the new ones must match: ${mismatches(batch, (index) => `entry ${index}`)}.`,
-          `${rejectClause}, as the preceding entry must match: ${mismatches(batch, () => "it")}.`,
+          `${rejectClause}, as the entry before the new ones must match: ${describeMismatches(batch, (index) => `entry ${index}`)}.`,
+          `${rejectClause}, as the preceding entry must match: ${describeMismatches(batch, () => "it")}.`,
           `${rejectClause}, as the preceding entry does not match.`,
         );
   const simultaneousOverwrites = overwrites.filter(
@@ -83,7 +83,10 @@ function narrateRejections(
   ];
 }
 
-function mismatches(batch: readonly Rejection[], nameOf: (index: number) => string): string {
+function describeMismatches(
+  batch: readonly Rejection[],
+  nameOf: (index: number) => string,
+): string {
   const clauseOf = ({ fact: { message } }: Rejection, ids: readonly string[]): string =>
     message.conflictTerm === null
       ? `${subjectAndVerb(ids, "lacks", "lack")} ${nameOf(message.prevLogIndex)}`
@@ -100,7 +103,7 @@ function nextIndexIn(detail: NodeDetail | undefined, peer: string): number {
   return progress?.nextIndex ?? Number.NaN;
 }
 
-function stepsBack({ fact: { kind, peer }, detail, detailBefore }: Rejection): boolean {
+function lowersNextIndex({ fact: { kind, peer }, detail, detailBefore }: Rejection): boolean {
   return kind === "receive" && nextIndexIn(detail, peer) < nextIndexIn(detailBefore, peer);
 }
 

@@ -1,15 +1,15 @@
 import type { LiveEvent } from "../activity.ts";
-import { idsOf, type LiveContext, stillLeading } from "../live-context.ts";
+import { idsOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
 export function narrateSnapshots(context: LiveContext): Narration[] {
-  const { recent } = context;
-  const localSnapshots = recent.filter(
+  const { recentEvents } = context;
+  const localSnapshots = recentEvents.filter(
     ({ fact }) => fact.kind === "snapshot" && fact.from === null,
   );
   return [
     ...narrateSnapshotTaken(lastBatch(localSnapshots, context)),
-    ...recent.flatMap((event) => narrateTransfer(event, context)),
+    ...recentEvents.flatMap((event) => narrateTransfer(event, context)),
   ];
 }
 
@@ -32,7 +32,7 @@ function narrateTransfer(event: LiveEvent, context: LiveContext): Narration[] {
   const isPeerUnavailable = context.nodes.some(
     ({ id, absence }) => id === fact.peer && absence !== null,
   );
-  if (isPeerUnavailable || stillLeading(event, context) === undefined) return [];
+  if (isPeerUnavailable || stateIfStillLeader(event, context) === undefined) return [];
   const { lastIncludedIndex, offset, done } = fact.message;
   const chunkSuffix = offset === 0 && done ? "" : ", chunk by chunk";
   const text = `${nodeId} has discarded the entries that ${fact.peer} needs next, so it sends InstallSnapshot${chunkSuffix}: its saved state up to entry ${lastIncludedIndex}.`;

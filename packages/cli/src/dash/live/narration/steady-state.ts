@@ -4,9 +4,9 @@ import { formatList } from "../../../output/format-list.ts";
 import type { Scene } from "../../diagram/scene.ts";
 import type { LiveEvent } from "../activity.ts";
 import { countVoters, reaches, type LiveContext } from "../live-context.ts";
-import { changeText } from "./membership.ts";
+import { membershipChangeText } from "./membership.ts";
 import { confirmationText } from "./reads.ts";
-import { orphanedWriteText, pendingText } from "./writes.ts";
+import { orphanedWriteText, pendingWriteText } from "./writes.ts";
 
 /** Describes the cluster's state, for when there is no recent event to narrate. */
 export function describeSteadyState(context: LiveContext, scene: Scene): string {
@@ -40,9 +40,9 @@ export function describeSteadyState(context: LiveContext, scene: Scene): string 
 }
 
 function minorityText(configuration: Configuration, up: readonly string[]): string {
-  const { count, needed, inNew } = countVoters(configuration, up);
+  const { count, needed, inNewConfig } = countVoters(configuration, up);
   const start =
-    inNew === undefined
+    inNewConfig === undefined
       ? `A majority is ${needed} nodes, and with ${count} running`
       : "Without running majorities of both C_old and C_new";
   return `${start}, nobody is elected and nothing is committed.`;
@@ -51,7 +51,9 @@ function minorityText(configuration: Configuration, up: readonly string[]): stri
 function leaderText(leader: LiveEvent, context: LiveContext): string {
   const { nodeId, configuration, after } = leader;
   const waitingText =
-    confirmationText(leader, context) ?? pendingText(leader, context) ?? changeText(leader);
+    confirmationText(leader, context) ??
+    pendingWriteText(leader, context) ??
+    membershipChangeText(leader);
   if (waitingText !== null) return waitingText;
   if (!hasQuorum(configuration, (id) => reaches(nodeId, id, context))) {
     return `${nodeId} still leads term ${after.term}, as it has heard of no later one. But ${nodeId} cannot reach a majority, so it can commit no new write.`;

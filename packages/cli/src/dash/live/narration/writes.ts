@@ -13,16 +13,18 @@ import {
 import {
   hasEntry,
   idsOf,
-  knownCopies,
+  knownHoldersOf,
   reaches,
   type LiveContext,
-  stillLeading,
+  stateIfStillLeader,
 } from "../live-context.ts";
 import { describeQuorumCount, firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
 
 export function narrateWrites(context: LiveContext): Narration[] {
   return context.leaders.flatMap((leader) => {
-    const leaderEvents = context.recent.filter((event) => stillLeading(event, context) === leader);
+    const leaderEvents = context.recentEvents.filter(
+      (event) => stateIfStillLeader(event, context) === leader,
+    );
     const commits = leaderEvents.filter((event) => committedBy(event).length > 0);
     const lastCommit = commits.findLast(
       (event) => entryToNarrate(namedEntries(committedBy(event), context), event) !== undefined,
@@ -56,9 +58,9 @@ function pendingEntry(leader: LiveEvent, context: LiveContext): NamedEntry | und
 }
 
 /** The nodes that have `entry` on disk, whether or not a leader knows it. */
-function holdersOf(entry: NamedEntry, { states, entryAt }: LiveContext): string[] {
+function holdersOf(entry: NamedEntry, { stateByNode, entryAt }: LiveContext): string[] {
   const { index, term, nodeId } = entry;
-  const holders = [...states.values()].filter(
+  const holders = [...stateByNode.values()].filter(
     (one) => hasEntry(one, entry) && (one.detail?.durableIndex ?? 0) >= index,
   );
   return idsOf(holders).filter(
@@ -71,13 +73,15 @@ function narratePending(
   leaderEvents: readonly LiveEvent[],
   context: LiveContext,
 ): Narration[] {
-  const [entry, text] = [pendingEntry(leader, context), pendingText(leader, context)];
+  const [entry, text] = [pendingEntry(leader, context), pendingWriteText(leader, context)];
   if (entry === undefined || text === null) return [];
   const { index } = entry;
-  const { recent, messageDelayMs, nowMs } = context;
+  const { recentEvents, messageDelayMs, nowMs } = context;
   const steps = [
     ...leaderEvents.filter((event) => appendedBy(event).some((one) => one.index === index)),
-    ...recent.filter((event) => event.term === leader.after.term && acknowledges(event, index)),
+    ...recentEvents.filter(
+      (event) => event.term === leader.after.term && acknowledges(event, index),
+    ),
   ];
   // Wait one message delay after a win, so that the election's result is narrated first.
   const wins = leaderEvents
@@ -94,14 +98,14 @@ function acknowledges({ fact }: LiveEvent, index: number): boolean {
 }
 
 /** Why a leader has not committed its latest write yet. Null if it has. */
-export function pendingText(leader: LiveEvent, context: LiveContext): string | null {
+export function pendingWriteText(leader: LiveEvent, context: LiveContext): string | null {
   const entry = pendingEntry(leader, context);
   if (entry === undefined) return null;
   const { nodeId, after, configuration } = leader;
   const { name, index, term } = entry;
   const holders = holdersOf(entry, context);
   if (term < after.term) {
-    if (context.lacksCommitRule === true) {
+    if (context.commitsOldTermEntries === true) {
       return `${nodeId} has inherited ${name} from term ${term}. It lacks the rule, so it will commit that as soon as it knows that a majority has it…`;
     }
     const rule = `a majority must first store an entry of its own term ${after.term}`;
@@ -113,7 +117,7 @@ export function pendingText(leader: LiveEvent, context: LiveContext): string | n
   const appendClause = `${nodeId} appends ${name} to its log`;
   const storeClause =
     followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
-  const knownHolders = knownCopies(leader, index);
+  const knownHolders = knownHoldersOf(leader, index);
   const countClause =
     knownHolders.length === 0
       ? "waits until it knows that a majority has it on disk"
@@ -168,7 +172,7 @@ function committedText(
   const { name, index } = entry;
   const followers = holdersOf(entry, context).filter((id) => id !== leader);
   const appliers = followers.filter(
-    (id) => (context.states.get(id)?.detail?.lastApplied ?? 0) >= index,
+    (id) => (context.stateByNode.get(id)?.detail?.lastApplied ?? 0) >= index,
   );
   const storeClause =
     followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
@@ -193,7 +197,7 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
   );
   if (noopEntry === undefined) return [];
   const firstKnownIndex = commit.detail?.log[0]?.index ?? Infinity;
-  return [...context.states.values()].flatMap((state) => {
+  return [...context.stateByNode.values()].flatMap((state) => {
     const lostEntry = namedEntries(
       entriesBetween(state, state.after.commitIndex),
       context,
@@ -205,7 +209,9 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
         (entry.isWrite || entry.kind !== "command"),
     );
     if (lostEntry === undefined) return [];
-    const holders = idsOf([...context.states.values()].filter((one) => hasEntry(one, lostEntry)));
+    const holders = idsOf(
+      [...context.stateByNode.values()].filter((one) => hasEntry(one, lostEntry)),
+    );
     const text = `${nodeId} commits entry ${noopEntry.index} of term ${after.term}, and its log lacks ${lostEntry.name} of term ${lostEntry.term}. That entry can never be committed now, so ${formatList(holders)} will drop it.`;
     return [{ text, atMs }];
   });
@@ -216,15 +222,15 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
  * committed.
  */
 export function orphanedWriteText(context: LiveContext): string | null {
-  const { states, running } = context;
-  const [oldLeader] = [...states.values()]
+  const { stateByNode, runningNodes } = context;
+  const [oldLeader] = [...stateByNode.values()]
     .filter(({ after }) => after.role === "leader")
     .toSorted((one, other) => other.after.term - one.after.term);
-  if (oldLeader === undefined || running.length === 0) return null;
-  const highestCommitIndex = Math.max(...running.map(({ after }) => after.commitIndex));
+  if (oldLeader === undefined || runningNodes.length === 0) return null;
+  const highestCommitIndex = Math.max(...runningNodes.map(({ after }) => after.commitIndex));
   const entry = namedEntries(entriesBetween(oldLeader, highestCommitIndex), context).at(-1);
   if (entry === undefined) return null;
-  const holders = idsOf(running.filter((one) => hasEntry(one, entry)));
+  const holders = idsOf(runningNodes.filter((one) => hasEntry(one, entry)));
   const { nodeId, after } = oldLeader;
   if (entry.index <= after.commitIndex) {
     return `${nodeId} committed ${entry.name}, but is gone before the others heard so. A majority has the entry, so only a node that has it can win the next election.`;

@@ -78,7 +78,7 @@ export class PrincipalChannels {
     this.#parts = parts;
   }
 
-  of(caller: Caller): PrincipalChannel {
+  getOrCreate(caller: Caller): PrincipalChannel {
     const key = JSON.stringify([caller.principal, caller.node, caller.isEncrypted]);
     let channel = this.#channels.get(key);
     if (channel === undefined) {

@@ -11,7 +11,7 @@ import type { Call } from "../rpc.ts";
 /** How long a request is worth retrying. */
 export interface CallDeadline extends Pick<
   Call,
-  "deadlineMs" | "isEnded" | "halfClosedAfterMs" | "onEnd"
+  "deadlineMs" | "isEnded" | "halfClosedRequestAtMs" | "onEnd"
 > {
   /** A write that may have been applied is retried even after the call has ended. */
   readonly needsOutcome?: boolean;
@@ -21,7 +21,7 @@ export interface CallDeadline extends Pick<
 export const DETACHED: CallDeadline = {
   deadlineMs: null,
   isEnded: false,
-  halfClosedAfterMs: null,
+  halfClosedRequestAtMs: null,
   onEnd: () => () => undefined,
 };
 
@@ -36,17 +36,17 @@ export class Retries {
   readonly #request: UnaryRequest;
   readonly #caller: Caller;
   readonly #call: CallDeadline;
-  readonly #giveUpMs: number;
+  readonly #deadlineMs: number;
   #pauseMs: number = PAUSE_MIN_MS;
-  /** An attempt may have taken effect, or still may. */
-  #isInDoubt = false;
+  /** Whether the write is in doubt: an attempt may have taken effect, or still may. */
+  #mayHaveApplied = false;
 
   constructor(parts: NodeParts, request: UnaryRequest, caller: Caller, call: CallDeadline) {
     this.#parts = parts;
     this.#request = request;
     this.#caller = caller;
     this.#call = call;
-    this.#giveUpMs = call.deadlineMs ?? parts.clock.nowMs() + pacedMs(RETRY_MAX_MS, parts.slow);
+    this.#deadlineMs = call.deadlineMs ?? parts.clock.nowMs() + pacedMs(RETRY_MAX_MS, parts.slow);
   }
 
   /**
@@ -57,19 +57,19 @@ export class Retries {
     const { clock } = this.#parts;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
     // `unauthenticated` does not put a write in doubt: its outcome is `unknown` only because an
-    // earlier attempt may have been applied, and `#isInDoubt` already covers earlier attempts.
+    // earlier attempt may have been applied, and `#mayHaveApplied` already covers earlier attempts.
     if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
-      this.#isInDoubt = true;
+      this.#mayHaveApplied = true;
     }
-    const isLate = clock.nowMs() + this.#pauseMs >= this.#giveUpMs;
-    if (isLate || !this.#allowsRetry(reply)) throw this.#toEtcdError(reply);
+    const isOutOfTime = clock.nowMs() + this.#pauseMs >= this.#deadlineMs;
+    if (isOutOfTime || !this.#allowsRetry(reply)) throw this.#toEtcdError(reply);
     await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
-    const { isEnded, halfClosedAfterMs, needsOutcome = false } = this.#call;
+    const { isEnded, halfClosedRequestAtMs, needsOutcome = false } = this.#call;
     // Do not retry if the client may have given up: it may have made newer writes elsewhere, which
     // this write would overwrite.
-    const mayBeGone = isEnded || (isWrite && halfClosedAfterMs !== null);
-    if (mayBeGone && !(needsOutcome && this.#isInDoubt)) throw this.#toEtcdError(reply);
+    const clientMayBeGone = isEnded || (isWrite && halfClosedRequestAtMs !== null);
+    if (clientMayBeGone && !(needsOutcome && this.#mayHaveApplied)) throw this.#toEtcdError(reply);
   }
 
   #allowsRetry({ code, reason }: ErrorReply): boolean {
@@ -81,11 +81,11 @@ export class Retries {
     if (isLocal && this.#parts.service.progress.isStuck) return false;
     // Only the expired session knew whether an in-doubt write was applied. A retry in a new session
     // could apply it twice.
-    if (code === "sessionExpired") return !this.#isInDoubt;
-    if (this.#isInDoubt && !("session" in request)) return false;
+    if (code === "sessionExpired") return !this.#mayHaveApplied;
+    if (this.#mayHaveApplied && !("session" in request)) return false;
     // Retry an in-doubt write to learn its outcome: its own earlier attempt may have filled the
     // store.
-    if (code === "storageFull") return this.#isInDoubt;
+    if (code === "storageFull") return this.#mayHaveApplied;
     // Unlike other overloads, the limit of leases does not clear when the load has passed.
     return refusalKind(code) === "transient" && reason !== "tooManyLeases";
   }
@@ -95,7 +95,10 @@ export class Retries {
    * nothing was written.
    */
   #toEtcdError(reply: ErrorReply): EtcdError {
-    const isDecided = refusalKind(reply.code) === "recorded" && reply.outcome === "notApplied";
-    return this.#isInDoubt && !isDecided ? timedOut() : new RefusedError(reply, this.#caller);
+    const isDefinitelyRejected =
+      refusalKind(reply.code) === "recorded" && reply.outcome === "notApplied";
+    return this.#mayHaveApplied && !isDefinitelyRejected
+      ? timedOut()
+      : new RefusedError(reply, this.#caller);
   }
 }

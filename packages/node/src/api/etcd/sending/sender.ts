@@ -87,7 +87,7 @@ export class Sender {
   /** Checks the caller's permission for `request`, without sending it. @throws EtcdError */
   async authorize(request: ClientRequest): Promise<void> {
     const { parts, caller } = this.#options;
-    if (parts.service.access.policy.judge(request, caller) === null) return;
+    if (parts.service.access.policy.authorize(request, caller) === null) return;
     const refusal = await this.#checkAccess(request);
     if (refusal !== null) throw new RefusedError(refusal, caller);
   }
@@ -101,7 +101,9 @@ export class Sender {
   #attempt(pending: PendingRequest): Promise<ClientReply> {
     const { parts, caller } = this.#options;
     const { request } = pending;
-    if (parts.service.access.policy.judge(request, caller) === null) return this.#submit(pending);
+    if (parts.service.access.policy.authorize(request, caller) === null) {
+      return this.#submit(pending);
+    }
     return this.#checkAccess(request).then<ClientReply>(
       (refusal) => refusal ?? this.#submit(pending),
     );
@@ -126,11 +128,11 @@ export class Sender {
   }
 
   #isAbandoned({ request, call }: PendingRequest): boolean {
-    const { isEnded, halfClosedAfterMs, needsOutcome } = call;
-    if (!isEnded && halfClosedAfterMs === null) return false;
+    const { isEnded, halfClosedRequestAtMs, needsOutcome } = call;
+    if (!isEnded && halfClosedRequestAtMs === null) return false;
     if (needsOutcome === true || CLIENT_REQUESTS[request.type].effect !== "write") return false;
     const nowMs = this.#options.parts.clock.nowMs();
-    return isEnded || nowMs - (halfClosedAfterMs ?? nowMs) > HALF_CLOSED_WAIT_MS;
+    return isEnded || nowMs - (halfClosedRequestAtMs ?? nowMs) > HALF_CLOSED_WAIT_MS;
   }
 
   async #submitWithSlot(pending: PendingRequest): Promise<ClientReply> {

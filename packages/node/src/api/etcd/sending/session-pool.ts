@@ -66,7 +66,7 @@ export class SessionPool {
   /** Call once the write will not be sent again. `isAnswered`: the store has replied within the session. */
   release({ session, serial }: Slot, isAnswered: boolean): void {
     session.end(serial);
-    if (isAnswered) session.activeMs = this.#clock.nowMs();
+    if (isAnswered) session.renewedAtMs = this.#clock.nowMs();
     if (this.#waiters.size > 0) this.#serveWaiters();
   }
 
@@ -107,7 +107,7 @@ export class SessionPool {
 /** The sliding window of one session's serials. */
 class Session {
   /** When the store was last known to have renewed this session. */
-  activeMs: number;
+  renewedAtMs: number;
   readonly #id: number;
   readonly #ttlMs: number;
   /** Indexed by the serial, modulo the window's size. */
@@ -118,7 +118,7 @@ class Session {
   constructor(id: number, ttlMs: number, nowMs: number) {
     this.#id = id;
     this.#ttlMs = ttlMs;
-    this.activeMs = nowMs;
+    this.renewedAtMs = nowMs;
   }
 
   get hasFreeSlot(): boolean {
@@ -130,7 +130,7 @@ class Session {
    * retried after the expiry.
    */
   isStale(nowMs: number): boolean {
-    return nowMs - this.activeMs > this.#ttlMs / 2;
+    return nowMs - this.renewedAtMs > this.#ttlMs / 2;
   }
 
   take(): Slot {

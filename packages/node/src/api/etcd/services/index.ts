@@ -24,7 +24,7 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...userHandlers(backend),
     ...roleHandlers(backend),
     ...clusterHandlers(backend),
-    ...maintenanceHandlers(backend, reads.steps),
+    ...maintenanceHandlers(backend, reads.stepQueue),
   });
   return { ...ofStore, ...HEALTH_HANDLERS };
 }

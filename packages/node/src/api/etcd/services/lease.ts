@@ -39,7 +39,7 @@ export function leaseHandlers(
     },
     LeaseRevoke: async ({ id }, call) => {
       if (id === null) {
-        await authorize(backend.senderOf(call));
+        await requireValidUser(backend.senderOf(call));
         throw etcdError(Code.notFound, "requested lease not found");
       }
       const request = { type: "LeaseRevoke", requestId: 1, session: null, leaseId: id } as const;
@@ -47,12 +47,12 @@ export function leaseHandlers(
     },
     LeaseKeepAlive: (call, responses) => Promise.resolve(new KeepAlives(backend, call, responses)),
     LeaseTimeToLive: (request, call) =>
-      readWithinBudget(call, (fits) => timeToLive(backend, request, call, fits)),
+      readWithinBudget(call, (fitsBudget) => timeToLive(backend, request, call, fitsBudget)),
     LeaseLeases: (_request, call) =>
-      readWithinBudget(call, async (fits) => {
+      readWithinBudget(call, async (fitsBudget) => {
         const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
         const { revision, leases } = await backend.send(request, call);
-        if (!fits(leases.length * ITEM_BYTES)) return null;
+        if (!fitsBudget(leases.length * ITEM_BYTES)) return null;
         // Yield to the event loop: sorting a long list has already used up this iteration, and
         // encoding it takes just as long.
         await new Promise<void>((resolve) => backend.parts.clock.soon(resolve));
@@ -89,7 +89,7 @@ function toSeconds(durationMs: number): number {
  * Checks only that the caller is a valid user. Used for requests with lease id 0: that lease never
  * exists, and no native request can carry its id.
  */
-function authorize(sender: Sender): Promise<void> {
+function requireValidUser(sender: Sender): Promise<void> {
   return sender.authorize({ type: "LeaseTimeToLive", requestId: 1, leaseId: "1", keys: false });
 }
 
@@ -97,11 +97,11 @@ async function timeToLive(
   backend: Backend,
   { id, keys: wantsKeys }: etcd.LeaseTimeToLiveRequest,
   call: Call,
-  fits: (bytes: number) => boolean,
+  fitsBudget: (bytes: number) => boolean,
 ): Promise<etcd.Init<etcd.LeaseTimeToLiveResponse> | null> {
   const sender = backend.senderOf(call);
   if (id === null) {
-    await authorize(sender);
+    await requireValidUser(sender);
     return { header: backend.header(), ttl: -1 };
   }
   const request = { type: "LeaseTimeToLive", requestId: 1, leaseId: id, keys: wantsKeys } as const;
@@ -113,7 +113,7 @@ async function timeToLive(
     if (page.ttlMs === null) return { header, id, ttl: -1 };
     keys = keys.concat(page.keys);
     const bytes = keys.reduce((sum, { length }) => sum + ITEM_BYTES + 2 * length, 0);
-    if (!fits(bytes)) return null;
+    if (!fitsBudget(bytes)) return null;
     if (page.hasMoreKeys === true) continue;
     const ttl = toSeconds(page.ttlMs);
     const head = { header, id, ttl, grantedTtl: toSeconds(page.grantedTtlMs) };
@@ -167,7 +167,7 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
   async #keepAlive(id: etcd.HexId): Promise<KeepAliveResponse | EtcdError> {
     try {
       if (id === null) {
-        await authorize(this.#sender);
+        await requireValidUser(this.#sender);
         return {};
       }
       const request = { type: "LeaseKeepAlive", requestId: 1, leaseId: id } as const;

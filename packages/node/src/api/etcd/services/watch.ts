@@ -16,7 +16,7 @@ const REMOVED = new EtcdError(Code.unavailable, `quorate: ${describeRefusal("not
 export function watchHandlers(backend: Backend): Handlers<"Watch"> {
   const { service, store, clock } = backend.parts;
   const scheduler = new ReplyScheduler(clock);
-  const counts = new WeakMap<ClientConnection, WatchCount>();
+  const watchCounts = new WeakMap<ClientConnection, WatchCount>();
   const removal = new RemovalCheck(backend.parts);
   return {
     Watch: async (call, responses) => {
@@ -25,13 +25,13 @@ export function watchHandlers(backend: Backend): Handlers<"Watch"> {
       // the past. Without a leader, the watch starts anyway, as in etcd.
       await new Promise((resolve) => service.access.catchUp(resolve));
       const context = backend.contextOf(call);
-      const count = counts.get(call.connection) ?? { watches: 0 };
-      counts.set(call.connection, count);
+      const watchCount = watchCounts.get(call.connection) ?? { watches: 0 };
+      watchCounts.set(call.connection, watchCount);
       const parts = { service, store, backend, clock, scheduler };
       const stream = new WatchStream({
         ...parts,
         context,
-        count,
+        watchCount,
         responses,
         account: call.account,
       });

@@ -36,10 +36,10 @@ interface VerifiedToken extends Claims {
    * The TLS credentials that the token was verified against. It is verified again when they are
    * replaced, since the CAs or revocation lists may have changed.
    */
-  readonly trust: TlsCredentials;
+  readonly verifiedWith: TlsCredentials;
   /** When a trusted CA next becomes valid or expires. The token is then verified again. */
   readonly recheckAtMs: number;
-  usedAtMs: number;
+  lastUsedAtMs: number;
 }
 
 /**
@@ -52,7 +52,7 @@ export class Tokens {
   readonly #cache = new Map<string, VerifiedToken>();
   readonly #checks = new WeakMap<TlsCredentials, TrustCheck>();
   /** Caches the latest digest, because each call looks up its token several times in a row. */
-  #last = { token: "", digest: "" };
+  #lastDigest = { token: "", digest: "" };
 
   constructor(options: TokensOptions) {
     this.#options = options;
@@ -80,7 +80,7 @@ export class Tokens {
     const cached = this.#cache.get(digest);
     const verified =
       cached !== undefined && this.#isCurrent(cached, nowMs) ? cached : this.#verify(token, nowMs);
-    const isInUse = cached !== undefined && nowMs - cached.usedAtMs < TOKEN_IDLE_MS;
+    const isInUse = cached !== undefined && nowMs - cached.lastUsedAtMs < TOKEN_IDLE_MS;
     const isValid =
       verified !== null &&
       (nowMs < verified.expiresAtMs || isInUse) &&
@@ -91,23 +91,25 @@ export class Tokens {
       this.#cache.delete(digest);
       return null;
     }
-    if (verified !== cached || nowMs - verified.usedAtMs > 1000) {
+    if (verified !== cached || nowMs - verified.lastUsedAtMs > 1000) {
       this.#remember(digest, verified, nowMs);
     }
     return verified.principal;
   }
 
   #isCurrent(cached: VerifiedToken | undefined, nowMs: number): boolean {
-    return cached?.trust === this.#options.tls.current && nowMs < cached.recheckAtMs;
+    return cached?.verifiedWith === this.#options.tls.current && nowMs < cached.recheckAtMs;
   }
 
   #digestOf(token: string): string {
-    if (token !== this.#last.token) this.#last = { token, digest: hash("sha256", token, "base64") };
-    return this.#last.digest;
+    if (token !== this.#lastDigest.token) {
+      this.#lastDigest = { token, digest: hash("sha256", token, "base64") };
+    }
+    return this.#lastDigest.digest;
   }
 
   #remember(digest: string, verified: VerifiedToken, nowMs: number): void {
-    verified.usedAtMs = nowMs;
+    verified.lastUsedAtMs = nowMs;
     this.#cache.delete(digest);
     this.#cache.set(digest, verified);
     if (this.#cache.size <= CACHED_MAX) return;
@@ -119,22 +121,26 @@ export class Tokens {
     const { tls, clusterId } = this.#options;
     const parsed = parseToken(token);
     if (parsed === null) return null;
-    const trust = tls.current;
+    const verifiedWith = tls.current;
     try {
       const certificates = parsed.chain.map((der) => new X509Certificate(der));
       const [leaf] = certificates;
       const issuer = leaf === undefined ? null : nodeNamedBy(leaf, clusterId);
       if (leaf === undefined || issuer === null) return null;
       if (certificates.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
-      const check = this.#trustCheckFor(trust);
+      const check = this.#trustCheckFor(verifiedWith);
       if (!check.accepts(parsed.chain, nowMs)) return null;
       const claims = parsed.verifyClaims(leaf.publicKey);
       if (claims === null) return null;
       const credential = { kind: "password", version: claims.version } as const;
       const principal = { kind: "user", name: claims.user, credential } as const;
       const chainExpiresAtMs = Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)));
-      const times = { chainExpiresAtMs, recheckAtMs: check.nextChangeMs(nowMs), usedAtMs: nowMs };
-      return { ...claims, principal, issuer, trust, ...times };
+      const times = {
+        chainExpiresAtMs,
+        recheckAtMs: check.nextChangeMs(nowMs),
+        lastUsedAtMs: nowMs,
+      };
+      return { ...claims, principal, issuer, verifiedWith, ...times };
     } catch {
       // OpenSSL throws on a malformed certificate or signature. Any client can send one, so treat
       // it as an invalid token.

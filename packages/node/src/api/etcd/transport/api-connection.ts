@@ -35,9 +35,9 @@ export interface SharedBudgets {
    * Unauthenticated clients ("strangers") are scheduled separately, so that any number of them
    * takes little time from users.
    */
-  readonly turns: { readonly users: JobScheduler; readonly strangers: JobScheduler };
-  readonly deadlines: LoginDeadlines;
-  readonly polls: { readonly users: OverheadPoll; readonly strangers: OverheadPoll };
+  readonly jobSchedulers: { readonly users: JobScheduler; readonly strangers: JobScheduler };
+  readonly loginDeadlines: LoginDeadlines;
+  readonly overheadPolls: { readonly users: OverheadPoll; readonly strangers: OverheadPoll };
 }
 
 /** The unsent reply of a unary call, or the unsent responses of a stream. */
@@ -45,7 +45,7 @@ type UnsentKind = "reply" | "stream";
 
 interface ConnectionCall {
   readonly name: MethodName;
-  readonly awaitsNode: boolean;
+  readonly isBeingProcessed: boolean;
   /** Whether the call may stay open indefinitely: it is a stream, or waits for a lock. */
   readonly isOpenEnded: boolean;
   cancel(): void;
@@ -58,7 +58,7 @@ interface ConnectionCall {
  */
 export class ApiConnection implements ClientConnection, ReplySource, UnauthenticatedConnection {
   readonly address: string;
-  readonly source: string;
+  readonly hostName: string;
   readonly isEncrypted: boolean;
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
@@ -71,26 +71,26 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   /** Tells the client to open no more calls here, and closes once the open ones have ended. */
   drain: () => void = () => this.disconnect();
   /** Like {@link drain}, but closes nothing that the client may be about to use. */
-  retire: () => void = () => this.drain();
+  requestReconnect: () => void = () => this.drain();
   /** Before a disconnect: tells the client which calls were not started, so that it retries them. */
   sendGoaway: (() => void) | null = null;
   /** Null for HTTP/1.1. */
   limits: SessionLimits | null = null;
-  openEndedCount = 0;
+  openEndedCallCount = 0;
   /** Only for HTTP/1.1: whether the client has closed its side, and when its last request arrived. */
   isHalfClosed = false;
-  requestMs = 0;
+  lastRequestAtMs = 0;
   readonly #shared: SharedBudgets;
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
-  readonly #reads = new Set<() => void>();
+  readonly #queuedReads = new Set<() => void>();
   /** The streams that wait for space in the connection's send buffer, oldest first. */
-  readonly #blocked = new Set<ConnectionCall>();
+  readonly #blockedStreams = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
   readonly #unsentBytes: Record<UnsentKind, number> = { reply: 0, stream: 0 };
-  #isUsed = false;
+  #hasReceivedCall = false;
   #readBytes = 0;
-  #frames = 0;
+  #framesThisIteration = 0;
   #framesIteration = -1;
 
   constructor(
@@ -100,7 +100,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     ownerOf: (caller: Caller) => Owner,
   ) {
     this.address = socket.remoteAddress;
-    this.source = `host ${sourceKey(this.address)}`;
+    this.hostName = `host ${sourceKey(this.address)}`;
     this.isEncrypted = socket.isEncrypted;
     this.identity = socket.remoteIdentity;
     this.socket = socket;
@@ -109,13 +109,13 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.overhead = new Overhead(socket.stream, shared.clock.nowMs());
     this.#accounts = new ConnectionAccounts({
       budget: shared.budget,
-      host: { kind: "stranger", name: this.source },
+      host: { kind: "stranger", name: this.hostName },
       bytes: CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"],
       ownerOf,
       onEvicted: () => this.evict(),
     });
     socket.owner = () => this.account.owner;
-    socket.isServed = () => this.activity === "served";
+    socket.isLoggingIn = () => this.activity === "served";
     socket.onceClosed(() => this.disconnect());
   }
 
@@ -135,18 +135,18 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.socket.isAuthenticated ? CALLS_MAX : ANONYMOUS_CALLS_MAX;
   }
 
-  get sender(): string {
+  get userName(): string {
     return this.socket.isAuthenticated ? this.account.owner.name : "strangers";
   }
 
   get activity(): UnauthenticatedConnection["activity"] {
-    for (const call of this.calls) if (call.awaitsNode) return "served";
+    for (const call of this.calls) if (call.isBeingProcessed) return "served";
     return this.calls.size > 0 ? "open" : "idle";
   }
 
   /** For the connection itself, and for calls whose caller is not known. */
   get account(): Account {
-    return this.#accounts.own;
+    return this.#accounts.connectionAccount;
   }
 
   accountOf(caller: Caller): Account {
@@ -167,7 +167,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    */
   updateOwner(): void {
     if (this.isClosed) return;
-    const { deadlines, polls } = this.#shared;
+    const { loginDeadlines, overheadPolls } = this.#shared;
     const accounts = this.#accounts;
     const user = accounts.updateOwners();
     const shortfall = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
@@ -178,16 +178,16 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     }
     const isAuthenticated = user !== null && this.refusal === null;
     this.socket.isAuthenticated = isAuthenticated;
-    polls[isAuthenticated ? "strangers" : "users"].remove(this);
-    polls[isAuthenticated ? "users" : "strangers"].add(this);
+    overheadPolls[isAuthenticated ? "strangers" : "users"].remove(this);
+    overheadPolls[isAuthenticated ? "users" : "strangers"].add(this);
     if (isAuthenticated) {
       this.socket.isAdmitted = true;
-      deadlines.remove(this);
+      loginDeadlines.remove(this);
       this.limits?.raiseCallsMax(CALLS_MAX);
     } else {
-      deadlines.add(this);
+      loginDeadlines.add(this);
       if (!this.isAdmitted) this.tryAdmit();
-      else if (!deadlines.admitOrEvictOthers(this)) this.evict();
+      else if (!loginDeadlines.admitOrEvictOthers(this)) this.evict();
     }
   }
 
@@ -196,29 +196,29 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   /** Whether `job` may take one step now. If not, the scheduler resumes it later. */
-  allows(job: Job): boolean {
-    return !this.isClosed && this.#jobScheduler().allows(job, this.#jobs);
+  mayRunNow(job: Job): boolean {
+    return !this.isClosed && this.#jobScheduler().mayRunNow(job, this.#jobs);
   }
 
   noteCall(): void {
-    if (!this.#isUsed && !this.isAdmitted && !this.isClosed) {
-      this.#shared.deadlines.admitOrEvictOthers(this);
+    if (!this.#hasReceivedCall && !this.isAdmitted && !this.isClosed) {
+      this.#shared.loginDeadlines.admitOrEvictOthers(this);
     }
-    this.#isUsed = true;
+    this.#hasReceivedCall = true;
     this.overhead.credit(OVERHEAD.callBytes);
     this.#noteFrames(FRAMES.call);
   }
 
   /** A part of a request's body has arrived. */
-  notePart(bytes: number): void {
-    this.overhead.explain(OVERHEAD.partBytes + bytes);
+  noteBodyChunk(bytes: number): void {
+    this.overhead.recordBodyBytes(OVERHEAD.partBytes + bytes);
     this.#noteFrames(1);
   }
 
   /** Whether a stream's response can be buffered now. If not, `call` is notified once it can. */
   hasCapacityFor(call: ConnectionCall): boolean {
-    if (!this.#isSaturated()) return true;
-    this.#blocked.add(call);
+    if (!this.#isStreamBufferFull()) return true;
+    this.#blockedStreams.add(call);
     return false;
   }
 
@@ -229,7 +229,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
 
   /** Returns false if `call` was removed before. */
   remove(call: ConnectionCall): boolean {
-    this.#blocked.delete(call);
+    this.#blockedStreams.delete(call);
     if (!this.calls.delete(call)) return false;
     if (call.isOpenEnded) this.#countOpenEnded(-1);
     return true;
@@ -241,10 +241,13 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   whenWritable(read: () => void): void {
-    if (this.isClosed || (this.#reads.size === 0 && this.#canSendReplies() && this.#hasBudget())) {
+    if (
+      this.isClosed ||
+      (this.#queuedReads.size === 0 && this.#canSendReplies() && this.#hasSendBudget())
+    ) {
       read();
     } else {
-      this.#reads.add(read);
+      this.#queuedReads.add(read);
       this.#shared.scheduler.add(this);
     }
   }
@@ -255,12 +258,12 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   sendNext(): number {
-    const [read] = this.#reads;
+    const [read] = this.#queuedReads;
     if (read === undefined || !(this.isClosed || this.#canSendReplies())) return 0;
-    this.#reads.delete(read);
+    this.#queuedReads.delete(read);
     const readBytesBefore = this.#readBytes;
     read();
-    if (this.#reads.size > 0) this.#shared.scheduler.add(this);
+    if (this.#queuedReads.size > 0) this.#shared.scheduler.add(this);
     return this.#readBytes - readBytesBefore;
   }
 
@@ -269,7 +272,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.#unsentBytes[kind] += bytes;
     if (this.isClosed || bytes > 0) return;
     if (kind === "stream") this.#unblock();
-    else if (this.#reads.size > 0) this.#shared.scheduler.add(this);
+    else if (this.#queuedReads.size > 0) this.#shared.scheduler.add(this);
   }
 
   evict(): void {
@@ -284,20 +287,23 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.socket.close();
     this.#accounts.close();
     this.#jobs.clear();
-    this.#shared.deadlines.remove(this);
-    for (const poll of Object.values(this.#shared.polls)) poll.remove(this);
+    this.#shared.loginDeadlines.remove(this);
+    for (const poll of Object.values(this.#shared.overheadPolls)) poll.remove(this);
     // Deferred, because a service may be in the middle of sending.
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();
       for (const listener of listeners) listener();
       // Queued reads must still run, because the node's service has counted them as pending.
-      if (this.#reads.size > 0) this.#shared.scheduler.add(this);
+      if (this.#queuedReads.size > 0) this.#shared.scheduler.add(this);
     });
   }
 
   #countOpenEnded(change: number): void {
-    this.openEndedCount += change;
-    this.limits?.setOpenEnded(this.openEndedCount, maxStreamsFor(this.account.largestBytes));
+    this.openEndedCallCount += change;
+    this.limits?.setOpenEndedCallCount(
+      this.openEndedCallCount,
+      maxStreamsFor(this.account.largestBytes),
+    );
   }
 
   /**
@@ -306,32 +312,34 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    */
   #noteFrames(count: number): void {
     const jobs = this.#jobScheduler();
-    if (this.#framesIteration !== jobs.iteration) this.#frames = 0;
+    if (this.#framesIteration !== jobs.iteration) this.#framesThisIteration = 0;
     this.#framesIteration = jobs.iteration;
-    this.#frames += count;
+    this.#framesThisIteration += count;
     jobs.noteFrames(count);
     const isOverloaded = jobs.frames > FRAMES.strangersMax;
-    const anonymousMax = isOverloaded ? FRAMES.crowdedMax : FRAMES.strangersMax;
+    const anonymousMax = isOverloaded ? FRAMES.perConnectionWhenOverloaded : FRAMES.strangersMax;
     const userMax = FRAMES.perStream * (this.limits?.streamsMax ?? CALLS_MAX);
-    if (this.#frames > (this.socket.isAuthenticated ? userMax : anonymousMax)) this.disconnect();
+    if (this.#framesThisIteration > (this.socket.isAuthenticated ? userMax : anonymousMax)) {
+      this.disconnect();
+    }
   }
 
   #jobScheduler(): JobScheduler {
-    return this.#shared.turns[this.socket.isAuthenticated ? "users" : "strangers"];
+    return this.#shared.jobSchedulers[this.socket.isAuthenticated ? "users" : "strangers"];
   }
 
   /**
    * Whether too much stream data is unsent. The limit keeps unread streams from using up the memory
    * budget that the user's other calls need.
    */
-  #isSaturated(): boolean {
+  #isStreamBufferFull(): boolean {
     return this.#unsentBytes.stream >= Math.min(SATURATED_BYTES, this.account.largestBytes / 4);
   }
 
   #unblock(): void {
-    for (const call of this.#blocked) {
-      if (this.#isSaturated()) return;
-      this.#blocked.delete(call);
+    for (const call of this.#blockedStreams) {
+      if (this.#isStreamBufferFull()) return;
+      this.#blockedStreams.delete(call);
       call.onWritable();
     }
   }
@@ -344,7 +352,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#unsentBytes.reply < CONGESTED_BYTES;
   }
 
-  #hasBudget(): boolean {
+  #hasSendBudget(): boolean {
     return this.#shared.scheduler.hasBudget;
   }
 }

@@ -44,24 +44,24 @@ export function repairAuthority(
     socket.off("data", onData).pause();
     const initialBytes = buffered.buffer.subarray(buffered.start, buffered.end);
     buffered.skip(buffered.length);
-    if (filter.need !== "once" || filter.isAckDue) {
+    if (filter.repairMode !== "once" || filter.dropsNextSettingsAck) {
       return ready(relay(socket, filter, initialBytes));
     }
-    socket.unshift(Buffer.concat([initialBytes, filter.rest()]));
+    socket.unshift(Buffer.concat([initialBytes, filter.unforwardedBytes()]));
     ready(socket);
   };
 
   const onData = (chunk: Buffer): void => {
     buffered.push(filter.process(chunk));
-    if (filter.need === "always" || buffered.length > BUFFERED_MAX_BYTES) {
+    if (filter.repairMode === "always" || buffered.length > BUFFERED_MAX_BYTES) {
       handOver();
-    } else if (filter.need === "once") {
-      if (filter.isAckDue) deadline ??= systemStack.after(ackWaitMs, handOver);
+    } else if (filter.repairMode === "once") {
+      if (filter.dropsNextSettingsAck) deadline ??= systemStack.after(ackWaitMs, handOver);
       else handOver();
     } else if (filter.hasSettings && !hasSentSettings) {
       // Go sends no request before it has the server's settings.
       hasSentSettings = true;
-      filter.isAckDue = true;
+      filter.dropsNextSettingsAck = true;
       socket.write(settingsFrame(callsMax));
     }
   };

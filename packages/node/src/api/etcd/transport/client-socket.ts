@@ -23,7 +23,7 @@ export class ClientSocket implements TrackedConnection {
   /** The user that the connection counts against. Set by its `ApiConnection`. */
   owner: () => Owner = () => ({ kind: "stranger", name: "" });
   /** Whether one of its calls waits for the node, as a login does. */
-  isServed: () => boolean = () => false;
+  isLoggingIn: () => boolean = () => false;
 
   constructor(stream: ByteStream) {
     const { remoteCertificate: certificate } = stream;

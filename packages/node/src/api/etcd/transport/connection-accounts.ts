@@ -21,14 +21,14 @@ export interface ConnectionAccountsOptions {
  * first valid user, if there is one.
  */
 export class ConnectionAccounts {
-  readonly own: Account;
+  readonly connectionAccount: Account;
   readonly #options: ConnectionAccountsOptions;
   readonly #byCaller = new Map<Caller, Account>();
   readonly #memory = new MemoryCharge();
 
   constructor(options: ConnectionAccountsOptions) {
     this.#options = options;
-    this.own = options.budget.open(options.host, options.onEvicted);
+    this.connectionAccount = options.budget.open(options.host, options.onEvicted);
   }
 
   get(caller: Caller): Account | undefined {
@@ -36,7 +36,7 @@ export class ConnectionAccounts {
   }
 
   add(caller: Caller): Account {
-    if (this.own.isClosed) return this.own;
+    if (this.connectionAccount.isClosed) return this.connectionAccount;
     const { budget, ownerOf, onEvicted } = this.#options;
     const account = budget.open(ownerOf(caller), onEvicted);
     this.#byCaller.set(caller, account);
@@ -62,11 +62,13 @@ export class ConnectionAccounts {
    * charged then.
    */
   chargeToHost(): boolean {
-    const { own } = this;
+    const { connectionAccount } = this;
     const { host, bytes } = this.#options;
-    if (own.owner.kind !== "stranger") this.#memory.release();
-    own.assign(host);
-    if (own.hasRoom("connections", bytes)) this.#memory.set(own, "connections", bytes);
+    if (connectionAccount.owner.kind !== "stranger") this.#memory.release();
+    connectionAccount.assign(host);
+    if (connectionAccount.hasRoom("connections", bytes)) {
+      this.#memory.set(connectionAccount, "connections", bytes);
+    }
     return this.#memory.bytes > 0;
   }
 
@@ -75,22 +77,23 @@ export class ConnectionAccounts {
    * it.
    */
   chargeTo(owner: Owner): Shortfall | null {
-    const { own } = this;
-    const isSameOwner = own.owner.kind === owner.kind && own.owner.name === owner.name;
+    const { connectionAccount } = this;
+    const isSameOwner =
+      connectionAccount.owner.kind === owner.kind && connectionAccount.owner.name === owner.name;
     if (isSameOwner && this.#memory.bytes > 0) return null;
     this.#memory.release();
-    own.assign(owner);
+    connectionAccount.assign(owner);
     const { bytes } = this.#options;
-    const { connections, watches, waiters } = own.user.usage;
+    const { connections, watches, waiters } = connectionAccount.user.usage;
     // If the user's long-lived memory is within the per-user limit, the connection may use the
     // budget's emergency reserve. Requests in progress finish soon, so their memory must not keep
     // the user from connecting.
-    const isWithinShare = connections + watches + waiters + bytes <= own.largestBytes;
-    return this.#memory.trySet(own, "connections", bytes, isWithinShare);
+    const isWithinShare = connections + watches + waiters + bytes <= connectionAccount.largestBytes;
+    return this.#memory.trySet(connectionAccount, "connections", bytes, isWithinShare);
   }
 
   close(): void {
-    this.own.close();
+    this.connectionAccount.close();
     for (const account of this.#byCaller.values()) account.close();
   }
 }

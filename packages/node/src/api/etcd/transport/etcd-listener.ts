@@ -64,7 +64,7 @@ export class EtcdListener implements Listener {
   readonly #sockets = new Set<ByteStream>();
   readonly #unauthenticated: UnauthenticatedSockets;
   readonly #clients: PortClients;
-  #released: Promise<unknown> | null = null;
+  #serversClosed: Promise<unknown> | null = null;
 
   constructor(options: EtcdListenerOptions) {
     const { connectionsMax, budget, security } = options;
@@ -72,8 +72,8 @@ export class EtcdListener implements Listener {
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
     // Sockets that are not yet charged to the memory budget are limited by number. Together they
-    // may take as much memory as the budget's pool for unauthenticated clients (`strangers`), with
-    // the same share per host.
+    // may take as much memory as the budget's pool for unauthenticated clients, with the same share
+    // per host.
     const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
     this.#unauthenticated = new UnauthenticatedSockets({
@@ -92,7 +92,7 @@ export class EtcdListener implements Listener {
     const boundPort = await server.listen({ host, port }).catch((cause: unknown) => {
       throw cause instanceof Error ? new ListenError(cause, { host, port }) : cause;
     });
-    if (this.#released !== null) await server.close();
+    if (this.#serversClosed !== null) await server.close();
     else if (this.#servers.push(server) === 1) Object.assign(this, { host, port: boundPort });
     return this;
   }
@@ -102,12 +102,12 @@ export class EtcdListener implements Listener {
   }
 
   /** Releases the port. Resolves once the open sockets have closed. */
-  release(): Promise<unknown> {
-    return (this.#released ??= Promise.all(this.#servers.map((server) => server.close())));
+  stopListening(): Promise<unknown> {
+    return (this.#serversClosed ??= Promise.all(this.#servers.map((server) => server.close())));
   }
 
   async close(): Promise<void> {
-    const released = this.release();
+    const released = this.stopListening();
     this.disconnectAll();
     await released;
   }
@@ -118,7 +118,7 @@ export class EtcdListener implements Listener {
 
   #createServer(): StreamServer {
     const { security, protocols } = this.#options;
-    const { setup } = security();
+    const { listenerSecurity } = security();
     const chooseProtocol = (offered: readonly string[]): string | undefined =>
       protocols().find((name) => offered.includes(name));
     return systemStack.createServer(
@@ -127,7 +127,10 @@ export class EtcdListener implements Listener {
         // new ones.
         socketsMax: Infinity,
         tls: undefined,
-        security: setup === undefined ? undefined : { ...setup, chooseProtocol, allowsTls12: true },
+        security:
+          listenerSecurity === undefined
+            ? undefined
+            : { ...listenerSecurity, chooseProtocol, allowsTls12: true },
       },
       {
         onSocket: (socket) => this.#track(socket),
@@ -162,21 +165,21 @@ export class EtcdListener implements Listener {
   #admit(stream: ByteStream, socket: ByteStream): void {
     // Ignore socket errors; the `close` event that follows does the cleanup.
     stream.on("error", () => undefined);
-    if (this.#released !== null || stream.destroyed) return void stream.destroy();
+    if (this.#serversClosed !== null || stream.destroyed) return void stream.destroy();
     const client = new ClientSocket(stream);
     client.stream.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     this.#unauthenticated.awaitHello(socket);
-    this.#sniff(client, (isHttp2) => {
+    this.#detectProtocol(client, (isHttp2) => {
       const security = this.#options.security();
       const refusal = security.admitClient(client, stream.remoteCertificate);
       this.#options.onClient(client, isHttp2, refusal);
-      this.#unauthenticated.established(socket, () => client.isAdmitted, client.isServed);
+      this.#unauthenticated.established(socket, () => client.isAdmitted, client.isLoggingIn);
       if (!stream.destroyed) this.#register(client);
     });
   }
 
   /** Reads the first bytes, and puts them back for the server that gets the socket. */
-  #sniff({ stream }: ClientSocket, done: (isHttp2: boolean) => void): void {
+  #detectProtocol({ stream }: ClientSocket, done: (isHttp2: boolean) => void): void {
     const deadline = systemStack.after(this.#options.greetingTimeoutMs, () => stream.destroy());
     let firstBytes = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
@@ -205,6 +208,6 @@ export class EtcdListener implements Listener {
   }
 
   #reject(error: ConnectionError): void {
-    this.#options.security().reject(error);
+    this.#options.security().recordRejection(error);
   }
 }

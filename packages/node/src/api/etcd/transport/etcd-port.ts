@@ -83,12 +83,12 @@ export class EtcdPort {
       budget,
       clock,
       scheduler: new ReplyScheduler(clock),
-      turns: {
+      jobSchedulers: {
         users: new JobScheduler(clock, TURN_MS.users),
         strangers: new JobScheduler(clock, TURN_MS.strangers),
       },
-      deadlines: new LoginDeadlines(clock),
-      polls: {
+      loginDeadlines: new LoginDeadlines(clock),
+      overheadPolls: {
         users: new OverheadPoll(clock, OVERHEAD.users),
         strangers: new OverheadPoll(clock, OVERHEAD.strangers),
       },
@@ -125,7 +125,7 @@ export class EtcdPort {
     progress.addListener(() => calls.setStuck(progress.isStuck));
     const backend = new Backend(parts);
     const { callers } = backend;
-    const context = { open: calls, gate: new CallGate(parts, callers), clock, log, meter };
+    const context = { openCalls: calls, gate: new CallGate(parts, callers), clock, log, meter };
     // Close the existing connections, which were admitted before the cluster's security
     // requirements were known.
     for (const connection of this.#connections) connection.disconnect();
@@ -138,21 +138,21 @@ export class EtcdPort {
 
   /** Sends clients elsewhere, and lets the calls in progress finish: clients do not retry writes. */
   async drain(): Promise<void> {
-    void this.listener.release();
+    void this.listener.stopListening();
     for (const connection of this.#connections) connection.drain();
     await this.#serving?.calls.drain(DRAIN_MS);
   }
 
   /** Fails every call, now and from now on. */
-  halt(): void {
+  failAllCalls(): void {
     this.#serving?.calls.stop();
   }
 
   async close(): Promise<void> {
-    this.halt();
+    this.failAllCalls();
     await this.drain();
     const limit = this.#options.clock.after(FLUSH_MS, () => this.listener.disconnectAll());
-    await this.listener.release();
+    await this.listener.stopListening();
     limit.cancel();
   }
 

@@ -8,7 +8,7 @@ import type { ApiConnection } from "./api-connection.ts";
 import { repairAuthority } from "./authority-repair.ts";
 import { CALL_BYTES, RESPONSE_BYTES } from "./calls/call-costs.ts";
 import type { Exchange } from "./exchange.ts";
-import { isGone } from "./calls/grpc-wire.ts";
+import { isStreamClosed } from "./calls/grpc-wire.ts";
 import { CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX, WINDOWS } from "./limits.ts";
 import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
@@ -78,7 +78,7 @@ export class HttpServers {
       client.isDraining = true;
       if (client.pendingCount === 0) stream.destroySoon();
     };
-    connection.retire = () => void (client.isDraining = true);
+    connection.requestReconnect = () => void (client.isDraining = true);
     // A client may half-close after its request and still read the reply. But a client that has
     // gone looks the same, and must not keep its watch or its place in a lock's queue.
     stream.allowHalfOpen = true;
@@ -131,8 +131,10 @@ export class HttpServers {
       connection.noteCall();
       // Enforce our own limit on calls. A stream that was reset without an error no longer counts
       // against HTTP/2's stream limit, but Node.js keeps it in memory until it is read.
-      const finiteCount = connection.calls.size - connection.openEndedCount;
-      if (finiteCount >= 2 * Math.max(CALLS_MAX, limits.streamsMax)) connection.disconnect();
+      const shortLivedCallCount = connection.calls.size - connection.openEndedCallCount;
+      if (shortLivedCallCount >= 2 * Math.max(CALLS_MAX, limits.streamsMax)) {
+        connection.disconnect();
+      }
       if (connection.isClosed) return session.destroy();
       const callCount = connection.calls.size;
       if (headers["content-type"]?.startsWith("application/grpc") === true) {
@@ -165,7 +167,7 @@ export class HttpServers {
       client.pendingCount += 1;
       if (client.pendingCount > PIPELINED_MAX) return connection.disconnect();
       connection.noteCall();
-      const noteArrival = (): void => void (connection.requestMs = this.#clock.nowMs());
+      const noteArrival = (): void => void (connection.lastRequestAtMs = this.#clock.nowMs());
       noteArrival();
       request.once("end", noteArrival);
       // Start reading now. Otherwise Node.js would discard the body of a refused request without
@@ -208,7 +210,7 @@ function chargeNonCall(
   const bytes = CALL_BYTES + RESPONSE_BYTES + headerMemoryBytes(headers);
   account.charge("requests", bytes);
   output.once("close", () => account.release("requests", bytes));
-  input.on("data", (chunk: Buffer) => connection.notePart(chunk.length));
+  input.on("data", (chunk: Buffer) => connection.noteBodyChunk(chunk.length));
 }
 
 function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {
@@ -219,7 +221,7 @@ function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHeaders):
     input: stream,
     output: stream,
     respond: (status, responseHeaders) => {
-      if (!isGone(stream)) stream.respond({ ...responseHeaders, ":status": status });
+      if (!isStreamClosed(stream)) stream.respond({ ...responseHeaders, ":status": status });
     },
   };
 }

@@ -39,7 +39,7 @@ export class JobScheduler {
   }
 
   /** Whether `job` may take one step now. If not, it is resumed in its turn. */
-  allows(job: Job, queue: JobQueue): boolean {
+  mayRunNow(job: Job, queue: JobQueue): boolean {
     const isNext = this.#currentQueue === null ? queue.size === 0 : this.#currentQueue === queue;
     this.#backlogs.schedule();
     if (isNext && (this.#isStepGuaranteed || this.#hasTime())) {

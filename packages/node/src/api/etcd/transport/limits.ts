@@ -84,10 +84,10 @@ export const FRAMES = {
   perStream: 6,
   /**
    * The limit for all unauthenticated connections together. Once it is exceeded, each may send only
-   * `crowdedMax`.
+   * `perConnectionWhenOverloaded`.
    */
   strangersMax: (12 * ANONYMOUS_CALLS_MAX) as number,
-  crowdedMax: 24,
+  perConnectionWhenOverloaded: 24,
 } as const;
 
 /** Limits on the bytes of a connection that are not request bodies. */

@@ -12,11 +12,11 @@ const GRACE_MS = 1000;
  * The extended deadline for a login that is waiting for a busy node, since that delay is not the
  * client's fault.
  */
-const SERVED_MAX_MS = 60_000;
+const LOGIN_IN_PROGRESS_MAX_MS = 60_000;
 
 export interface UnauthenticatedConnection {
   /** The name of its host. */
-  readonly source: string;
+  readonly hostName: string;
   /** `served` if a call waits for the node, as a login does. `open` if its calls only wait for the client. */
   readonly activity: "idle" | "open" | "served";
   /**
@@ -29,7 +29,7 @@ export interface UnauthenticatedConnection {
   /** Closes it now, and tells the client which calls it can retry. */
   evict(): void;
   /** Tells the client to start no more calls here. */
-  retire(): void;
+  requestReconnect(): void;
   disconnect(): void;
 }
 
@@ -54,13 +54,14 @@ export class LoginDeadlines {
     const clock = this.#clock;
     const expire = (): void => {
       const isExempt =
-        connection.activity === "served" && clock.nowMs() < entry.sinceMs + SERVED_MAX_MS;
+        connection.activity === "served" &&
+        clock.nowMs() < entry.sinceMs + LOGIN_IN_PROGRESS_MAX_MS;
       if (isExempt) entry.timer = clock.after(NOTICE_MS, expire);
       else connection.disconnect();
     };
     const notify = (): void => {
       entry.timer = clock.after(NOTICE_MS, expire);
-      connection.retire();
+      connection.requestReconnect();
     };
     const entry = {
       sinceMs: clock.nowMs(),
@@ -80,20 +81,20 @@ export class LoginDeadlines {
    * endlessly.
    */
   admitOrEvictOthers(connection: UnauthenticatedConnection): boolean {
-    while (!connection.tryAdmit()) if (!this.#evictIdlest(connection.source)) return false;
+    while (!connection.tryAdmit()) if (!this.#evictIdlest(connection.hostName)) return false;
     return true;
   }
 
   /**
    * Evicts the oldest of the least active connections. It prefers connections from the host
-   * `source`, because that host may have reached its own memory limit. Returns false if all
+   * `hostName`, because that host may have reached its own memory limit. Returns false if all
    * candidates are too new, or are being served.
    */
-  #evictIdlest(source: string): boolean {
+  #evictIdlest(hostName: string): boolean {
     const graceCutoffMs = this.#clock.nowMs() - GRACE_MS;
     const admitted = [...this.#waiting].filter(([connection]) => connection.isAdmitted);
-    const sameSource = admitted.filter(([connection]) => connection.source === source);
-    const evictable = (sameSource.length > 0 ? sameSource : admitted).flatMap(
+    const sameHost = admitted.filter(([connection]) => connection.hostName === hostName);
+    const evictable = (sameHost.length > 0 ? sameHost : admitted).flatMap(
       ([connection, { sinceMs }]) => (sinceMs <= graceCutoffMs ? [connection] : []),
     );
     const victim =

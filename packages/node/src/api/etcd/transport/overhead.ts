@@ -25,7 +25,7 @@ export class Overhead {
   }
 
   /** Records request body bytes that have arrived. */
-  explain(bytes: number): void {
+  recordBodyBytes(bytes: number): void {
     this.#allowedBytes += bytes;
     this.#countedBytes += bytes;
   }
@@ -42,7 +42,7 @@ export class Overhead {
    * Returns the bytes that the connection has sent beyond its allowance. Negative while credit
    * remains.
    */
-  measure(nowMs: number): number {
+  measureExcessBytes(nowMs: number): number {
     const { bytesRead, bytesWritten } = this.#socket;
     const decayedBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
     this.recentBytes = Math.max(0, decayedBytes + bytesRead - this.#countedBytes);
@@ -59,8 +59,8 @@ export class Overhead {
 
 interface PolledConnection {
   readonly overhead: Overhead;
-  /** The name of the connection's user. Connections with the same sender share a limit. */
-  readonly sender: string;
+  /** Connections of the same user share a limit. */
+  readonly userName: string;
   disconnect(): void;
 }
 
@@ -68,7 +68,7 @@ type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", numb
 
 /**
  * Checks a set of connections with one timer. A client can easily earn credit, and more with each
- * connection, so the connections of one sender also share a limit that ignores credit.
+ * connection, so the connections of one user also share a limit that ignores credit.
  */
 export class OverheadPoll {
   readonly #clock: Clock;
@@ -99,14 +99,14 @@ export class OverheadPoll {
     const nowMs = this.#clock.nowMs();
     let allBytes = 0;
     for (const connection of this.#connections) {
-      if (connection.overhead.measure(nowMs) > maxBytes) connection.disconnect();
+      if (connection.overhead.measureExcessBytes(nowMs) > maxBytes) connection.disconnect();
       else allBytes += connection.overhead.recentBytes;
     }
     if (allBytes <= sharedMaxBytes) return;
     const quietestFirst = [...this.#connections].toSorted(
       (one, other) => one.overhead.recentBytes - other.overhead.recentBytes,
     );
-    for (const group of Map.groupBy(quietestFirst, ({ sender }) => sender).values()) {
+    for (const group of Map.groupBy(quietestFirst, ({ userName }) => userName).values()) {
       // Exclude the busiest connection: one may use all its credit, as happens when many large
       // calls are refused.
       const bytesExceptBusiest = group

@@ -15,7 +15,7 @@ const UNACKNOWLEDGED_MAX = 4;
  * The stream limit is updated only when the number of open-ended calls (streams and lock waits) has
  * changed by this fraction of the call limit.
  */
-const STEP = 1 / 8;
+const UPDATE_THRESHOLD_FRACTION = 1 / 8;
 /**
  * The delay before the stream limit is lowered, because a client that has cancelled its streams may
  * be about to reopen them.
@@ -27,7 +27,7 @@ const wideCounts = new WeakMap<User, number>();
 
 interface WideWindows {
   /** Returns the memory that was borrowed from the budget for the wide windows. */
-  readonly repay: () => void;
+  readonly releaseMemory: () => void;
   readonly user: User;
   timer: Timer;
 }
@@ -39,11 +39,11 @@ export class SessionLimits {
   /** The streams that are allowed on top of {@link #callsMax}. */
   #extraStreams = 0;
   /** The number of open-ended calls at the last update of the stream limit. */
-  #openEnded = 0;
+  #openEndedCallCount = 0;
   #lowerTimer: Timer | null = null;
-  #wide: WideWindows | null = null;
+  #wideWindows: WideWindows | null = null;
   #hasUnsentSettings = false;
-  #unacknowledged = 0;
+  #unacknowledgedSettings = 0;
 
   /** The session has begun with `callsMax` streams and narrow windows. */
   constructor(
@@ -71,10 +71,10 @@ export class SessionLimits {
    * streams, and the client would queue its other calls forever. The memory budget bounds the
    * open-ended calls, and `ceiling` bounds the stream limit.
    */
-  setOpenEnded(count: number, ceiling: number): void {
-    const step = STEP * this.#callsMax;
-    if (Math.abs(count - this.#openEnded) < step) return;
-    this.#openEnded = count;
+  setOpenEndedCallCount(count: number, ceiling: number): void {
+    const step = UPDATE_THRESHOLD_FRACTION * this.#callsMax;
+    if (Math.abs(count - this.#openEndedCallCount) < step) return;
+    this.#openEndedCallCount = count;
     this.#lowerTimer?.cancel();
     // Node.js counts a cancelled stream until the next event loop iteration, so leave enough spare
     // streams to replace all open-ended calls at once.
@@ -93,9 +93,9 @@ export class SessionLimits {
    * has plenty of memory left.
    */
   noteLargeRequest(account: Account): void {
-    if (this.#wide !== null) {
-      this.#wide.timer.cancel();
-      this.#wide.timer = this.#narrowLater();
+    if (this.#wideWindows !== null) {
+      this.#wideWindows.timer.cancel();
+      this.#wideWindows.timer = this.#narrowLater();
       return;
     }
     const { user } = account;
@@ -103,11 +103,11 @@ export class SessionLimits {
     if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isLowOnMemory(account)) return;
     // Do not widen yet: the client has not acknowledged the last settings, which may have narrowed
     // the windows.
-    if (this.#unacknowledged > 1) return;
-    const repay = account.borrow(WINDOWS.wideBytes, () => this.narrow());
-    if (repay === null) return;
+    if (this.#unacknowledgedSettings > 1) return;
+    const releaseMemory = account.borrow(WINDOWS.wideBytes, () => this.narrowWindows());
+    if (releaseMemory === null) return;
     wideCounts.set(user, count);
-    this.#wide = { repay, user, timer: this.#narrowLater() };
+    this.#wideWindows = { releaseMemory, user, timer: this.#narrowLater() };
     this.#update();
   }
 
@@ -116,48 +116,48 @@ export class SessionLimits {
    * low.
    */
   noteBuffered(account: Account): void {
-    if (this.#wide !== null && isLowOnMemory(account)) this.narrow();
+    if (this.#wideWindows !== null && isLowOnMemory(account)) this.narrowWindows();
   }
 
   /**
    * Restores the default stream windows. Until the client sees the change, it can still send a
    * whole connection window of data; the memory released here covers that.
    */
-  narrow(): void {
-    if (this.#wide === null) return;
-    const { repay, user, timer } = this.#wide;
-    this.#wide = null;
+  narrowWindows(): void {
+    if (this.#wideWindows === null) return;
+    const { releaseMemory, user, timer } = this.#wideWindows;
+    this.#wideWindows = null;
     timer.cancel();
     wideCounts.set(user, (wideCounts.get(user) ?? 1) - 1);
-    repay();
+    releaseMemory();
     this.#send();
   }
 
   /** Call once the connection's calls have ended. */
   close(): void {
     this.#lowerTimer?.cancel();
-    this.narrow();
+    this.narrowWindows();
   }
 
   #narrowLater(): Timer {
-    return this.#clock.after(WINDOWS.idleMs, () => this.narrow());
+    return this.#clock.after(WINDOWS.idleMs, () => this.narrowWindows());
   }
 
   #update(): void {
     this.#hasUnsentSettings = true;
-    if (this.#unacknowledged < UNACKNOWLEDGED_MAX) this.#send();
+    if (this.#unacknowledgedSettings < UNACKNOWLEDGED_MAX) this.#send();
   }
 
   #send(): void {
     if (this.#session.destroyed) return;
     this.#hasUnsentSettings = false;
-    this.#unacknowledged += 1;
+    this.#unacknowledgedSettings += 1;
     const settings = {
       maxConcurrentStreams: this.streamsMax,
-      initialWindowSize: this.#wide === null ? WINDOWS.narrowBytes : WINDOWS.wideBytes,
+      initialWindowSize: this.#wideWindows === null ? WINDOWS.narrowBytes : WINDOWS.wideBytes,
     };
     this.#session.settings(settings, () => {
-      this.#unacknowledged -= 1;
+      this.#unacknowledgedSettings -= 1;
       if (this.#hasUnsentSettings) this.#update();
     });
   }

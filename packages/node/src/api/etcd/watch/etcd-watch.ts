@@ -78,13 +78,13 @@ export class EtcdWatch {
   readonly source: GuardedWatch;
   readonly wantsProgress: boolean;
   /** Whether this watch has sent nothing since its stream last set this flag. */
-  isQuiet = true;
+  wasIdleThisInterval = true;
   /** What the last {@link pull} has read from the store. */
   pulledBytes = 0;
   readonly #allowsFragments: boolean;
   #bufferedEvents: WatchEvent[] = [];
   /** The encoded events of a whole revision, as far as it has been read. */
-  #parts: Buffer[] = [];
+  #encodedEvents: Buffer[] = [];
   /** The revision of the next response's first event. */
   #firstRevision = 0;
   /** The number of events read for the next response, including any that were dropped. */
@@ -94,15 +94,15 @@ export class EtcdWatch {
    * Whether those events were dropped for lack of memory, so that the rest of the revision is only
    * measured.
    */
-  #isDropped = false;
+  #isOnlyMeasuring = false;
   /** The measured size of a dropped revision, kept until that revision has been read again. */
   #droppedRevision: { readonly revision: number; readonly bytes: number } | null = null;
   /** The revision of the last message from the store. */
   #revision = 0;
   #isRevisionIncomplete = false;
   /** Whether the client has fragments, and waits for the last one. */
-  #isFragmented = false;
-  #revocation: Refusal | null = null;
+  #isLastFragmentPending = false;
+  #permissionRefusal: Refusal | null = null;
 
   constructor(id: WatchId, source: GuardedWatch, request: WatchCreateRequest) {
     this.id = id;
@@ -120,13 +120,13 @@ export class EtcdWatch {
    * Whether the stream must serve this watch next, because the memory that it holds or awaits is
    * for this watch's response.
    */
-  get keepsTurn(): boolean {
+  get mustBeServedNext(): boolean {
     return this.isMidRevision || this.#droppedRevision !== null;
   }
 
   /** The memory of the response that it is collecting. */
   get memoryBytes(): number {
-    if (this.#isDropped) return 0;
+    if (this.#isOnlyMeasuring) return 0;
     return Math.max(this.#responseBytes, this.#droppedRevision?.bytes ?? 0);
   }
 
@@ -148,13 +148,13 @@ export class EtcdWatch {
     return Math.max(HELD_EVENT_BYTES * this.#eventCount, estimateEncodedBytes(this.#dataBytes));
   }
 
-  standing(): WatchSyncState {
-    return this.#revocation === null ? this.source.standing() : "behind";
+  syncState(): WatchSyncState {
+    return this.#permissionRefusal === null ? this.source.standing() : "behind";
   }
 
   /** From now on, {@link pull} returns `refusal` instead of events. */
   revoke(refusal: Refusal): void {
-    this.#revocation ??= refusal;
+    this.#permissionRefusal ??= refusal;
   }
 
   /**
@@ -164,9 +164,11 @@ export class EtcdWatch {
    */
   pull(memory: EventMemory, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
-    if (this.#revocation !== null) return this.#revocation;
-    if (this.#eventCount === 0 && !memory.has(this.neededBytes)) return "noRoom";
-    return this.#allowsFragments ? this.#pullFragment(memory) : this.#pullWhole(memory, encoding);
+    if (this.#permissionRefusal !== null) return this.#permissionRefusal;
+    if (this.#eventCount === 0 && !memory.canHold(this.neededBytes)) return "noRoom";
+    return this.#allowsFragments
+      ? this.#pullFragment(memory)
+      : this.#pullWholeRevision(memory, encoding);
   }
 
   /** If memory is short, the fragment is smaller. */
@@ -175,7 +177,7 @@ export class EtcdWatch {
       this.#dataBytes <= FRAGMENT_MAX_BYTES &&
       (this.#isRevisionIncomplete || this.#eventCount === 0)
     ) {
-      if (this.#eventCount > 0 && !memory.has(this.#responseBytes + BATCH_BYTES)) break;
+      if (this.#eventCount > 0 && !memory.canHold(this.#responseBytes + BATCH_BYTES)) break;
       const message = this.source.next();
       if (message === null || "code" in message) return message;
       this.#add(message);
@@ -186,7 +188,7 @@ export class EtcdWatch {
     );
   }
 
-  #pullWhole(
+  #pullWholeRevision(
     memory: EventMemory,
     encoding: Call["encoding"],
   ): Delivery | Refusal | "noRoom" | null {
@@ -197,37 +199,42 @@ export class EtcdWatch {
       const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
       return { code: "tooLarge", message: text };
     }
-    if (this.#isDropped || !memory.has(this.#responseBytes)) this.#drop();
+    if (this.#isOnlyMeasuring || !memory.canHold(this.#responseBytes)) this.#drop();
     if (this.#bufferedEvents.length > 0) {
-      this.#parts.push(encodePart(message.events, encoding));
+      this.#encodedEvents.push(encodePart(message.events, encoding));
       this.#bufferedEvents = [];
     }
     if (this.#isRevisionIncomplete) return null;
-    return this.#isDropped ? this.#rewind(memory) : this.#takeWhole();
+    return this.#isOnlyMeasuring ? this.#rewind(memory) : this.#takeWholeRevision();
   }
 
-  #takeWhole(): Delivery | null {
+  #takeWholeRevision(): Delivery | null {
     if (this.#revision >= (this.#droppedRevision?.revision ?? 0)) this.#droppedRevision = null;
-    if (this.#parts.length === 0) return this.#take(this.#eventCount);
+    if (this.#encodedEvents.length === 0) return this.#take(this.#eventCount);
     this.#eventCount = 0;
     this.#dataBytes = 0;
-    this.isQuiet = false;
-    return { revision: this.#revision, fragment: false, events: [], parts: this.#parts.splice(0) };
+    this.wasIdleThisInterval = false;
+    return {
+      revision: this.#revision,
+      fragment: false,
+      events: [],
+      parts: this.#encodedEvents.splice(0),
+    };
   }
 
   #drop(): void {
-    this.#isDropped = true;
+    this.#isOnlyMeasuring = true;
     this.#bufferedEvents = [];
-    this.#parts = [];
+    this.#encodedEvents = [];
   }
 
   #rewind(memory: EventMemory): "noRoom" | null {
     this.source.rewind(this.#firstRevision);
     this.#droppedRevision = { revision: this.#firstRevision, bytes: this.#responseBytes };
-    this.#isDropped = false;
+    this.#isOnlyMeasuring = false;
     this.#eventCount = 0;
     this.#dataBytes = 0;
-    return memory.has(this.neededBytes) ? null : "noRoom";
+    return memory.canHold(this.neededBytes) ? null : "noRoom";
   }
 
   #add({ revision, isPart, events }: WatchEvents): void {
@@ -255,18 +262,18 @@ export class EtcdWatch {
   #take(count: number): Delivery | null {
     if (
       count === 0 &&
-      (this.#isRevisionIncomplete || (!this.wantsProgress && !this.#isFragmented))
+      (this.#isRevisionIncomplete || (!this.wantsProgress && !this.#isLastFragmentPending))
     ) {
       return null;
     }
     this.#eventCount -= count;
     const taken = this.#bufferedEvents.splice(0, count);
     for (const event of taken) this.#dataBytes -= sizeOf(event);
-    this.#isFragmented = this.isMidRevision;
-    this.isQuiet = false;
+    this.#isLastFragmentPending = this.isMidRevision;
+    this.wasIdleThisInterval = false;
     return {
       revision: this.#revision,
-      fragment: this.#isFragmented,
+      fragment: this.#isLastFragmentPending,
       events: taken.map(toEtcdEvent),
     };
   }

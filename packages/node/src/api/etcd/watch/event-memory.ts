@@ -16,7 +16,7 @@ export function estimateEncodedBytes(dataBytes: number): number {
 export interface MemoryWaitFailure {
   readonly shortfall: Shortfall;
   /** The memory is held by connections and watches, so waiting will not free it. */
-  readonly isLasting: boolean;
+  readonly isPermanent: boolean;
 }
 
 /**
@@ -28,9 +28,9 @@ export class EventMemory {
   readonly #clock: Clock;
   readonly #wake: () => void;
   readonly #held = new MemoryCharge();
-  #wait: Reservation | null = null;
+  #pendingReservation: Reservation | null = null;
   #shortfall: Shortfall | null = null;
-  #sinceMs: number | null = null;
+  #waitingSinceMs: number | null = null;
 
   constructor(account: Account, clock: Clock, wake: () => void) {
     this.#account = account;
@@ -44,17 +44,17 @@ export class EventMemory {
   }
 
   /** Whether the stream can have `bytes` in total now, counting the memory that it already holds. */
-  has(bytes: number): boolean {
+  canHold(bytes: number): boolean {
     const moreBytes = bytes - this.#held.bytes;
     return moreBytes <= 0 || this.#account.hasRoom("replies", moreBytes);
   }
 
   /** Ends any wait, and holds `bytes` while the node builds the response. */
   hold(bytes: number): void {
-    this.#wait?.release();
-    this.#wait = null;
+    this.#pendingReservation?.release();
+    this.#pendingReservation = null;
     this.#shortfall = null;
-    this.#sinceMs = null;
+    this.#waitingSinceMs = null;
     this.#held.set(this.#account, "replies", bytes);
     // The node is still building the response, so the client must not count as stalled.
     if (bytes > 0) this.#account.noteProgress();
@@ -68,21 +68,23 @@ export class EventMemory {
     const account = this.#account;
     const shortfall = this.#shortfall;
     this.#held.release();
-    if (this.#wait !== null || account.isClosed) return null;
+    if (this.#pendingReservation !== null || account.isClosed) return null;
     const nowMs = this.#clock.nowMs();
-    this.#sinceMs ??= nowMs;
+    this.#waitingSinceMs ??= nowMs;
     this.#shortfall = null;
     if (shortfall !== null) {
-      const isLasting = bytes > account.attainableBytes;
-      if (isLasting || nowMs - this.#sinceMs >= WAIT_MAX_MS) return { shortfall, isLasting };
+      const isPermanent = bytes > account.attainableBytes;
+      if (isPermanent || nowMs - this.#waitingSinceMs >= WAIT_MAX_MS) {
+        return { shortfall, isPermanent };
+      }
     }
-    this.#wait = account.reserve("replies", bytes, (refused) => {
+    this.#pendingReservation = account.reserve("replies", bytes, (refused) => {
       if (refused === null) this.hold(bytes);
-      this.#wait = null;
+      this.#pendingReservation = null;
       this.#shortfall = refused;
       this.#wake();
     });
-    if (this.#wait.isGranted) {
+    if (this.#pendingReservation.isGranted) {
       this.hold(bytes);
       this.#wake();
     }

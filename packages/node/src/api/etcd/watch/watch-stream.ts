@@ -37,7 +37,7 @@ const WAITING_MAX = 16;
 /** How often a progress request checks whether the store has reached the revision that it needs. */
 const PROGRESS_POLL_MS = 20;
 /** With `progress_notify`, a watch gets a response this often even if the store is idle, as in etcd. */
-const QUIET_MAX_MS: number = 10 * 60 * 1000;
+const IDLE_PROGRESS_INTERVAL_MS: number = 10 * 60 * 1000;
 
 /**
  * The cancel reason of a watch whose revision was compacted. etcd sends none, which leaves the npm
@@ -61,7 +61,7 @@ export interface WatchStreamOptions {
   /** Its `revision` is the newest that this node has applied or replied with. */
   readonly backend: { readonly revision: number; header(revision?: number): ResponseHeader };
   readonly context: RequestContext;
-  readonly count: WatchCount;
+  readonly watchCount: WatchCount;
   readonly account: Account;
   readonly responses: ResponseStream<WatchResponse>;
   readonly scheduler: ReplyScheduler;
@@ -84,23 +84,25 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    */
   #current: EtcdWatch | null = null;
   /** The permission check of the first queued request. */
-  readonly #check: PermissionCheck;
+  readonly #permissionCheck: PermissionCheck;
   #isCatchingUp = false;
   /** The lowest revision that can answer the pending progress request. Null if there is none. */
   #minProgressRevision: number | null = null;
   #progressTimer: Timer | null = null;
-  #quietTimer: Timer;
+  #idleProgressTimer: Timer;
   #isClosed = false;
 
   constructor(options: WatchStreamOptions) {
     const { service, responses, clock } = options;
     this.#options = options;
     this.#memory = new EventMemory(options.account, clock, this.#wake);
-    this.#check = new PermissionCheck(service.access, () => this.#holdRequests());
+    this.#permissionCheck = new PermissionCheck(service.access, () => this.#holdRequests());
     this.#table = new WatchTable({ ...options, onReady: this.#wake });
-    this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
+    this.#idleProgressTimer = clock.after(IDLE_PROGRESS_INTERVAL_MS, () =>
+      this.#sendIdleProgress(),
+    );
     responses.onDrain(this.#wake);
-    service.access.addListener(this.#recheck);
+    service.access.addListener(this.#recheckPermissions);
   }
 
   onRequest(request: WatchRequest, memory?: RequestMemory): void {
@@ -123,8 +125,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     for (const { memory } of this.#requests.splice(0)) memory?.release();
     this.#memory.hold(0);
     this.#progressTimer?.cancel();
-    this.#quietTimer.cancel();
-    this.#options.service.access.removeListener(this.#recheck);
+    this.#idleProgressTimer.cancel();
+    this.#options.service.access.removeListener(this.#recheckPermissions);
     this.#options.scheduler.remove(this);
   }
 
@@ -161,7 +163,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { createRequest, cancelRequest, progressRequest } = request;
     if (createRequest !== null && this.#awaitsPermissionCheck(createRequest)) return;
     this.#requests.shift()?.memory?.release();
-    this.#check.reset();
+    this.#permissionCheck.reset();
     if (createRequest !== null) this.#create(createRequest);
     else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId, {});
     else if (progressRequest !== null) this.#minProgressRevision ??= backend.revision;
@@ -173,7 +175,12 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    * the service checks again when the watch is opened.
    */
   #awaitsPermissionCheck(request: WatchCreateRequest): boolean {
-    return this.#check.judge(toNativeWatch(request, 0, 0), this.#options.context.caller) === "wait";
+    return (
+      this.#permissionCheck.authorize(
+        toNativeWatch(request, 0, 0),
+        this.#options.context.caller,
+      ) === "wait"
+    );
   }
 
   #holdRequests(): () => void {
@@ -203,7 +210,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   #reject(rejection: Rejection): void {
     const isText = typeof rejection === "string";
-    if (!isText && this.#endsStream(rejection)) return;
+    if (!isText && this.#endStreamIfTemporary(rejection)) return;
     const cancelReason = isText ? rejection : this.#formatReason(rejection);
     this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
   }
@@ -212,7 +219,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    * Ends the whole stream if the refusal is temporary. Clients give up a cancelled watch for good,
    * but reopen an unavailable stream, possibly at another node.
    */
-  #endsStream(refusal: Refusal): boolean {
+  #endStreamIfTemporary(refusal: Refusal): boolean {
     if (refusal.code !== "behind" && refusal.code !== "notUpgraded") return false;
     this.#endUnavailable(refusal);
     return true;
@@ -232,7 +239,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   #fail(watch: EtcdWatch, refusal: Refusal): void {
-    if (this.#endsStream(refusal)) return;
+    if (this.#endStreamIfTemporary(refusal)) return;
     const { compactRevision } = refusal;
     const cancelReason = compactRevision === undefined ? this.#formatReason(refusal) : COMPACTED;
     this.#cancel(watch.id, { compactRevision: compactRevision ?? 0, cancelReason });
@@ -249,7 +256,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
       this.#fail(watch, next);
       return true;
     }
-    if (!watch.keepsTurn) this.#current = null;
+    if (!watch.mustBeServedNext) this.#current = null;
     this.#memory.hold(watch.memoryBytes);
     if (next !== null) {
       // The header carries the last delivered revision, whereas etcd's carries the store's. Some
@@ -269,7 +276,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   #waitForMemory(watch: EtcdWatch): boolean {
     const failure = this.#memory.wait(watch.neededBytes);
     if (failure === null) return false;
-    if (failure.isLasting && watch.hasLargeRevision) {
+    if (failure.isPermanent && watch.hasLargeRevision) {
       const message = `a large revision does not fit beside the open connections and watches, so watch with fragment, or without prev_kv: ${failure.shortfall.message}`;
       this.#fail(watch, { code: "tooLarge", message });
     } else {
@@ -301,20 +308,22 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     return CHECK_BYTES * this.#table.size;
   }
 
-  #notifyQuiet(): void {
+  #sendIdleProgress(): void {
     const { clock, store, responses } = this.#options;
-    this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
+    this.#idleProgressTimer = clock.after(IDLE_PROGRESS_INTERVAL_MS, () =>
+      this.#sendIdleProgress(),
+    );
     for (const watch of this.#table.all()) {
-      const isDue = watch.wantsProgress && watch.isQuiet && this.#current === null;
-      if (isDue && responses.isWritable && watch.standing() === "current") {
+      const isDue = watch.wantsProgress && watch.wasIdleThisInterval && this.#current === null;
+      if (isDue && responses.isWritable && watch.syncState() === "current") {
         this.#send({ watchId: watch.id }, store.revision);
       }
-      watch.isQuiet = true;
+      watch.wasIdleThisInterval = true;
     }
   }
 
   /** Ends the watches whose user has lost read permission. Undelivered events are not sent. */
-  readonly #recheck = (): void => {
+  readonly #recheckPermissions = (): void => {
     for (const watch of this.#table.all()) {
       const refusal = watch.source.recheck();
       if (refusal === null) continue;

@@ -21,7 +21,7 @@ export interface WatchCount {
 export interface WatchTableOptions {
   readonly service: Pick<NodeService, "watch">;
   readonly context: RequestContext;
-  readonly count: WatchCount;
+  readonly watchCount: WatchCount;
   readonly account: Account;
   /** A watch may have something to send. */
   readonly onReady: () => void;
@@ -78,12 +78,12 @@ export class WatchTable implements WatchSink {
 
   /** Without a start revision, the watch begins after `minRevision` at the earliest. */
   open(request: WatchCreateRequest, id: WatchId, minRevision: number): EtcdWatch | Rejection {
-    const { service, context, count, account } = this.#options;
+    const { service, context, watchCount, account } = this.#options;
     const uncheckedRequest = toNativeWatch(request, this.#nextRequestId++, minRevision);
     if (isEmptyRange(uncheckedRequest)) return "mvcc: watcher range is empty";
     const nativeRequest = { ...uncheckedRequest, ...withLegalBounds(uncheckedRequest) };
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
-    if (count.watches >= LIMITS.watches.value) {
+    if (watchCount.watches >= LIMITS.watches.value) {
       const message = `a connection can have at most ${LIMITS.watches.value} watches`;
       return { code: "overloaded", message };
     }
@@ -97,7 +97,7 @@ export class WatchTable implements WatchSink {
     const watch = new EtcdWatch(id, source, request);
     this.#watches.set(id, watch);
     this.#byRequest.set(nativeRequest.requestId, watch);
-    count.watches += 1;
+    watchCount.watches += 1;
     return watch;
   }
 
@@ -110,7 +110,7 @@ export class WatchTable implements WatchSink {
     this.#watches.delete(id);
     this.#byRequest.delete(watch.source.request.requestId);
     this.#ready.delete(watch.source.request.requestId);
-    this.#options.count.watches -= 1;
+    this.#options.watchCount.watches -= 1;
     return true;
   }
 
@@ -138,7 +138,7 @@ export class WatchTable implements WatchSink {
   areAllCurrent(): boolean {
     let areCurrent = true;
     for (const watch of this.#watches.values()) {
-      const syncState = watch.standing();
+      const syncState = watch.syncState();
       if (syncState === "behind") this.ready(watch.source);
       if (syncState !== "current") areCurrent = false;
     }

@@ -86,7 +86,7 @@ export class ExpectedReplies {
    * The log is truncated from `index` on. Truncated entries that were in no batch will never reach
    * the disk, so they must not be acknowledged (Raft Figure 2, AppendEntries 3).
    */
-  cut(index: LogIndex): void {
+  logTruncated(index: LogIndex): void {
     this.#expected = this.#expected.filter((reply) => {
       const isTruncated = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
       return !isTruncated || !this.#unbatched.has(reply);
@@ -96,7 +96,7 @@ export class ExpectedReplies {
 
   /** A snapshot that ends at `index` replaces the whole log (Raft §7). */
   snapshotInstalled(index: LogIndex): void {
-    this.cut(1);
+    this.logTruncated(1);
     this.#batchedIndex = index;
   }
 

@@ -31,7 +31,7 @@ export class ReadRules {
    */
   readonly #usedIds: Set<RequestId>;
   /** The node's own pending reads, each with the leadership period it began in; oldest first. */
-  readonly #waiting = new Map<RequestId, number>();
+  readonly #pendingReads = new Map<RequestId, number>();
   /**
    * Reads that this server received as leader and has not served; oldest first. A request that the
    * network duplicates counts as a new one.
@@ -50,7 +50,7 @@ export class ReadRules {
   localReadRequested(id: RequestId, view: RaftView): void {
     requireRule(!this.#usedIds.has(id), () => `${this.#node} reused the read id ${id}`);
     this.#usedIds.add(id);
-    this.#waiting.set(id, this.#period);
+    this.#pendingReads.set(id, this.#period);
     this.#addLeaderRead(this.#node, id, view);
   }
 
@@ -59,7 +59,7 @@ export class ReadRules {
     if (term === view.currentTerm) this.#addLeaderRead(from, requestId, view);
   }
 
-  changed(before: RaftView, after: RaftView): void {
+  viewChanged(before: RaftView, after: RaftView): void {
     // A leader that has lost contact with a majority reports no `leaderId`, but its leadership
     // period continues.
     const isSamePeriod =
@@ -102,7 +102,7 @@ export class ReadRules {
     if (this.#leaderReads[0]?.period !== this.#period) {
       this.#leaderReads = this.#leaderReads.filter(({ period }) => period === this.#period);
     }
-    const [oldest] = this.#waiting;
+    const [oldest] = this.#pendingReads;
     if (oldest === undefined) return;
     const [id, period] = oldest;
     requireRule(
@@ -151,7 +151,7 @@ export class ReadRules {
 
   #ended(id: RequestId): void {
     requireRule(
-      this.#waiting.delete(id),
+      this.#pendingReads.delete(id),
       () => `${this.#node} completed read ${id}, which is not pending`,
     );
   }

@@ -46,7 +46,7 @@ export function expectedReply(
   const { term } = request;
   if (!prevEntryMatches(step, request)) {
     const conflictTerm = prevLogIndex > before.lastLogIndex ? null : referencedTerm;
-    const conflictIndexMax = hintMax(step, prevLogIndex, termAt);
+    const conflictIndexMax = highestValidHint(step, prevLogIndex, termAt);
     return { ...refusal, term, conflictTerm, conflictIndexMax };
   }
   // A heartbeat reply covers only what is already durable, so it need not wait for the disk.
@@ -189,7 +189,7 @@ export function checkPeerDown({ node, config, before, after }: Step, id: NodeId)
  * uncommitted entry of the conflicting term (Raft §5.3). Scans only the entries that the hint
  * skips.
  */
-function hintMax(
+function highestValidHint(
   { before, referencedTerm }: PendingStep,
   prevLogIndex: LogIndex,
   termAt: TermAt,

@@ -94,7 +94,7 @@ export class ExpectedChunks {
 }
 
 /** "Retain log entries following it" (Raft Figure 13, step 6). */
-export function checkReceivedStep(step: Step, message: InstallSnapshot): void {
+export function checkSnapshotReceivedStep(step: Step, message: InstallSnapshot): void {
   const { node, before, after } = step;
   if (before.role === "leader" || !logCoversSnapshot(step, message)) return;
   requireRule(
@@ -109,7 +109,10 @@ export function checkReceivedStep(step: Step, message: InstallSnapshot): void {
  * Some entries that a snapshot covers stay in the log, so that a follower that is slightly behind
  * needs no snapshot (Raft §7).
  */
-export function checkTakenStep({ node, config, before, after }: Step, index: LogIndex): void {
+export function checkSnapshotTakenStep(
+  { node, config, before, after }: Step,
+  index: LogIndex,
+): void {
   const { trailingEntries } = config;
   requireRule(
     after.firstLogIndex <= Math.max(before.firstLogIndex, index + 1 - trailingEntries),

@@ -25,8 +25,8 @@ import {
 } from "./replication-rules.ts";
 import { RetirementRules } from "./retirement-rules.ts";
 import {
-  checkReceivedStep,
-  checkTakenStep,
+  checkSnapshotReceivedStep,
+  checkSnapshotTakenStep,
   ExpectedChunks,
   expectedChunkReply,
   expectedStoredReply,
@@ -75,11 +75,11 @@ export class StepMonitor {
   #view: RaftView;
   /** `#view` may be stale, because the core's output was taken since. */
   #isViewStale = false;
-  #pending: PendingStep | null = null;
+  #pendingStep: PendingStep | null = null;
   /** The expected reply to the current step. */
-  #reply: ExpectedReply | null = null;
+  #currentExpectedReply: ExpectedReply | null = null;
   /** Ticks as a non-leader since the server started or last heard from a leader. */
-  #silentTicks = 0;
+  #leaderSilenceTicks = 0;
   /** `withdraw()` was called, so this server must no longer campaign. */
   #isWithdrawn = false;
 
@@ -101,17 +101,17 @@ export class StepMonitor {
    * reads: without them, the obligation ends when the leader is lost (Diss. §4.2.3, §6.4.1).
    */
   get withholdsVote(): boolean {
-    return this.#silentTicks < this.#config.electionTicks;
+    return this.#leaderSilenceTicks < this.#config.electionTicks;
   }
 
   /** Supplies the core's current view. */
   observed(view: RaftView): void {
-    const pending = this.#pending;
+    const pending = this.#pendingStep;
     const before = this.#view;
-    this.#pending = null;
+    this.#pendingStep = null;
     this.#view = view;
     this.#isViewStale = false;
-    this.#reads.changed(before, view);
+    this.#reads.viewChanged(before, view);
     if (pending !== null) this.#check({ ...pending, after: view });
   }
 
@@ -138,7 +138,7 @@ export class StepMonitor {
     return {
       tick: () => {
         const { before } = this.#begin(TICK);
-        if (before.role !== "leader") this.#silentTicks += 1;
+        if (before.role !== "leader") this.#leaderSilenceTicks += 1;
         tick();
       },
       receive: (from, message) => {
@@ -148,7 +148,7 @@ export class StepMonitor {
         } catch (error) {
           // A server that throws ContradictionError stops in the middle of the step, so there is no
           // result to check.
-          this.#pending = null;
+          this.#pendingStep = null;
           throw error;
         }
       },
@@ -159,8 +159,8 @@ export class StepMonitor {
       peerDelayed: (peer) => {
         const { before } = this.#begin(OTHER);
         const isFromLeader = before.role !== "leader" && before.leaderId === peer;
-        const isLastTick = this.#silentTicks === this.#config.electionTicks - 1;
-        if (isFromLeader && isLastTick) this.#silentTicks -= 1;
+        const isLastTick = this.#leaderSilenceTicks === this.#config.electionTicks - 1;
+        if (isFromLeader && isLastTick) this.#leaderSilenceTicks -= 1;
         peerDelayed(peer);
       },
       persisted: (sequence) => {
@@ -168,8 +168,8 @@ export class StepMonitor {
         persisted(sequence);
       },
       snapshotTaken: (index, keepsTrailing) => {
-        // `checkTakenStep` checks how many entries stay in the log after a snapshot. A byte limit
-        // can reduce that number, so check only while the log is well below the limit.
+        // `checkSnapshotTakenStep` checks how many entries stay in the log after a snapshot. A byte
+        // limit can reduce that number, so check only while the log is well below the limit.
         const isLogSmall = core.bytesAfter(core.view().firstLogIndex) < TRAILING_MAX_BYTES / 2;
         this.#begin(
           keepsTrailing !== false && isLogSmall ? { kind: "snapshotTaken", index } : OTHER,
@@ -257,55 +257,60 @@ export class StepMonitor {
   }
 
   #begin(input: StepInput, referencedIndex: number | null = null): PendingStep {
-    if (this.#pending !== null || this.#isViewStale) this.observed(this.#core.view());
-    this.#pending = {
+    if (this.#pendingStep !== null || this.#isViewStale) this.observed(this.#core.view());
+    this.#pendingStep = {
       node: this.#config.nodeId,
       config: this.#config,
       input,
       before: this.#view,
       referencedTerm: referencedIndex === null ? null : this.#core.termAt(referencedIndex),
     };
-    this.#reply = null;
-    return this.#pending;
+    this.#currentExpectedReply = null;
+    return this.#pendingStep;
   }
 
   #finishStep(): void {
-    if (this.#pending !== null) this.observed(this.#core.view());
+    if (this.#pendingStep !== null) this.observed(this.#core.view());
   }
 
   #received(from: NodeId, message: RaftMessage): void {
     const pending = this.#begin({ kind: "message", from, message }, indexReferencedBy(message));
     if (from === this.#config.nodeId) return;
-    this.#reply = this.#expectedReply(pending, from, message);
+    this.#currentExpectedReply = this.#expectedReply(pending, from, message);
     if (message.type === "AppendEntries") this.#recordTruncation(pending, message);
     if (message.type === "ReadIndex") {
       this.#reads.followerReadRequested(from, message, pending.before);
     }
-    this.#expect(this.#reply);
+    this.#expect(this.#currentExpectedReply);
     const isFromLeader = message.type === "AppendEntries" || message.type === "InstallSnapshot";
     if (!isFromLeader || !followsSender(pending, from, message)) return;
-    this.#silentTicks = 0;
+    this.#leaderSilenceTicks = 0;
     if (message.type === "InstallSnapshot" && !logCoversSnapshot(pending, message)) {
       this.#chunks.expect(message);
     }
   }
 
   #recordTruncation(pending: PendingStep, request: AppendEntries): void {
-    if (this.#reply?.type !== "AppendEntriesReply" || !this.#reply.success) return;
+    if (
+      this.#currentExpectedReply?.type !== "AppendEntriesReply" ||
+      !this.#currentExpectedReply.success
+    ) {
+      return;
+    }
     const index = truncationIndex(pending, request, this.#termAt);
-    if (index !== null) this.#replies.cut(index);
+    if (index !== null) this.#replies.logTruncated(index);
   }
 
-  #expect(answer: ExpectedReply | null): void {
-    if (answer !== null) this.#replies.expect(answer);
+  #expect(reply: ExpectedReply | null): void {
+    if (reply !== null) this.#replies.expect(reply);
   }
 
   #expectedReply(pending: PendingStep, from: NodeId, message: RaftMessage): ExpectedReply | null {
     switch (message.type) {
       case "RequestVote":
-        return expectedVote(pending, from, message, this.#silentTicks);
+        return expectedVote(pending, from, message, this.#leaderSilenceTicks);
       case "PreVote":
-        return expectedPreVote(pending, from, message, this.#silentTicks);
+        return expectedPreVote(pending, from, message, this.#leaderSilenceTicks);
       case "AppendEntries":
         return expectedReply(
           { ...pending, unappliedBytes: this.#core.bytesAfter(pending.before.lastApplied + 1) },
@@ -337,8 +342,8 @@ export class StepMonitor {
     else if (input.kind === "tick") this.#checkTick(step);
     else if (input.kind === "persisted") checkPersistedStep(step, this.#termAt);
     else if (input.kind === "peerDown") checkPeerDown(step, input.peer);
-    else if (input.kind === "snapshotTaken") checkTakenStep(step, input.index);
-    else if (input.kind === "snapshotReceived") checkReceivedStep(step, input.message);
+    else if (input.kind === "snapshotTaken") checkSnapshotTakenStep(step, input.index);
+    else if (input.kind === "snapshotReceived") checkSnapshotReceivedStep(step, input.message);
   }
 
   #checkTick(step: Step): void {
@@ -360,7 +365,7 @@ export class StepMonitor {
 
   #checkMessage(step: Step, from: NodeId, message: RaftMessage): void {
     if (from === step.node) return;
-    if (message.type === "RequestVote") checkVoteStep(step, message, this.#reply);
+    if (message.type === "RequestVote") checkVoteStep(step, message, this.#currentExpectedReply);
     else if (message.type === "PreVote") checkPreVoteStep(step, message);
     else if (message.type === "PreVoteReply") checkPreVoteReplyStep(step, message);
     else if (message.type === "AppendEntries") checkAppendEntriesStep(step, from, message);

@@ -41,7 +41,7 @@ export type TermAt = (index: LogIndex) => Term | null;
 /** Global knowledge that no single server has. */
 export interface StepWorld {
   /** The latest committed configuration at or before `index`. */
-  committedAt(index: LogIndex): Configuration;
+  committedConfigurationAt(index: LogIndex): Configuration;
   /** Whether the disk of `node` has ever lost entries. */
   hasLostEntries(node: NodeId): boolean;
   /** The candidate that `voter` voted for in `term`, possibly itself; or null. */

@@ -14,11 +14,12 @@ export function expectedVote(
   { before, config }: PendingStep,
   from: NodeId,
   request: RequestVote,
-  silentTicks: number,
+  leaderSilenceTicks: number,
 ): ExpectedReply | null {
   const { currentTerm, votedFor } = before;
   const isLaterTerm = request.term > currentTerm;
-  const withholdsVote = !request.leadershipTransfer && hasRecentLeader(before, config, silentTicks);
+  const withholdsVote =
+    !request.leadershipTransfer && hasRecentLeader(before, config, leaderSilenceTicks);
   const allowsDisruption =
     config.plainElections === true && !config.leaseReads && isVoter(before.configuration, from);
   if (isLaterTerm && withholdsVote && !allowsDisruption) return null;
@@ -41,7 +42,7 @@ export function expectedPreVote(
   { before, config }: PendingStep,
   from: NodeId,
   request: PreVote,
-  silentTicks: number,
+  leaderSilenceTicks: number,
 ): ExpectedReply {
   return {
     type: "PreVoteReply",
@@ -51,7 +52,7 @@ export function expectedPreVote(
     voteGranted:
       request.term > before.currentTerm &&
       isUpToDate(before, request) &&
-      !hasRecentLeader(before, config, silentTicks),
+      !hasRecentLeader(before, config, leaderSilenceTicks),
     isRequired: true,
   };
 }
@@ -59,14 +60,14 @@ export function expectedPreVote(
 /**
  * A voter restarts its election timer only for a candidate that it votes for (Raft §5.2, Figure 2:
  * "If election timeout elapses without receiving AppendEntries RPC from current leader or granting
- * vote to candidate"). `answer` is the expected reply.
+ * vote to candidate"). `expectedReply` is the expected reply.
  */
 export function checkVoteStep(
   { node, config, before, after }: Step,
   request: RequestVote,
-  answer: ExpectedReply | null,
+  expectedReply: ExpectedReply | null,
 ): void {
-  if (answer?.type === "RequestVoteReply" && answer.voteGranted) {
+  if (expectedReply?.type === "RequestVoteReply" && expectedReply.voteGranted) {
     const { candidateId } = request;
     requireRule(
       after.votedFor === candidateId && after.electionTicksLeft === after.electionTimeoutTicks,
@@ -75,7 +76,7 @@ export function checkVoteStep(
     return;
   }
   requireRule(
-    answer !== null || after.currentTerm === before.currentTerm,
+    expectedReply !== null || after.currentTerm === before.currentTerm,
     () => `${node} has an active leader, but ${request.candidateId} changed its term`,
   );
   // A candidate or leader that becomes a follower in a later term restarts its election timer.
@@ -131,13 +132,13 @@ export function checkElected({ node, before, after }: Step, world: StepWorld): v
 /**
  * A voter campaigns when its election timer expires, and no earlier. A removed voter still
  * campaigns until it knows that its removal is committed, because the others may need it to commit
- * or undo the change (Diss. §4.2.2). `uncommitted` returns the uncommitted configurations in its
+ * or undo the change (Diss. §4.2.2). `uncommittedConfigurations` returns the uncommitted configurations in its
  * log.
  */
 export function checkTick(
   { node, before, after }: Step,
   world: StepWorld,
-  uncommitted: () => readonly Configuration[],
+  uncommittedConfigurations: () => readonly Configuration[],
 ): void {
   if (before.role === "leader") return;
   if (before.electionTicksLeft > 1) {
@@ -148,7 +149,10 @@ export function checkTick(
     return;
   }
   if (after.isStalled || before.voteFloor !== null) return;
-  const known = [world.committedAt(before.commitIndex), ...uncommitted()];
+  const known = [
+    world.committedConfigurationAt(before.commitIndex),
+    ...uncommittedConfigurations(),
+  ];
   if (!known.some((members) => isVoter(members, node))) return;
   requireRule(
     after.role !== "follower",
@@ -163,10 +167,10 @@ export function checkTick(
 function hasRecentLeader(
   { role, leaderId }: RaftView,
   { leaseReads, electionTicks }: PendingStep["config"],
-  silentTicks: number,
+  leaderSilenceTicks: number,
 ): boolean {
   if (role === "leader") return true;
-  return (leaderId !== null || leaseReads) && silentTicks < electionTicks;
+  return (leaderId !== null || leaseReads) && leaderSilenceTicks < electionTicks;
 }
 
 /**

@@ -7,8 +7,8 @@ import { ExpectedReplies } from "../../../../src/model/checkers/steps/expected-r
 import { ReadRules } from "../../../../src/model/checkers/steps/read-rules.ts";
 import { RetirementRules } from "../../../../src/model/checkers/steps/retirement-rules.ts";
 import {
-  checkReceivedStep,
-  checkTakenStep,
+  checkSnapshotReceivedStep,
+  checkSnapshotTakenStep,
   ExpectedChunks,
   expectedChunkReply,
   expectedStoredReply,
@@ -87,28 +87,28 @@ test("reply checker: catches a follower that acknowledges entries that were trun
   };
   for (const index of [2, 3, 4, 5]) {
     const answers = holding(index);
-    answers.cut(5);
+    answers.logTruncated(5);
     if (index < 5) give(answers, index);
     else assertViolates("Rules Of A Step", () => give(answers, index));
   }
   const again = holding(3, 4);
-  again.cut(2);
+  again.logTruncated(2);
   give(again, 3);
   assertViolates("Rules Of A Step", () => give(again, 4));
   again.expect({ ...stored(2), to: "n2", conflictIndexMax: 0, isRequired: false });
-  again.cut(2);
+  again.logTruncated(2);
   assertViolates("Rules Of A Step", () => give(again, 2));
   const replaced = holding(4);
   replaced.snapshotInstalled(9);
   assertViolates("Rules Of A Step", () => give(replaced, 4));
   replaced.expect({ ...stored(9), to: "n2", conflictIndexMax: 0, isRequired: false });
-  replaced.cut(9);
+  replaced.logTruncated(9);
   give(replaced, 9);
   // Entries that were on disk when the request arrived may be acknowledged, despite any later
   // truncations.
   const twice = holding(3);
-  twice.cut(3);
-  twice.cut(2);
+  twice.logTruncated(3);
+  twice.logTruncated(2);
   give(twice, 3);
 });
 
@@ -170,8 +170,8 @@ test("read checker: detects a read that is confirmed by messages from an earlier
   const echo = { ...stepOf(leads), input: { kind: "message", from: "n2", message } } as Step;
   const answered = outputOf({ readStates: [{ requestId: 1, readIndex: 0 }] });
   const changed = (reads: ReadRules): void => {
-    reads.changed(leads, follows);
-    reads.changed(follows, leads);
+    reads.viewChanged(leads, follows);
+    reads.viewChanged(follows, leads);
   };
   const echoed = new ReadRules("n1", new Set());
   echoed.stepped(echo);
@@ -225,17 +225,17 @@ test("read checker: catches a read that survives a leader change, completes twic
   const followed = viewOf({ leaderId: "n2" });
   reads.localReadRequested(7, followed);
   reads.outputTaken(outputOf({}));
-  reads.changed(followed, followed);
+  reads.viewChanged(followed, followed);
   reads.outputTaken(outputOf({ readStates: [{ requestId: 7, readIndex: 1 }] }));
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({ abortedReads: [7] })));
   assertViolates("Rules Of A Step", () =>
     new ReadRules("n1", used).localReadRequested(7, followed),
   );
   reads.localReadRequested(8, followed);
-  reads.changed(followed, viewOf({ leaderId: "n2", currentTerm: 2 }));
+  reads.viewChanged(followed, viewOf({ leaderId: "n2", currentTerm: 2 }));
   reads.localReadRequested(9, followed);
   reads.outputTaken(outputOf({ abortedReads: [8] }));
-  reads.changed(followed, viewOf({}));
+  reads.viewChanged(followed, viewOf({}));
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({})));
 });
 
@@ -276,9 +276,11 @@ test("snapshot checker: detects a follower that stores an unexpected chunk or di
   assertViolates("Rules Of A Step", () => pieces.outputTaken(outputOf({ snapshotChunks })));
   const before = { lastLogIndex: 9, lastLogTerm: 1 };
   const drops = { firstLogIndex: 6, lastLogIndex: 5 };
-  checkReceivedStep(stepOf(before, {}, 1), SNAPSHOT);
-  checkReceivedStep(stepOf(before, drops, 2), SNAPSHOT);
-  assertViolates("Rules Of A Step", () => checkReceivedStep(stepOf(before, drops, 1), SNAPSHOT));
+  checkSnapshotReceivedStep(stepOf(before, {}, 1), SNAPSHOT);
+  checkSnapshotReceivedStep(stepOf(before, drops, 2), SNAPSHOT);
+  assertViolates("Rules Of A Step", () =>
+    checkSnapshotReceivedStep(stepOf(before, drops, 1), SNAPSHOT),
+  );
 });
 
 test("snapshot checker: a server must answer a chunk at once if the term is stale or the server already has the data (Figure 13, step 1)", () => {
@@ -341,7 +343,10 @@ test("reply checker: catches a wrong or missing reply to a snapshot chunk (Figur
 test("snapshot checker: catches a compaction that keeps too few trailing entries (§7)", () => {
   const config = { ...CONFIG, trailingEntries: 3 };
   const taken = (before: number, after: number): void => {
-    checkTakenStep({ ...stepOf({ firstLogIndex: before }, { firstLogIndex: after }), config }, 9);
+    checkSnapshotTakenStep(
+      { ...stepOf({ firstLogIndex: before }, { firstLogIndex: after }), config },
+      9,
+    );
   };
   taken(1, 7);
   taken(8, 8);

@@ -35,7 +35,7 @@ export function stepOf(
 
 /** Nothing is lost, nobody voted, and the members are those of the view. */
 export const WORLD: StepWorld = {
-  committedAt: () => viewOf({}).configuration,
+  committedConfigurationAt: () => viewOf({}).configuration,
   hasLostEntries: () => false,
   voteOf: () => null,
 };

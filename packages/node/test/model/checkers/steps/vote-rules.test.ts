@@ -143,7 +143,7 @@ test("vote checker: catches a voter that does not campaign at its timeout, even 
     changes: Partial<RaftView>,
     [committed, ...uncommitted]: readonly [Configuration, ...Configuration[]],
   ): void => {
-    const world = { ...WORLD, committedAt: () => committed };
+    const world = { ...WORLD, committedConfigurationAt: () => committed };
     checkTick(stepOf({ ...LOG, ...before }, changes), world, () => uncommitted);
   };
   for (const members of [[voter], [voter, gone], [gone, voter], [gone, voter, gone]] as const) {

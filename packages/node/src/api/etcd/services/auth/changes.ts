@@ -10,7 +10,7 @@ import { etcdError, RefusedError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import { catchUp } from "../catch-up.ts";
 
-export const invalidManagement = (): EtcdError =>
+export const invalidAuthManagementError = (): EtcdError =>
   etcdError(Code.invalidArgument, "invalid auth management");
 
 export const passwordNeedsTls = (): EtcdError =>
@@ -67,15 +67,15 @@ function translateInvalidChange(change: AccessChange, { parts }: Backend): EtcdE
   const { isAuthEnabled } = parts.service.access.policy;
   switch (change.kind) {
     case "deleteUser":
-      return invalidManagement();
+      return invalidAuthManagementError();
     case "revokeRole":
       return isAuthEnabled && change.user === "root" && change.role === "root"
-        ? invalidManagement()
+        ? invalidAuthManagementError()
         : etcdError(Code.failedPrecondition, "role is not granted to the user");
     case "deleteRole":
-      return change.role === "root" ? invalidManagement() : null;
+      return change.role === "root" ? invalidAuthManagementError() : null;
     case "grantPermission":
-      return isBuiltIn(change.role) ? null : invalidManagement();
+      return isBuiltIn(change.role) ? null : invalidAuthManagementError();
     case "revokePermission":
       return etcdError(Code.failedPrecondition, "permission is not granted to the role");
     default:

@@ -6,7 +6,7 @@ import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError } from "../../errors.ts";
 import type { Handlers } from "../../rpc.ts";
-import { changeAccess, invalidManagement, notFound, requireRoot } from "./changes.ts";
+import { changeAccess, invalidAuthManagementError, notFound, requireRoot } from "./changes.ts";
 
 const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
 
@@ -77,7 +77,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
       await requireRoot(backend, call);
       if (perm === null) throw etcdError(Code.invalidArgument, "permission not given");
       const type = PERMISSION_TYPES[perm.permType];
-      if (type === undefined) throw invalidManagement();
+      if (type === undefined) throw invalidAuthManagementError();
       if (role === "root") return { header: backend.header() };
       const permission = { type, ...normalizeRange(perm) };
       return await changeAccess(backend, call, { kind: "grantPermission", role, permission });

@@ -16,8 +16,8 @@ import { memberWithId, readStatus } from "./members.ts";
 import { hashKeys } from "./hash-kv.ts";
 
 /** Sample requests, used only to check for the permissions of the roles `operator` and `monitor`. */
-const OPERATE = { type: "MoveLeader", requestId: 0, target: null } as const;
-const MONITOR = { type: "Measure", requestId: 0, durationMs: 0 } as const;
+const OPERATOR_REQUEST = { type: "MoveLeader", requestId: 0, target: null } as const;
+const MONITOR_REQUEST = { type: "Measure", requestId: 0, durationMs: 0 } as const;
 const READ_ALL = {
   type: "Range",
   requestId: 0,
@@ -65,14 +65,14 @@ export function maintenanceHandlers(
     Alarm: alarm(backend),
     // A no-op: compaction already frees the memory, and the log is truncated at each snapshot.
     Defragment: async (_request, call) => {
-      await backend.senderOf(call).authorize(OPERATE);
+      await backend.senderOf(call).authorize(OPERATOR_REQUEST);
       return {};
     },
     Downgrade: downgrade(backend),
     // Hashes only the keys. The whole state is unsuitable, because it includes the cluster's clock
     // and the sessions.
     Hash: async (_request, call) => {
-      await backend.senderOf(call).authorize(MONITOR);
+      await backend.senderOf(call).authorize(MONITOR_REQUEST);
       if (backend.parts.store.revision < backend.revision) await catchUp(backend);
       const { header, hash } = await hashKeys(backend, steps, 0, call);
       return { header, hash };
@@ -87,13 +87,13 @@ export function maintenanceHandlers(
     },
     Snapshot: snapshot(backend),
     MoveLeader: async ({ targetId }, call) => {
-      await backend.senderOf(call).authorize(OPERATE);
+      await backend.senderOf(call).authorize(OPERATOR_REQUEST);
       await catchUp(backend);
       const status = await readStatus(backend, call);
       const target = memberWithId(status, targetId);
       if (target?.voter !== true) throw etcdError(Code.failedPrecondition, "bad leader transferee");
       if (target.id !== status.leaderId) {
-        await backend.send({ ...OPERATE, target: target.id }, call);
+        await backend.send({ ...OPERATOR_REQUEST, target: target.id }, call);
         await catchUp(backend);
       }
       return { header: backend.header() };
@@ -107,7 +107,7 @@ export function maintenanceHandlers(
  */
 function downgrade(backend: Backend): Handler<"Downgrade"> {
   return async ({ action, version }, call) => {
-    await backend.senderOf(call).authorize(OPERATE);
+    await backend.senderOf(call).authorize(OPERATOR_REQUEST);
     if (action === DowngradeAction.CANCEL) {
       return { header: backend.header(), version: ETCD_MINOR_VERSION.replace(/\.0$/u, "") };
     }
@@ -121,7 +121,9 @@ function downgrade(backend: Backend): Handler<"Downgrade"> {
 /** An alarm is a condition of this node, and not a stored flag: it lasts exactly as long as its cause. */
 function alarm(backend: Backend): Handler<"Alarm"> {
   return async (request, call) => {
-    if (request.action !== AlarmAction.GET) await backend.senderOf(call).authorize(OPERATE);
+    if (request.action !== AlarmAction.GET) {
+      await backend.senderOf(call).authorize(OPERATOR_REQUEST);
+    }
     const allAlarms = activeAlarms(await readStatus(backend, call));
     const alarms = allAlarms.filter((active) =>
       [AlarmType.NONE, active.alarm].includes(request.alarm),

@@ -64,7 +64,7 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
       return { header: backend.header(revision) };
     }),
     Leader: withEtcdErrorCodes(async ({ name }: etcd.LeaderRequest, call) => {
-      const { revision, kvs } = await openQueue(name, call).first();
+      const { revision, kvs } = await openQueue(name, call).readOldest();
       if (kvs[0] === undefined) throw new EtcdError(Code.unknown, "election: no leader");
       return { header: backend.header(revision), kv: kvs[0] };
     }),
@@ -113,7 +113,7 @@ function createSender(
   const wake = (): void => scheduler.add(source);
   const memory = new EventMemory(call.account, backend.parts.clock, wake);
   const hasMemory = (bytes: number): boolean => {
-    if (memory.has(bytes)) return true;
+    if (memory.canHold(bytes)) return true;
     const shortfall = memory.wait(bytes)?.shortfall;
     if (shortfall === undefined) return false;
     responses.end(new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`));
@@ -157,10 +157,10 @@ async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<
     await sendRecord(kv, revision);
   };
   while (!call.isEnded) {
-    const { revision, kvs } = await queue.first();
+    const { revision, kvs } = await queue.readOldest();
     if (kvs[0] !== undefined) await send(kvs[0], revision);
     const key = kvs[0]?.key;
-    const changes = queue.changes(
+    const changes = queue.watchChanges(
       [key === undefined ? queue.range : { key, rangeEnd: EMPTY }],
       revision,
       false,

@@ -21,7 +21,7 @@ export class KeyChanges {
   readonly #watches: GuardedWatch[] = [];
   readonly #stopListening: () => void;
   #refusal: Refusal | null = null;
-  #isReady = false;
+  #wasNotified = false;
   #wake: () => void = () => undefined;
 
   constructor(options: KeyChangesOptions) {
@@ -35,7 +35,7 @@ export class KeyChanges {
       if ("code" in watch) this.#refusal ??= watch;
       else this.#watches.push(watch);
     }
-    parts.service.access.addListener(this.#recheck);
+    parts.service.access.addListener(this.#recheckPermissions);
     this.#stopListening = call.onEnd(this.#notify);
   }
 
@@ -48,12 +48,12 @@ export class KeyChanges {
   async next(): Promise<readonly WatchEvent[] | null> {
     const { parts, sender, call } = this.#options;
     for (;;) {
-      if (!this.#isReady && this.#refusal === null) {
+      if (!this.#wasNotified && this.#refusal === null) {
         await new Promise<void>((resolve) => void (this.#wake = resolve));
       }
       // A watch that is behind scans the history in steps, and other work must run between them.
       await new Promise<void>((resolve) => parts.clock.soon(resolve));
-      this.#isReady = false;
+      this.#wasNotified = false;
       if (call.isEnded) throw timedOut();
       const events = this.#pull();
       if (this.#refusal?.code === "compacted") return null;
@@ -66,7 +66,7 @@ export class KeyChanges {
 
   close(): void {
     for (const watch of this.#watches) watch.close();
-    this.#options.parts.service.access.removeListener(this.#recheck);
+    this.#options.parts.service.access.removeListener(this.#recheckPermissions);
     this.#stopListening();
   }
 
@@ -80,11 +80,11 @@ export class KeyChanges {
   }
 
   readonly #notify = (): void => {
-    this.#isReady = true;
+    this.#wasNotified = true;
     this.#wake();
   };
 
-  readonly #recheck = (): void => {
+  readonly #recheckPermissions = (): void => {
     for (const watch of this.#watches) this.#refusal ??= watch.recheck();
     if (this.#refusal !== null) this.#notify();
   };

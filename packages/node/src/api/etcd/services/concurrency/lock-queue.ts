@@ -71,26 +71,33 @@ export class LockQueue {
     const ticket = await this.#join(id, value);
     // On failure, do not delete a key that existed before this call: it may be a lock that the
     // client holds.
-    let mayWithdraw = ticket.isNew;
+    let deletesKeyOnFailure = ticket.isNew;
     try {
       // Once the key has to wait, we know that it holds no lock, so it may be deleted on failure.
       // But not if this call has already ended: the client may have retried, and the retry needs
       // the same key.
-      const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw ||= !call.isEnded));
+      const revision = await this.#awaitTurn(
+        ticket,
+        () => void (deletesKeyOnFailure ||= !call.isEnded),
+      );
       if (call.isEnded) throw canceled();
       return { ...ticket, revision };
     } catch (error) {
-      if (mayWithdraw) await this.#withdraw(ticket);
+      if (deletesKeyOnFailure) await this.#withdraw(ticket);
       throw error;
     }
   }
 
   /** The oldest key, if there is one. */
-  first(): Promise<RangeResult> {
+  readOldest(): Promise<RangeResult> {
     return this.#read({ sortOrder: "ascend", limit: 1 });
   }
 
-  changes(ranges: readonly KeyRange[], afterRevision: number, onlyDeletes: boolean): KeyChanges {
+  watchChanges(
+    ranges: readonly KeyRange[],
+    afterRevision: number,
+    onlyDeletes: boolean,
+  ): KeyChanges {
     const { parts } = this.#backend;
     const [sender, call] = [this.#sender, this.#call];
     return new KeyChanges({ parts, sender, call, ranges, afterRevision, onlyDeletes });
@@ -175,7 +182,7 @@ export class LockQueue {
         key: watchedKey,
         rangeEnd: ONE_KEY,
       }));
-      const deletes = this.changes(ranges, revision, true);
+      const deletes = this.watchChanges(ranges, revision, true);
       await deletes.next().finally(() => deletes.close());
     }
   }

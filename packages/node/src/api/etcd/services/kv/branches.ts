@@ -34,7 +34,7 @@ export function* chooseBranch(
 ): Steps<Branch | null> {
   let succeeded = true;
   for (const compare of transaction.compare) {
-    if (view.effort.total > maxScanWork) return null;
+    if (view.workCounter.total > maxScanWork) return null;
     succeeded = yield* view.holds(compare);
     if (!succeeded) break;
   }
@@ -59,9 +59,11 @@ export function onlyReads(transaction: Transaction): boolean {
 }
 
 /** Whether the transaction's compares can choose a branch that does not write. */
-export function mayOnlyRead({ compare, success, failure }: Transaction): boolean {
+export function hasReadOnlyBranch({ compare, success, failure }: Transaction): boolean {
   return (compare.length === 0 ? [success] : [success, failure]).some((branch) =>
-    branch.every((step) => step.kind === "range" || (step.kind === "txn" && mayOnlyRead(step))),
+    branch.every(
+      (step) => step.kind === "range" || (step.kind === "txn" && hasReadOnlyBranch(step)),
+    ),
   );
 }
 

@@ -13,7 +13,7 @@ import { checkTransaction } from "../../../../kv/transaction/transaction-check.t
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
-import { mayOnlyRead, onlyReads } from "./branches.ts";
+import { hasReadOnlyBranch, onlyReads } from "./branches.ts";
 import { whileSending, withHeldView } from "./held-view.ts";
 import type { RangeReads } from "./range-reads.ts";
 import {
@@ -155,7 +155,7 @@ async function deleteWithRecords(
     try {
       const context = { sender, call, isSerializable: true };
       return await whileSending(backend, heldView, () =>
-        reads.deleted(operation, { revision, heldView }, context),
+        reads.readDeletedRecords(operation, { revision, heldView }, context),
       );
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
@@ -209,7 +209,7 @@ async function writeOrRead(
       const responses = toEtcdResponses(answer, revision);
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
-      if (!wasTooLarge(error) || !mayOnlyRead(transaction)) throw error;
+      if (!wasTooLarge(error) || !hasReadOnlyBranch(transaction)) throw error;
       // `tooLarge` may come from validation, which stops at an overlong key and can miss other
       // errors. Only a valid transaction is tried as a read.
       if (checkTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;

@@ -48,12 +48,12 @@ export interface ReadContext {
 
 /** Serves ranges and read-only transactions. The methods throw `EtcdError`. */
 export class RangeReads {
-  readonly steps: StepQueue;
+  readonly stepQueue: StepQueue;
   readonly #backend: Backend;
 
   constructor(backend: Backend) {
     this.#backend = backend;
-    this.steps = new StepQueue(backend.parts.clock);
+    this.stepQueue = new StepQueue(backend.parts.clock);
   }
 
   /**
@@ -89,20 +89,20 @@ export class RangeReads {
     const selection = { ...WHOLE_RANGE, key: range.key, rangeEnd: range.rangeEnd };
     await context.sender.authorize(request);
     await context.sender.send(
-      toProbeRequest(this.#buildRequest(selection, context.isSerializable)),
+      toBarrierRequest(this.#buildRequest(selection, context.isSerializable)),
       context.call,
     );
     return await this.#replyNow("txn", request, context);
   }
 
   /** Like {@link range}, but it replies to a delete of `range` with the deleted records. */
-  async deleted(
+  async readDeletedRecords(
     { key, rangeEnd }: KeyRange,
     deletion: Deletion,
     context: ReadContext,
   ): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
     const request = this.#buildRequest({ ...WHOLE_RANGE, key, rangeEnd }, context.isSerializable);
-    await context.sender.send(toProbeRequest(request), context.call);
+    await context.sender.send(toBarrierRequest(request), context.call);
     const readBeforeDelete = { ...request, revision: deletion.revision - 1 };
     return (await this.#replyNow("range", readBeforeDelete, context, deletion)) ?? {};
   }
@@ -135,7 +135,7 @@ export class RangeReads {
     const { sender, call, isSerializable } = context;
     const request = this.#buildRequest(selection, isSerializable);
     await sender.authorize(request);
-    await sender.send(toProbeRequest(request), call);
+    await sender.send(toBarrierRequest(request), call);
     return (await this.#replyNow(kind, request, context)) ?? {};
   }
 
@@ -153,21 +153,29 @@ export class RangeReads {
     const { service } = backend.parts;
     const { caller } = sender.context;
     const authorize = (): void => {
-      const refusal = service.access.policy.judge(request, caller);
+      const refusal = service.access.policy.authorize(request, caller);
       if (refusal === null) return;
       const denial = service.access.deny(request.type, caller, refusal);
       throw new RefusedError(service.refuse(request.requestId, denial), caller);
     };
     const read = request.type === "Txn" ? request.transaction : request;
-    const { steps } = this;
-    return new RangeReply({ backend, steps, call, authorize, kind, read, deletion }).run();
+    const { stepQueue } = this;
+    return new RangeReply({
+      backend,
+      steps: stepQueue,
+      call,
+      authorize,
+      kind,
+      read,
+      deletion,
+    }).run();
   }
 
-  #buildRequest(selection: RangeSelection, isLocal: boolean): RangeRequest {
+  #buildRequest(selection: RangeSelection, isSerializable: boolean): RangeRequest {
     return {
       type: "Range",
       requestId: 1,
-      consistency: isLocal ? "stale" : "linearizable",
+      consistency: isSerializable ? "stale" : "linearizable",
       maxStalenessMs: null,
       minRevision: this.#backend.revision,
       ...selection,
@@ -179,7 +187,7 @@ export class RangeReads {
  * A cheap request that counts only the range's first key. It serves as a read barrier: the service
  * validates it, and replies once this node's state is recent enough.
  */
-function toProbeRequest(request: RangeRequest): RangeRequest {
+function toBarrierRequest(request: RangeRequest): RangeRequest {
   const end = endOf(request);
   const isEmpty = end !== null && Buffer.compare(request.key, end) >= 0;
   return { ...request, countOnly: true, rangeEnd: isEmpty ? request.rangeEnd : ONE_KEY };

@@ -113,8 +113,9 @@ export class RangeReply {
       while (this.#restarts <= RESTARTS_MAX) {
         const plan = await this.#attempt();
         if (plan === null) this.#restarts += 1;
-        else if (plan.kind === "wait") await this.#memory.wait(plan.bytes, () => steps.count);
-        else return plan.kind === "whole" ? plan.response : {};
+        else if (plan.kind === "wait") {
+          await this.#memory.awaitReservation(plan.bytes, () => steps.stepsTaken);
+        } else return plan.kind === "whole" ? plan.response : {};
       }
       throw viewLostError();
     } finally {
@@ -133,7 +134,7 @@ export class RangeReply {
       while (step.done !== true) {
         await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
-        if (view.loss !== null) return null;
+        if (view.invalidReason !== null) return null;
         // Report progress, so that the client is not treated as stalled: it is the node's scan that
         // holds the memory.
         call.account.noteProgress();
@@ -158,7 +159,7 @@ export class RangeReply {
           const view = this.#open();
           const planning = this.#plan(view);
           resolve({ view, planning, first: planning.next() });
-          connection.noteRead(BYTES_PER_SCANNED_KEY * view.effort.total);
+          connection.noteRead(BYTES_PER_SCANNED_KEY * view.workCounter.total);
         } catch (error) {
           reject(error as Error);
         }
@@ -177,7 +178,9 @@ export class RangeReply {
       },
       onLost: () => this.#wake(),
     });
-    if (this.#restarts > 0 || deletion !== undefined) view.holdWithin(backend.parts.storeMaxBytes);
+    if (this.#restarts > 0 || deletion !== undefined) {
+      view.delaySweepWithin(backend.parts.storeMaxBytes);
+    }
     return view;
   }
 
@@ -197,7 +200,7 @@ export class RangeReply {
     const { ranges, records } = view;
     const versionListBytes = yield* view.count();
     const maxBytes = versionListBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
-    if (versionListBytes > UNRESERVED_MAX_BYTES && !this.#memory.tryHold(maxBytes)) {
+    if (versionListBytes > UNRESERVED_MAX_BYTES && !this.#memory.tryReserve(maxBytes)) {
       return { kind: "wait", bytes: maxBytes };
     }
     yield* view.select();
@@ -214,7 +217,7 @@ export class RangeReply {
     const sizes = yield* view.pin(this.#format.sizeOf(records));
     const totalBytes = sizes.reduce((sum, bytes) => sum + bytes + RECORD_BYTES, SLICE_MIN_BYTES);
     const sliceBytes = Math.min(totalBytes, SLICE_MAX_BYTES);
-    if (!this.#memory.tryHold(versionListBytes + sliceBytes)) {
+    if (!this.#memory.tryReserve(versionListBytes + sliceBytes)) {
       return { kind: "wait", bytes: versionListBytes + sliceBytes };
     }
     this.#memory.resize(
@@ -236,7 +239,7 @@ export class RangeReply {
       for (let isLast = false; !isLast; view.noteProgress()) {
         await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
-        if (view.loss !== null) throw STATE_REPLACED;
+        if (view.invalidReason !== null) throw STATE_REPLACED;
         authorize();
         const { value: length, done } = slices.next();
         isLast = done === true;

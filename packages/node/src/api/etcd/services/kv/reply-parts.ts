@@ -8,7 +8,7 @@ import { fieldPrefix, REPLY_FORMATS } from "./reply-formats.ts";
 import { type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 
 /** A reply without its records. */
-export interface Outline {
+export interface ReplyOutline {
   readonly header: etcd.ResponseHeader;
   /** Null unless it is the reply to a transaction. */
   readonly branch: Branch | null;
@@ -32,7 +32,7 @@ const NO_VERSIONS = new Uint32Array(0);
 
 /** Builds the reply as an object. `kvsOf` supplies the records of each range. */
 export function buildResponse(
-  { header, branch, ranges, isDelete = false }: Outline,
+  { header, branch, ranges, isDelete = false }: ReplyOutline,
   kvsOf: (range: number) => readonly etcd.Init<etcd.KeyValue>[],
 ): ReadResponse {
   if (isDelete) return { header, deleted: ranges[0]?.count ?? 0, prevKvs: kvsOf(0) };
@@ -65,7 +65,7 @@ export function buildResponse(
  */
 export function* messageParts(
   view: RangeView,
-  outline: Outline,
+  outline: ReplyOutline,
   sizes: readonly number[],
   encoding: Call["encoding"],
 ): Generator<ReplyPart> {
@@ -80,7 +80,7 @@ export function* messageParts(
 }
 
 /** The messages of `RangeStream`. Only the last has the header, `more` and `count`. */
-export function* streamParts(view: RangeView, outline: Outline): Generator<ReplyPart> {
+export function* streamParts(view: RangeView, outline: ReplyOutline): Generator<ReplyPart> {
   const { versions = NO_VERSIONS, selection } = view.ranges[0] ?? {};
   const keysOnly = selection?.keysOnly === true;
   const sizeOf = REPLY_FORMATS.grpc.sizeOf(view.records);
@@ -113,7 +113,7 @@ export function* streamParts(view: RangeView, outline: Outline): Generator<Reply
 }
 
 /** The encoded bytes that precede the records of each range, and those that follow the last range. */
-function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
+function grpcFramings(outline: ReplyOutline, sizes: readonly number[]): Buffer[] {
   const { header, branch } = outline;
   /**
    * The message in order. A buffer is encoded framing, and a number is a placeholder for that many
@@ -154,7 +154,7 @@ function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
   return framings.map((framing) => Buffer.concat(framing));
 }
 
-function jsonFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
+function jsonFramings(outline: ReplyOutline, sizes: readonly number[]): Buffer[] {
   // Give each range one placeholder record, at which the JSON is split below. An empty `kvs` would
   // be omitted from the JSON.
   const withPlaceholders = buildResponse(outline, () => [{}]);
@@ -177,7 +177,7 @@ const EMPTY: Buffer = Buffer.alloc(0);
 
 /** The fields before and after the records of a range. */
 function encodeHeadAndTail(
-  { ranges, isDelete = false }: Outline,
+  { ranges, isDelete = false }: ReplyOutline,
   rangeIndex: number,
   header: Partial<etcd.ResponseHeader>,
 ): [head: Buffer, tail: Buffer] {

@@ -11,7 +11,7 @@ import type {
 import { LIMITS, rangeOperation, withLegalBounds } from "@quorate/wire";
 import * as etcd from "@quorate/wire/etcd";
 import { hasFilter } from "../../../../kv/mvcc/range-reader.ts";
-import { valuesIn } from "../../../../kv/transaction/transaction-size.ts";
+import { countEncodedValues } from "../../../../kv/transaction/transaction-size.ts";
 import { etcdError } from "../../errors.ts";
 
 /** Above every revision and version. */
@@ -108,7 +108,7 @@ export function translateTxn(request: etcd.TxnRequest, maxTxnOps: number): Trans
   const transaction = translateBranches(request, maxTxnOps);
   const isLimitRaised = maxTxnOps > LIMITS.transactionOperations.value;
   const frame = isLimitRaised ? LIMITS.transactionFrameValues : LIMITS.frameValues;
-  if (ENVELOPE_VALUES + valuesIn(transaction) <= frame.value) return transaction;
+  if (ENVELOPE_VALUES + countEncodedValues(transaction) <= frame.value) return transaction;
   const message = "quorate: the transaction has too many nested operations: split the request";
   throw new etcd.EtcdError(etcd.Code.invalidArgument, message);
 }

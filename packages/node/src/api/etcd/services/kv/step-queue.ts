@@ -14,7 +14,7 @@ const STEPS_PER_ITERATION = 4;
  */
 export class StepQueue {
   /** How many steps have been taken. */
-  count = 0;
+  stepsTaken = 0;
   readonly #turns: TurnQueue;
 
   constructor(clock: Clock) {
@@ -26,7 +26,7 @@ export class StepQueue {
     return new Promise((resolve) => {
       this.#turns.add(connection, () => {
         this.#turns.charge(TURN_WORK / STEPS_PER_ITERATION);
-        this.count += 1;
+        this.stepsTaken += 1;
         resolve();
       });
     });

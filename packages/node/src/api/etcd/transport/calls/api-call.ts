@@ -33,7 +33,7 @@ export interface Route {
 
 /** What all calls of a serving node share. */
 export interface CallContext {
-  readonly open: OpenCalls;
+  readonly openCalls: OpenCalls;
   readonly gate: CallGate;
   readonly clock: Clock;
   readonly log: Log;
@@ -85,7 +85,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   #unsentBytes = 0;
   #isAdmitted = false;
   #isPaused = false;
-  #isMetered = false;
+  #hasRecordedMetrics = false;
 
   constructor(route: Route, wire: CallWire, connection: ApiConnection, context: CallContext) {
     const { token, requiresLeader, timeoutMs } = wire.metadata;
@@ -107,8 +107,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
   }
 
-  get halfClosedAfterMs(): number | null {
-    return this.connection.isHalfClosed ? this.connection.requestMs : null;
+  get halfClosedRequestAtMs(): number | null {
+    return this.connection.isHalfClosed ? this.connection.lastRequestAtMs : null;
   }
 
   get clock(): Clock {
@@ -124,12 +124,12 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /**
-   * Whether the call is waiting for the node: its credentials are being checked, or its only
-   * request is being served.
+   * Whether the node is working on the call: its credentials are being checked, or its only request
+   * is being served.
    */
-  get awaitsNode(): boolean {
-    // A health watch never counts as waiting. Anybody can open one, and a waiting call would
-    // protect an unauthenticated connection from eviction.
+  get isBeingProcessed(): boolean {
+    // A health watch never counts. Anybody can open one, and a call that is being processed
+    // protects an unauthenticated connection from eviction.
     if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
@@ -142,7 +142,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
    * The memory budget category of a delivered request. Only calls that may be writes count as
    * `pending`, because a write stays in memory after its client disconnects.
    */
-  get requestUse(): MemoryUse {
+  get requestMemoryUse(): MemoryUse {
     if (this.isBidirectional) return "requests";
     return this.isOpenEnded ? "waiters" : "pending";
   }
@@ -160,12 +160,12 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   start(): void {
     this.connection.add(this);
     this.#wire.output.on("close", () => this.cancel());
-    const refusal = this.#context.open.add(this);
+    const refusal = this.#context.openCalls.add(this);
     if (refusal !== null) this.end(refusal);
     else this.#context.gate.check(this);
     // A call that was refused, or still awaits its credential check, is charged too, because its
     // HTTP stream already takes memory.
-    if (this.#memory.bytes === 0) this.#memory.set(this.account, "requests", this.#ownBytes());
+    if (this.#memory.bytes === 0) this.#memory.set(this.account, "requests", this.#overheadBytes());
   }
 
   onAdmitted(account: Account): void {
@@ -177,7 +177,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // reserved for essential calls. They stay open, so thousands of them could exhaust it.
     const isOverShare = use === "connections" && account.usage[use] > account.largestBytes / 4;
     const isEssential = essential !== "no" && !isOverShare;
-    const shortfall = this.#memory.trySet(account, use, this.#ownBytes(), isEssential);
+    const shortfall = this.#memory.trySet(account, use, this.#overheadBytes(), isEssential);
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
     else if (this.isBidirectional) void this.#openStreams();
     else this.#reader.setPaused(false);
@@ -210,7 +210,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (this.isEnded || this.connection.isClosed) return;
     const bytes = copyIfView(encoded);
     const countedBytes = RESPONSE_BYTES + bytes.length;
-    this.#meter(undefined);
+    this.#recordMetrics(undefined);
     this.#wire.write(bytes, () => this.#onSent(countedBytes));
     this.#countUnsent(countedBytes);
   }
@@ -226,7 +226,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (this.isEnded) return;
     // If this member is not keeping up, make the client reconnect: behind a load balancer, only a
     // new connection can reach another member.
-    if (error?.code === Code.unavailable && this.#context.open.isStuck) this.connection.retire();
+    if (error?.code === Code.unavailable && this.#context.openCalls.isStuck) {
+      this.connection.requestReconnect();
+    }
     this.#wire.finish(error);
     this.#onEnded(error);
   }
@@ -274,7 +276,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     else this.end(new EtcdError(Code.internal, "grpc: the call has no request"));
   }
 
-  #ownBytes(): number {
+  #overheadBytes(): number {
     return this.#cost.bytes + this.#wire.metadata.bytes;
   }
 
@@ -295,7 +297,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     try {
       this.#requests = (await this.#route.handler(this, this)) as RequestStream<unknown>;
       if (this.isEnded) return;
-      this.#meter(undefined);
+      this.#recordMetrics(undefined);
       this.#reader.setPaused(this.#isPaused);
     } catch (error) {
       this.fail(error);
@@ -332,8 +334,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   #onEnded(error: EtcdError | undefined): void {
     this.isEnded = true;
     this.#reader.stop();
-    this.#context.open.remove(this);
-    this.#meter(error);
+    this.#context.openCalls.remove(this);
+    this.#recordMetrics(error);
     for (const listener of this.#endListeners ?? []) listener();
     this.#endListeners = null;
   }
@@ -342,10 +344,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
    * Records the call in the metrics, once. A stream is recorded when it opens. Streams and lock
    * waits get no duration, because theirs does not reflect the node's latency.
    */
-  #meter(error: EtcdError | undefined): void {
+  #recordMetrics(error: EtcdError | undefined): void {
     const { meter, clock } = this.#context;
-    if (meter === undefined || this.#isMetered) return;
-    this.#isMetered = true;
+    if (meter === undefined || this.#hasRecordedMetrics) return;
+    this.#hasRecordedMetrics = true;
     const durationMs = this.isOpenEnded ? null : clock.nowMs() - this.#startMs;
     meter.onRequest(this.#route.meteredType, toMeteredCode(error), durationMs);
   }

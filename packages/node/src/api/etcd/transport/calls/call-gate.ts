@@ -69,18 +69,23 @@ export class CallGate {
     return this.#parts.service.maxTxnOps;
   }
 
-  /** Admits or refuses `call`, now or later. `isCaughtUp`: this node has just tried to catch up. */
-  check(call: GatedCall, isCaughtUp = false): void {
+  /** Admits or refuses `call`, now or later. `hasTriedCatchUp`: this node has just tried to catch up. */
+  check(call: GatedCall, hasTriedCatchUp = false): void {
     if (call.isEnded) return;
     const { connection, name } = call;
     const token = call.token === null || TOKENLESS.has(name) ? null : call.token;
-    const isCheap = token === null || this.#callers.isCached(token);
-    if (!isCheap && !connection.allows({ resume: () => this.check(call, isCaughtUp) })) return;
+    const skipsSignatureCheck = token === null || this.#callers.isCached(token);
+    if (
+      !skipsSignatureCheck &&
+      !connection.mayRunNow({ resume: () => this.check(call, hasTriedCatchUp) })
+    ) {
+      return;
+    }
     const caller = this.#callers.find(connection, token);
     if (caller === null) {
       // Catch up once before rejecting the token: the member that issued it may have just joined,
       // or authentication may have been turned off.
-      if (isCaughtUp) call.fail(INVALID_TOKEN);
+      if (hasTriedCatchUp) call.fail(INVALID_TOKEN);
       else this.#parts.service.access.catchUp(() => this.check(call, true));
       return;
     }

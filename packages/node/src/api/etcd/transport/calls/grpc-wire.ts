@@ -42,20 +42,20 @@ export class GrpcWire implements CallWire {
 
   write(bytes: Buffer, onSent: () => void): void {
     const stream = this.output;
-    if (isGone(stream)) return;
+    if (isStreamClosed(stream)) return;
     if (!stream.headersSent) stream.respond(HEADERS, WITH_TRAILERS);
     stream.write(bytes, onSent);
   }
 
   finish(error: EtcdError | undefined, reply?: Buffer): void {
     const stream = this.output;
-    if (isGone(stream)) return;
+    if (isStreamClosed(stream)) return;
     if (!stream.headersSent) {
       if (reply === undefined) return refuseGrpc(stream, error);
       stream.respond(HEADERS, WITH_TRAILERS);
     }
     stream.on("wantTrailers", () => {
-      if (isGone(stream)) return;
+      if (isStreamClosed(stream)) return;
       stream.sendTrailers(statusTrailers(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
@@ -69,12 +69,12 @@ export class GrpcWire implements CallWire {
 
 /** Ends a call that has sent nothing yet. */
 export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefined): void {
-  if (isGone(stream)) return;
+  if (isStreamClosed(stream)) return;
   stream.respond({ ...HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
   stream.resume();
   // Delay the reset: Node.js does not report data that arrives after it, so the flood detection
   // would count a body still in flight as unexplained traffic.
-  const timer = setTimeout(() => isGone(stream) || stream.close(), DISCARD_MS).unref();
+  const timer = setTimeout(() => isStreamClosed(stream) || stream.close(), DISCARD_MS).unref();
   stream.once("close", () => clearTimeout(timer));
 }
 
@@ -82,7 +82,7 @@ export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefin
  * Whether the stream is closed. The client may have reset it within the current socket read, before
  * any event reports that.
  */
-export function isGone(stream: ServerHttp2Stream): boolean {
+export function isStreamClosed(stream: ServerHttp2Stream): boolean {
   return stream.destroyed || stream.closed;
 }
 

@@ -11,7 +11,7 @@ export class RequestBody {
   readonly #input: Readable;
   #isFlowing = false;
   #hasStarted = false;
-  #isStopped = false;
+  #isSourcePaused = false;
   #hasEnded = false;
 
   /**
@@ -27,7 +27,7 @@ export class RequestBody {
         return Readable.prototype.push.call(input, null);
       }
       onChunk(chunk);
-      this.#isStopped = !this.#isFlowing;
+      this.#isSourcePaused = !this.#isFlowing;
       return this.#isFlowing;
     };
   }
@@ -46,8 +46,8 @@ export class RequestBody {
     if (!isFlowing || this.#hasEnded) return;
     if (!this.#hasStarted) this.#input.resume();
     // An empty chunk ends the current read, so the stream starts another.
-    if (this.#isStopped) Readable.prototype.push.call(this.#input, EMPTY);
+    if (this.#isSourcePaused) Readable.prototype.push.call(this.#input, EMPTY);
     this.#hasStarted = true;
-    this.#isStopped = false;
+    this.#isSourcePaused = false;
   }
 }

@@ -32,7 +32,7 @@ export interface RequestReceiver {
   /** Whether the call carries a stream of requests instead of exactly one. */
   readonly isBidirectional: boolean;
   /** The memory budget category of a request once it has been delivered. */
-  readonly requestUse: MemoryUse;
+  readonly requestMemoryUse: MemoryUse;
   /** The receiver releases `held` when it is done with the request. */
   onRequest(request: unknown, held: HeldRequest): void;
   onInputEnd(): void;
@@ -49,7 +49,7 @@ export class RequestReader implements Job {
   readonly #framing: Framing;
   readonly #receiver: RequestReceiver;
   /** The charge for buffered input that {@link #held} does not already cover. */
-  readonly #buffered = new MemoryCharge();
+  readonly #bufferedInputCharge = new MemoryCharge();
   /** The memory and the permit of the request that is being read. */
   #held: HeldRequest | null = null;
   #message: Buffer | null = null;
@@ -63,7 +63,7 @@ export class RequestReader implements Job {
   #isReading = false;
   #isInflating = false;
   #isStopped = false;
-  #hasEnded = false;
+  #hasInputEnded = false;
 
   /** It starts paused. */
   constructor(input: Readable, framing: Framing, receiver: RequestReceiver) {
@@ -71,7 +71,7 @@ export class RequestReader implements Job {
     this.#receiver = receiver;
     this.#body = new RequestBody(input, (chunk) => this.#onChunk(chunk));
     input.on("end", () => {
-      this.#hasEnded = true;
+      this.#hasInputEnded = true;
       this.#needsInput = false;
       this.resume();
     });
@@ -91,7 +91,7 @@ export class RequestReader implements Job {
     this.#isStopped = true;
     this.#reservation?.release();
     if (!this.#isInflating) this.#held?.close();
-    this.#buffered.release();
+    this.#bufferedInputCharge.release();
     this.#framing.clear();
     this.#message = null;
     this.#request = null;
@@ -102,7 +102,7 @@ export class RequestReader implements Job {
     if (this.#isStopped || this.#isReading) return;
     this.#isReading = true;
     try {
-      while (this.#canContinue() && this.#receiver.connection.allows(this)) this.#step();
+      while (this.#canContinue() && this.#receiver.connection.mayRunNow(this)) this.#step();
     } catch (error) {
       this.#receiver.fail(error);
       this.stop();
@@ -112,7 +112,7 @@ export class RequestReader implements Job {
   }
 
   #onChunk(chunk: Buffer): void {
-    this.#receiver.connection.notePart(chunk.length);
+    this.#receiver.connection.noteBodyChunk(chunk.length);
     if (this.#isStopped || chunk.length === 0) return;
     this.#framing.push(chunk);
     this.#needsInput = false;
@@ -167,12 +167,12 @@ export class RequestReader implements Job {
     if (held.permit !== null) {
       uploadProgress.set(account.user, (uploadProgress.get(account.user) ?? 0) + 1);
     }
-    const message = framing.next() ?? (this.#hasEnded ? framing.finish() : null);
+    const message = framing.next() ?? (this.#hasInputEnded ? framing.finish() : null);
     if (message instanceof Promise) {
       void this.#awaitInflated(held, message);
     } else if (message !== null) {
       this.#accept(held, message);
-    } else if (this.#hasEnded) {
+    } else if (this.#hasInputEnded) {
       this.stop();
       this.#receiver.onInputEnd();
     } else {
@@ -207,35 +207,35 @@ export class RequestReader implements Job {
    * for it.
    */
   #charge(held: HeldRequest, message: Buffer): boolean {
-    const { account, name, requestType, requestUse, isBidirectional } = this.#receiver;
+    const { account, name, requestType, requestMemoryUse, isBidirectional } = this.#receiver;
     const bytes = (this.#neededBytes ||= requestMemoryBytes(
       message.length,
       countFields(requestType, message, this.#receiver.maxTxnOps),
     ));
     if (bytes > held.bytes && !account.hasRoom("pending", bytes - held.bytes)) {
       const isSmall = message.length <= SMALL_REQUEST_BYTES;
-      const isUrgent = isSmall && this.#parse((small) => isEssential(name, small));
+      const mayUseReserve = isSmall && this.#parse((small) => isEssential(name, small));
       held.release();
       held.setUploader(null);
       if (isSmall && !isBidirectional) {
         // Fail instead of waiting: a waiting call would hold about as much memory as its small
         // request needs.
-        const shortfall = held.trySet(account, "pending", bytes, isUrgent);
+        const shortfall = held.trySet(account, "pending", bytes, mayUseReserve);
         if (shortfall !== null) throw new ShortfallError(shortfall);
-      } else if (!this.#reserve(held, "pending", bytes, isUrgent)) {
+      } else if (!this.#reserve(held, "pending", bytes, mayUseReserve)) {
         return false;
       }
     }
-    if (requestUse === "waiters" && message.length > SMALL_REQUEST_BYTES) {
+    if (requestMemoryUse === "waiters" && message.length > SMALL_REQUEST_BYTES) {
       // A lock request may be held indefinitely, so check that it leaves memory for its user's
       // other requests.
-      const shortfall = held.trySet(account, requestUse, bytes);
+      const shortfall = held.trySet(account, requestMemoryUse, bytes);
       if (shortfall !== null) throw new ShortfallError(shortfall);
     }
-    held.set(account, requestUse, bytes);
+    held.set(account, requestMemoryUse, bytes);
     // Count the upload again at its real size, because the size of a compressed request was only an
     // estimate.
-    if (held.permit !== null && requestUse === "pending") held.setUploader(account.user);
+    if (held.permit !== null && requestMemoryUse === "pending") held.setUploader(account.user);
     return true;
   }
 
@@ -243,11 +243,11 @@ export class RequestReader implements Job {
    * Reserves `bytes` of memory for the request. Returns false if the reader must wait. When it
    * resumes, the memory is either charged to `held` or requested again.
    */
-  #reserve(held: HeldRequest, use: MemoryUse, bytes: number, isUrgent = false): boolean {
-    const { account, connection, isBidirectional, requestUse } = this.#receiver;
+  #reserve(held: HeldRequest, use: MemoryUse, bytes: number, mayUseReserve = false): boolean {
+    const { account, connection, isBidirectional, requestMemoryUse } = this.#receiver;
     // Lock waits and stream requests do not count towards the user's limit on uploads: they may be
     // held for long, and would block other requests.
-    const isUpload = requestUse === "pending";
+    const isUpload = requestMemoryUse === "pending";
     let latestProgress = uploadProgress.get(account.user);
     const keepsWaiting = (): boolean => {
       const previousProgress = latestProgress;
@@ -280,7 +280,7 @@ export class RequestReader implements Job {
       settle(shortfall);
       this.resume();
     };
-    const need = { use, bytes, isEssential: isUrgent, isUpload, keepsWaiting };
+    const need = { use, bytes, isEssential: mayUseReserve, isUpload, keepsWaiting };
     const reservation = account.reserveFor(need, done);
     this.#reservation = reservation;
     if (reservation.isGranted) settle(null);
@@ -299,7 +299,7 @@ export class RequestReader implements Job {
   #applyBackpressure(): void {
     const bytes = this.#framing.retain() + (this.#message?.length ?? 0);
     const uncoveredBytes = Math.max(0, bytes - (this.#held?.bytes ?? 0));
-    this.#buffered.set(this.#receiver.account, "requests", uncoveredBytes);
+    this.#bufferedInputCharge.set(this.#receiver.account, "requests", uncoveredBytes);
     if (uncoveredBytes > 0) this.#receiver.connection.limits?.noteBuffered(this.#receiver.account);
     this.#body.setFlowing(this.#needsInput && !this.#isPaused);
   }

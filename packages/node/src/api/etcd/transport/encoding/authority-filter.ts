@@ -24,25 +24,25 @@ const AUTHORITY_INDEX = 1;
 const PSEUDO_INDEX_MAX = 7;
 const HUFFMAN = 0x80;
 /** `#`, and the first 12 bits of its Huffman code. */
-const HASH = { plain: 0x23, coded: 0xffa } as const;
+const HASH_SIGN = { plain: 0x23, coded: 0xffa } as const;
 
 /**
  * - `undecided`: no request has arrived.
  * - `once`: the first request was repaired, and later ones need nothing.
  * - `always`: every request needs repair, because the client is, or may be, etcd's Go client 3.5.0.
  */
-export type RepairNeed = "undecided" | "once" | "always";
+export type RepairMode = "undecided" | "once" | "always";
 
 /** Follows the frames of one connection, from its preface. */
 export class AuthorityFilter {
-  need: RepairNeed = "undecided";
+  repairMode: RepairMode = "undecided";
   /** Whether the client's settings have arrived. */
   hasSettings = false;
   /**
    * The next SETTINGS acknowledgement must be dropped, because it answers settings that we sent
    * without node:http2.
    */
-  isAckDue = false;
+  dropsNextSettingsAck = false;
   readonly #queue = new ByteQueue();
   /** The remaining bytes of a frame that is forwarded without inspection. */
   #passThroughBytes = PREFACE_BYTES;
@@ -62,12 +62,17 @@ export class AuthorityFilter {
       const isInspected =
         (type === FRAME.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
       if (isInspected && end > bytes.length) break;
-      if (this.isAckDue && type === FRAME.settings && flags === FLAG_ACK && length === 0) {
-        this.isAckDue = false;
+      if (
+        this.dropsNextSettingsAck &&
+        type === FRAME.settings &&
+        flags === FLAG_ACK &&
+        length === 0
+      ) {
+        this.dropsNextSettingsAck = false;
         bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(end)]);
         continue;
       }
-      if (isInspected) this.#read(type, flags, bytes.subarray(at + HEAD_BYTES, end));
+      if (isInspected) this.#inspectFrame(type, flags, bytes.subarray(at + HEAD_BYTES, end));
       else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
       at = end;
     }
@@ -79,12 +84,12 @@ export class AuthorityFilter {
   }
 
   /** The beginning of a frame that {@link process} has held back. */
-  rest(): Buffer {
+  unforwardedBytes(): Buffer {
     const { buffer, start, end } = this.#queue;
     return buffer.subarray(start, end);
   }
 
-  #read(type: number, flags: number, payload: Buffer): void {
+  #inspectFrame(type: number, flags: number, payload: Buffer): void {
     if (this.hasSettings) {
       const startsWithHash = (flags & FLAGS_PADDED_OR_PRIORITY) === 0 && replaceAuthority(payload);
       return this.#decide(startsWithHash ? "always" : "once");
@@ -93,8 +98,8 @@ export class AuthorityFilter {
     if (type !== FRAME.settings || !isFromGo(payload)) this.#decide("once");
   }
 
-  #decide(need: RepairNeed): void {
-    if (this.need === "undecided") this.need = need;
+  #decide(mode: RepairMode): void {
+    if (this.repairMode === "undecided") this.repairMode = mode;
   }
 }
 
@@ -149,8 +154,8 @@ function overwrite(block: Buffer, lengthAt: number, value: Buffer): boolean {
   const lengthByte = block.readUInt8(lengthAt);
   const startsWithHash =
     lengthByte < HUFFMAN
-      ? value[0] === HASH.plain
-      : value.length > 1 && value.readUInt16BE(0) >> 4 === HASH.coded;
+      ? value[0] === HASH_SIGN.plain
+      : value.length > 1 && value.readUInt16BE(0) >> 4 === HASH_SIGN.coded;
   block.writeUInt8(lengthByte & ~HUFFMAN, lengthAt);
   value.fill("x");
   return startsWithHash;

@@ -33,7 +33,7 @@ export class ByteQueue {
     if (this.end + chunk.length > this.buffer.length) {
       const { length } = this;
       const slack = length > LARGE_BYTES ? length >> 1 : Math.min(length, SLACK_BYTES);
-      this.#moveTo(length + Math.max(chunk.length, slack));
+      this.#reallocate(length + Math.max(chunk.length, slack));
     }
     this.end += chunk.copy(this.buffer, this.end);
   }
@@ -52,11 +52,11 @@ export class ByteQueue {
    * it then holds.
    */
   retain(): number {
-    if (this.#isBorrowed) this.#moveTo(this.length);
+    if (this.#isBorrowed) this.#reallocate(this.length);
     return this.buffer.length;
   }
 
-  #moveTo(capacity: number): void {
+  #reallocate(capacity: number): void {
     const moved = Buffer.allocUnsafeSlow(capacity);
     this.end = this.buffer.copy(moved, 0, this.start, this.end);
     this.start = 0;

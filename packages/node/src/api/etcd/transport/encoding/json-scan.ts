@@ -33,12 +33,12 @@ export class JsonScan {
   isComplete = false;
   #depth = 0;
   /** Members of objects, and items of arrays. */
-  #values = 0;
+  #valueCount = 0;
   #isInString = false;
   /** The previous byte, apart from whitespace, has opened an object or an array. */
   #isAfterOpenBracket = false;
   #numberBytes = 0;
-  #longNumbers = 0;
+  #longNumberCount = 0;
   /** Where the next name begins, or 0 if it is not checked. */
   #nameStart = 0;
   #names: Set<string> | null = null;
@@ -96,7 +96,7 @@ export class JsonScan {
     }
     if (byte <= SPACE) return;
     const closes = byte === CLOSE || byte === CLOSE_LIST;
-    if (byte === COMMA || (this.#isAfterOpenBracket && !closes)) this.#count(byte);
+    if (byte === COMMA || (this.#isAfterOpenBracket && !closes)) this.#countValue(byte);
     if (byte === COLON && this.#nameStart > 0) this.#noteName(bytes);
     this.#isAfterOpenBracket = byte === OPEN || byte === OPEN_LIST;
     this.#isInString = byte === QUOTE;
@@ -108,14 +108,16 @@ export class JsonScan {
 
   #noteLongNumber(bytes: Buffer, start: number, end: number): void {
     // Bound these separately: in malformed input without commas, they are not counted as values.
-    if (++this.#longNumbers > this.#valuesMax) throw this.#tooManyValues();
+    if (++this.#longNumberCount > this.#valuesMax) throw this.#tooManyValues();
     const fitsDouble = Number.isSafeInteger(Number(bytes.toString("latin1", start, end)));
     if (!fitsDouble) this.#quotePositions.push(start, end);
   }
 
-  #count(byte: number): void {
-    if (++this.#values > this.#valuesMax) throw this.#tooManyValues();
-    if (this.#values > NAMES.afterValues) this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
+  #countValue(byte: number): void {
+    if (++this.#valueCount > this.#valuesMax) throw this.#tooManyValues();
+    if (this.#valueCount > NAMES.afterValues) {
+      this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
+    }
   }
 
   #tooManyValues(): EtcdError {

@@ -30,11 +30,11 @@ export function countFields(
 ): number {
   const scan = new Scan(message, fieldLimitFor(type, FIELDS_MAX, maxTxnOps), maxTxnOps);
   try {
-    scan.message(type, 0);
+    scan.scanMessage(type, 0);
   } catch (cause) {
     throw cause instanceof EtcdError ? cause : malformed((cause as Error).message, cause);
   }
-  return scan.fields;
+  return scan.fieldCount;
 }
 
 export function malformed(why: string, cause?: unknown): EtcdError {
@@ -42,7 +42,7 @@ export function malformed(why: string, cause?: unknown): EtcdError {
 }
 
 class Scan {
-  fields = 0;
+  fieldCount = 0;
   readonly #reader: FieldReader;
   readonly #fieldsMax: number;
   readonly #maxTxnOps: number;
@@ -53,7 +53,7 @@ class Scan {
     this.#reader = new FieldReader(bytes);
   }
 
-  message(type: Message<unknown>, depth: number): void {
+  scanMessage(type: Message<unknown>, depth: number): void {
     if (depth > DEPTH_MAX) throw TOO_MANY_OPERATIONS;
     const reader = this.#reader;
     const { end } = reader;
@@ -67,7 +67,7 @@ class Scan {
       if (type === TxnRequest && items > 3 * this.#maxTxnOps) throw TOO_MANY_OPERATIONS;
       if (field?.type instanceof Message) {
         reader.end = reader.delimitedEnd();
-        this.message(field.type, depth + 1);
+        this.scanMessage(field.type, depth + 1);
         reader.end = end;
       } else if (field !== undefined && reader.isPacked(field)) {
         for (const last = reader.delimitedEnd(); reader.at < last; reader.int32()) this.#count(1);
@@ -78,8 +78,8 @@ class Scan {
   }
 
   #count(fields: number): void {
-    this.fields += fields;
-    if (this.fields <= this.#fieldsMax) return;
+    this.fieldCount += fields;
+    if (this.fieldCount <= this.#fieldsMax) return;
     const message = `quorate: a request can have at most ${this.#fieldsMax} fields, counting those of nested messages: split it`;
     throw new EtcdError(Code.invalidArgument, message);
   }

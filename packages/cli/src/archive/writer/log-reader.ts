@@ -34,24 +34,28 @@ export interface Batch {
    * True if the entries do not affect the state that a restore produces, so archiving them can be
    * deferred.
    */
-  readonly isRoutine: boolean;
+  readonly isDeferrable: boolean;
   /**
    * When the batch was requested, if it reaches the node's last applied entry. Null if the node had
    * later entries.
    */
-  readonly completeAtMs: number | null;
+  readonly caughtUpAtMs: number | null;
 }
 
 /**
- * Whether `reply` continues the same lineage as `first`: the cluster has not been restored,
+ * Whether `reply` continues the same lineage as `firstReply`: the cluster has not been restored,
  * recovered or replaced, and its log has not diverged.
  */
-export function isSameLineage(reply: ReadEntriesReply, first: ReadEntriesReply): boolean {
-  return reply.clusterId === first.clusterId && reply.origin === first.origin && !reply.isForked;
+export function isSameLineage(reply: ReadEntriesReply, firstReply: ReadEntriesReply): boolean {
+  return (
+    reply.clusterId === firstReply.clusterId &&
+    reply.origin === firstReply.origin &&
+    !reply.isForked
+  );
 }
 
 /** Reads one lineage's log into a bounded queue. */
-export class LogFollower {
+export class LogReader {
   /**
    * The batches not yet written, oldest first. An empty batch at the end is replaced when the next
    * batch arrives.
@@ -78,14 +82,14 @@ export class LogFollower {
    */
   constructor(
     ports: ArchiverPorts,
-    first: ReadEntriesReply,
+    firstReply: ReadEntriesReply,
     from: { readonly position: LineagePosition; readonly followsGap: boolean },
     onGap: (index: number) => void,
   ) {
     this.#ports = ports;
-    this.#firstReply = first;
+    this.#firstReply = firstReply;
     this.#onGap = onGap;
-    this.timeMs = first.timeMs;
+    this.timeMs = firstReply.timeMs;
     this.#position = from.position;
     this.#followsGap = from.followsGap;
   }
@@ -99,7 +103,7 @@ export class LogFollower {
   }
 
   /** Follows the log until a reply comes from another lineage, and returns that reply. */
-  async follow(signal: AbortSignal): Promise<ReadEntriesReply> {
+  async run(signal: AbortSignal): Promise<ReadEntriesReply> {
     const { clock, source } = this.#ports;
     for (;;) {
       while (this.pendingBytes >= PENDING_MAX_BYTES) await clock.sleep(POLL_MS / 5, signal);
@@ -129,7 +133,7 @@ export class LogFollower {
     const isSameRevision = applied.revision === this.#position.revision;
     this.timeMs = timeMs;
     this.#position = { ...applied, index, term };
-    const isComplete = index === applied.index;
+    const isCaughtUp = index === applied.index;
     if (this.pending.at(-1)?.entries.length === 0) this.pending.pop();
     this.pending.push({
       entries,
@@ -139,13 +143,13 @@ export class LogFollower {
       applied,
       timeMs,
       ...batchTimes(reply),
-      isRoutine:
-        summary?.isRoutine === true && isComplete && this.#isRevisionExact && !this.#followsGap,
-      completeAtMs: isComplete ? requestedAtMs : null,
+      isDeferrable:
+        summary?.isRoutine === true && isCaughtUp && this.#isRevisionExact && !this.#followsGap,
+      caughtUpAtMs: isCaughtUp ? requestedAtMs : null,
     });
     if (entries.length > 0) this.#followsGap = false;
-    this.#isRevisionExact = isComplete && isSameRevision;
-    return isComplete;
+    this.#isRevisionExact = isCaughtUp && isSameRevision;
+    return isCaughtUp;
   }
 }
 

@@ -16,7 +16,7 @@ type OutcomeCallback = (outcome: ProposalOutcome<KvResult>) => void;
  * the store's format supports it, their puts, deletes and transactions are batched into shared log
  * entries, as in a real server.
  */
-export class SimWrites {
+export class SimProposer {
   readonly #member: RunningMember;
   readonly #proposer: Proposer;
   readonly #batcher: WriteBatcher<OutcomeCallback>;
@@ -36,7 +36,7 @@ export class SimWrites {
       },
     };
     this.#member = member;
-    this.#proposer = new Proposer(observedDriver, fabric.clusterClock, member.machine, () =>
+    this.#proposer = new Proposer(observedDriver, fabric.clusterClock, member.stateMachine, () =>
       member.process.nowMs(),
     );
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
@@ -57,8 +57,10 @@ export class SimWrites {
   }
 
   #toBatchChange(command: KvCommand, session: SessionOperation | null): ListedChange | null {
-    const { machine, driver } = this.#member;
-    if (!hasFeature(machine, "batchedTransactions") || driver.live.role !== "leader") return null;
+    const { stateMachine, driver } = this.#member;
+    if (!hasFeature(stateMachine, "batchedTransactions") || driver.live.role !== "leader") {
+      return null;
+    }
     if (command.kind !== "put" && command.kind !== "delete" && command.kind !== "txn") return null;
     if (command.kind === "txn" && !fitsBatch(command.transaction)) return null;
     return { ...command, session, clusterTimeMs: 0 };
