@@ -90,7 +90,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 64,
     name: "only-the-agreed-address",
     file: "packages/node/src/transport/address-candidates.ts",
-    find: "[this.#newest, this.#lastReachedAddress, configured, this.#advertised, startup]",
-    replace: "[configured ?? startup]",
+    find: "new Set(addresses.filter(",
+    replace: "new Set([configured ?? startup].filter(",
   },
 ];

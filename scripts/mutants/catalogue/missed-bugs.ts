@@ -32,9 +32,9 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/storage/thread/thread-channel.ts",
     find:
       "      Atomics.store(this.#words, IS_RECEIVING, 0);\n" +
-      "      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);\n",
+      "      if (Atomics.load(this.#words, SENT_COUNT) !== this.#takenCount) setImmediate(serve);\n",
     replace:
-      "      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);\n" +
+      "      if (Atomics.load(this.#words, SENT_COUNT) !== this.#takenCount) setImmediate(serve);\n" +
       "      Atomics.store(this.#words, IS_RECEIVING, 0);\n",
     test: "packages/node/test/storage/thread-channel.test.ts",
   },

@@ -12,8 +12,8 @@ export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
     ...RUNS,
     name: "etcd-write-in-doubt-gets-a-definite-error",
     file: `${SENDING}/retries.ts`,
-    find: "this.#mayHaveApplied && !isDefinitelyRejected ?",
-    replace: "false ?",
+    find: "this.#mayHaveApplied && !isDefinitelyRejected",
+    replace: "false",
   },
   {
     ...RUNS,
