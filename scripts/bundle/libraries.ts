@@ -10,6 +10,7 @@ import type { InputOptions, OutputChunk, Plugin } from "rolldown";
 import { rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import * as hostRealm from "./host-realm.ts";
+import { keepReleasedParameters } from "./released-parameters.ts";
 
 const HOST_REALM = fileURLToPath(new URL("host-realm.ts", import.meta.url));
 
@@ -146,5 +147,8 @@ async function bundleTypes(
   });
   const { output } = await build.generate({ codeSplitting: false });
   // Inferred types spell out this default type argument, which TypeScript before 5.7 rejects.
-  return output[0].code.replaceAll("Uint8Array<ArrayBufferLike>", "Uint8Array");
+  return keepReleasedParameters(output[0].code).replaceAll(
+    "Uint8Array<ArrayBufferLike>",
+    "Uint8Array",
+  );
 }

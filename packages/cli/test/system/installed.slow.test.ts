@@ -210,6 +210,17 @@ test("installed package: features that need Node.js 24 fail with a clear error o
   }
 });
 
+function assertCompilesStrictly(file: string): void {
+  const flags = `--strict --declaration --exactOptionalPropertyTypes --noUncheckedIndexedAccess
+    --verbatimModuleSyntax --skipLibCheck --module nodenext --target esnext --types node --outDir out`;
+  const args = [COMPILER, ...flags.split(/\s+/u), "--typeRoots", NODE_TYPES, file];
+  const { status, stdout } = spawnSync(process.execPath, args, {
+    cwd: installed.project,
+    encoding: "utf8",
+  });
+  assert.equal(status, 0, stdout);
+}
+
 test("installed package: with default TypeScript settings, an application's command and query types are inferred", () => {
   writeProgram(
     "counter.ts",
@@ -238,14 +249,27 @@ await app.apply("add");
 // @ts-expect-error It is a query.
 await app.apply("positive");`,
   );
-  const flags = `--strict --declaration --exactOptionalPropertyTypes --noUncheckedIndexedAccess
-    --verbatimModuleSyntax --skipLibCheck --module nodenext --target esnext --types node --outDir out`;
-  const args = [COMPILER, ...flags.split(/\s+/u), "--typeRoots", NODE_TYPES, "caller.ts"];
-  const { status, stdout } = spawnSync(process.execPath, args, {
-    cwd: installed.project,
-    encoding: "utf8",
-  });
-  assert.equal(status, 0, stdout);
+  assertCompilesStrictly("caller.ts");
+});
+
+test("installed package: calls accept null options, and wrappers still get the option types of 0.4", () => {
+  writeProgram(
+    "wrapper.ts",
+    `import { QuorateClient, type PutOptions, type QuorateClientOptions } from "quorate/client";
+const client = new QuorateClient({ timeoutMs: null });
+await client.get("a", { timeoutMs: null, signal: undefined });
+await client.transact<number>(() => 1, { timeoutMs: null });
+export const mirrored: number | undefined = (await client.mirror("a", { json: Number })).get("a");
+declare function put(key: unknown, value: unknown, options?: PutOptions): Promise<never>;
+export const wrapped: QuorateClient["put"] = (key, value, options) => put(key, value, options);
+export const forwarded = (...args: Parameters<QuorateClient["put"]>) => put(...args);
+export const bound = client.put.bind(client);
+declare const given: ConstructorParameters<typeof QuorateClient>[0];
+export const settings: QuorateClientOptions | undefined = given;
+// @ts-expect-error The option is misspelled.
+await client.get("a", { timeout: 1 });`,
+  );
+  assertCompilesStrictly("wrapper.ts");
 });
 
 test("installed package: types resolve with both nodenext and bundler module resolution", () => {
