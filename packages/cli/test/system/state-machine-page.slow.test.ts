@@ -200,12 +200,13 @@ test("'quorate up' and 'quorate restart' accept an application module that needs
   assert.doesNotMatch(readFileSync(written, "utf8"), /--name,n1/u);
   for (const denied of [
     'process.getBuiltinModule("fs").createWriteStream("log")',
-    `(() => { try { ${write} } catch (cause) { throw new Error("no file", { cause }); } })()`,
+    `(() => { try { ${write} } catch { throw new Error("no file"); } })()`,
+    `(() => { try { ${write} } catch { process.exit(1); } })()`,
   ]) {
     ledgerWith(quorate, "ledger", `setting: ${lookUp}, written: ${denied}`);
     await quorate.succeed("restart", "n2");
   }
-  ledgerWith(quorate, "ledger", `setting: ${lookUp}.missing.field`);
+  ledgerWith(quorate, "ledger", 'setting: null["field " + process.cwd() + " " + process.argv]');
   assert.match((await quorate.fail(2, "restart", "n2")).stderr, /field[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
   assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);

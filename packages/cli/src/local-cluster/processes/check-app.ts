@@ -17,11 +17,6 @@ const TIMEOUT_MS = 60_000;
  * because it would bypass the permission model.
  */
 const READ_ONLY_FLAGS = ["--permission", "--allow-fs-read=*", "--no-experimental-sqlite"];
-/**
- * Matches the errors that {@link READ_ONLY_FLAGS} cause. They do not mean that the module is
- * broken, so they are ignored.
- */
-const READ_ONLY_DENIAL = /has been restricted|ERR_ACCESS_DENIED|addons is disabled|node:sqlite/u;
 
 /**
  * How thoroughly an application module is checked.
@@ -75,10 +70,17 @@ async function findModuleProblem(app: string, depth: CheckDepth): Promise<Module
   if (typeof depth === "string") return await loadModule(app, depth, "n1");
   const firstFault = await loadModule(app, "run", depth.runAs);
   if (firstFault === null || !depth.isPlaceholderName) return firstFault;
-  // The module may have failed only because n0 is not a real node. Retry as n1, but read-only, so
-  // that it cannot touch the files of the real n1.
+  // The module may have failed only because of the placeholder name. Retry as n1, but read-only, so
+  // that it cannot touch the files of the real n1. That can make a valid module fail too, so only
+  // the same failure in both runs shows that the module is broken.
   const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
-  return READ_ONLY_DENIAL.test(fault?.details ?? "") ? await loadModule(app, "link", "n1") : fault;
+  if (fault === null || fingerprint(fault) === fingerprint(firstFault)) return fault;
+  return await loadModule(app, "link", "n1");
+}
+
+/** A failure without the working directory and the node name, which differ between runs. */
+function fingerprint({ problem, details = problem }: ModuleProblem): string {
+  return details.replaceAll(/quorate-check-\w+|n[01]+/gu, "");
 }
 
 async function loadModule(
