@@ -149,7 +149,8 @@ function collectionMethods(
   if (target instanceof Set) return Object.assign(methods, { add: (key: unknown) => set(key) });
   // Provided on every version of Node.js, so that members with different versions agree.
   const getOrInsertComputed = (key: unknown, create: (key: unknown) => unknown): unknown => {
-    if (!target.has(key)) set(key, create(key));
+    // A Map stores -0 as 0.
+    if (!target.has(key)) set(key, create(key === 0 ? 0 : key));
     return access.view(target.get(key));
   };
   return Object.assign(methods, {
