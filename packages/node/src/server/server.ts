@@ -18,7 +18,7 @@ import type { Random } from "../ports/random.ts";
 import type { RaftConfig } from "../raft/index.ts";
 import { assert, RAFT_DEFAULTS } from "../raft/index.ts";
 import { limitedLog } from "../reports/limited-log.ts";
-import { silentLogger } from "../reports/log.ts";
+import { silentLogger, type Log } from "../reports/log.ts";
 import { createIdentity } from "../reports/node-status.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
 import { StartProgress } from "../reports/start-progress.ts";
@@ -53,6 +53,7 @@ import { withOwnName } from "./own-name.ts";
 import { StartingState } from "./starting-state.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemRandom } from "./system-random.ts";
+import { takesContext } from "../kv/apply-signature.ts";
 
 /** Optional hooks, and replacements for the system's clock and random source. */
 export interface ServerDependencies {
@@ -161,6 +162,7 @@ async function openAndServe(
   dependencies.monitor?.enter({ kind: "loading" });
   dependencies.etcd?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
+  warnIfContextIsWithheld(application, log);
   const store = new KvStateMachine(application, clock);
   const snapshotLoader = new StartingState(store, clock, log);
   let isDirectoryOpen = false;
@@ -512,4 +514,12 @@ export class QuorateServer {
     await this.#storage.close();
     this.#boundary?.close();
   }
+}
+
+function warnIfContextIsWithheld(application: { readonly apply: object } | null, log: Log): void {
+  if (application === null || takesContext(application.apply)) return;
+  log.warn(
+    { code: "application" },
+    "the application's apply gets no { index, timeMs }, because its second parameter has a plain default: remove the default if it needs them",
+  );
 }

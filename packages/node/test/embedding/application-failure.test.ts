@@ -152,3 +152,20 @@ test("when a member's application state differs from the leader's, the mismatch 
   assert.match(readFileSync(logFile(wrong.id), "utf8"), /has diverged from/u);
   assert.equal(right.status().differsFrom, null);
 });
+
+test("a node warns at its start only if it will not pass the context to the application's apply", async (t) => {
+  class DryRunCounter extends Counter {
+    override apply(command: Uint8Array, isDryRun: unknown = false): Uint8Array {
+      return isDryRun === true ? command : super.apply(command);
+    }
+  }
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const logFile = (id: string): string => join(members.folder, `${id}.log`);
+  const nodes = await members.startThree((id) => ({
+    counter: id === "a" ? new DryRunCounter() : new Counter(),
+    settings: { "log-file": logFile(id) },
+  }));
+  await Promise.all(nodes.map((node) => node.stop()));
+  assert.match(readFileSync(logFile("a"), "utf8"), /apply gets no/u);
+  assert.doesNotMatch(readFileSync(logFile("b"), "utf8"), /apply gets no/u);
+});
