@@ -35,7 +35,7 @@ import type { ValueResult } from "./store/reads.ts";
 import type { Steps } from "./store/step.ts";
 import type { StoredRecord } from "./values/stored-record.ts";
 import type { Branches, TransactionResult } from "./store/transaction.ts";
-import type { LockParts } from "./locks/holder.ts";
+import type { ClientDependencies } from "./locks/holder.ts";
 import type { Watch, WatchOptions } from "./store/watch-options.ts";
 import type {
   ConditionalPutOptions,
@@ -54,10 +54,10 @@ import { rethrowToCaller } from "./runtime/caller-stack.ts";
  * of the whole store.
  */
 export class KeySpace {
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
 
   /** Applications do not call this: they create a `QuorateClient`. */
-  constructor(deps: LockParts) {
+  constructor(deps: ClientDependencies) {
     this.#deps = deps;
   }
 

@@ -63,7 +63,7 @@ import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { queryApplication, type QueryOptions } from "./store/query.ts";
 import { Reads } from "./store/reads.ts";
-import type { LockParts } from "./locks/holder.ts";
+import type { ClientDependencies } from "./locks/holder.ts";
 import { Watches } from "./store/watch.ts";
 import type { CompactResult } from "./store/write-options.ts";
 import { Writes } from "./store/writes.ts";
@@ -124,7 +124,7 @@ const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force",
 export class QuorateClient extends KeySpace {
   readonly #nodes: KnownNodes;
   readonly #calls: CallRunner;
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
   constructor(

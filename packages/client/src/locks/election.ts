@@ -14,7 +14,7 @@ import { Contenders, isCompacted } from "./contenders.ts";
 import { LOCK_OPTIONS, type LockOptions, readLenientTtl } from "./lock.ts";
 import { put } from "../store/operations.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import { acquire, type Holder, type LockParts } from "./holder.ts";
+import { acquire, type Holder, type ClientDependencies } from "./holder.ts";
 import type { HolderLease } from "./holder-lease.ts";
 import type { Writes } from "../store/writes.ts";
 import { limitsLeft } from "../store/call-scope.ts";
@@ -57,7 +57,7 @@ export interface Leadership extends AsyncDisposable {
 
 /** Resolves when this client is the leader. */
 export async function campaign(
-  deps: LockParts,
+  deps: ClientDependencies,
   name: ByteSource,
   value: ByteSource,
   options: OrDefault<LockOptions>,
@@ -116,7 +116,7 @@ printable(HeldLeadership.prototype);
 
 /** The leader's key with its latest proclaimed value, or null if there is no leader. */
 export async function getLeader(
-  { calls, reads }: LockParts,
+  { calls, reads }: ClientDependencies,
   name: ByteSource,
   options: OrDefault<RequestOptions>,
 ): Promise<StoredRecord | null> {
@@ -133,7 +133,7 @@ export async function getLeader(
 }
 
 async function readLeader(
-  reads: LockParts["reads"],
+  reads: ClientDependencies["reads"],
   election: Contenders,
   options: OrDefault<RequestOptions>,
 ): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
@@ -155,7 +155,7 @@ async function readLeader(
  * no leader.
  */
 export class ElectionObserver extends LoopStream<StoredRecord> {
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
   readonly #election: Contenders;
   readonly #onDisconnect: (error: RequestError) => void;
   #yieldedRevision = 0;
@@ -167,7 +167,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   #deniedSinceMs: number | null = null;
 
   constructor(
-    deps: LockParts,
+    deps: ClientDependencies,
     name: ByteSource,
     options: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">>,
   ) {

@@ -23,7 +23,7 @@ import type { Writes } from "../store/writes.ts";
 import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
 /** The client components that a key space and its locks, elections and recipes use. */
-export interface LockParts {
+export interface ClientDependencies {
   readonly calls: ClientCalls;
   readonly reads: Reads;
   readonly writes: Writes;
@@ -59,7 +59,7 @@ export interface Holder extends Ticket {
 
 /** One attempt to acquire a lock, a leadership or a permit. */
 interface Attempt {
-  readonly deps: LockParts;
+  readonly deps: ClientDependencies;
   readonly options: AcquireOptions;
   readonly contenders: Contenders;
   readonly admission: AdmissionRule;
@@ -78,7 +78,7 @@ const FINAL_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "history
 const KEY_MONITOR_DELAY_MS = 50;
 
 /** Resolves when this client is a holder. */
-export function acquire(deps: LockParts, options: AcquireOptions): Promise<Holder> {
+export function acquire(deps: ClientDependencies, options: AcquireOptions): Promise<Holder> {
   return contend(deps, options, async (attempt, lease) => {
     const holder = await enqueue(attempt, lease);
     const onUnwatched = (revision: number): void => scheduleKeyMonitor(deps, holder, revision);
@@ -95,7 +95,10 @@ export function acquire(deps: LockParts, options: AcquireOptions): Promise<Holde
  * Acquires without waiting. Returns null if this client would have to wait, after removing any key
  * that it created.
  */
-export async function tryAcquire(deps: LockParts, options: AcquireOptions): Promise<Holder | null> {
+export async function tryAcquire(
+  deps: ClientDependencies,
+  options: AcquireOptions,
+): Promise<Holder | null> {
   const remainingLimits = limitsLeft(deps.calls.context.platform.stack, options.limits);
   // Read first, so that polling a held lock causes no writes.
   const initialQueue = await WaitQueue.read(
@@ -135,7 +138,7 @@ export async function tryAcquire(deps: LockParts, options: AcquireOptions): Prom
  * contender starts again at the end of the queue.
  */
 async function contend<Result>(
-  deps: LockParts,
+  deps: ClientDependencies,
   options: AcquireOptions,
   body: AttemptBody<Result>,
 ): Promise<Result> {
@@ -171,7 +174,10 @@ async function contend<Result>(
   }
 }
 
-function enqueueTimeout({ calls }: LockParts, options: AcquireOptions): { timeoutMs?: number } {
+function enqueueTimeout(
+  { calls }: ClientDependencies,
+  options: AcquireOptions,
+): { timeoutMs?: number } {
   if (options.onRetry === undefined) return {};
   return { timeoutMs: Math.min(calls.timeoutMs, options.ttlMs) };
 }
@@ -253,7 +259,7 @@ async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
   return { key, token, lease };
 }
 
-function scheduleKeyMonitor(deps: LockParts, holder: Holder, seenRevision: number): void {
+function scheduleKeyMonitor(deps: ClientDependencies, holder: Holder, seenRevision: number): void {
   const { stack } = deps.calls.context.platform;
   stack
     .after(KEY_MONITOR_DELAY_MS, () => void monitorHolderKey(deps, holder, seenRevision))

@@ -10,7 +10,7 @@ import {
   tryAcquire,
   type Holder,
   type AcquireOptions,
-  type LockParts,
+  type ClientDependencies,
 } from "./holder.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -63,7 +63,7 @@ const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
 
 /** Resolves when this client holds the lock. */
 export async function lock(
-  deps: LockParts,
+  deps: ClientDependencies,
   name: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Lock> {
@@ -74,7 +74,7 @@ export async function lock(
 
 /** Null if another contender holds the lock. */
 export async function tryLock(
-  deps: LockParts,
+  deps: ClientDependencies,
   name: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Lock | null> {

@@ -2,7 +2,7 @@ import { keysArgument, rangeToKeys } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { Reads } from "../store/reads.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import type { WatchChange } from "../store/watch-options.ts";
 import { Writes } from "../store/writes.ts";
 import { KeyPrefix } from "./key-prefix.ts";
@@ -20,7 +20,10 @@ import { addToRequest, removeFromReply } from "./translation.ts";
  *
  * @throws RequestError `invalid` or `tooLarge`.
  */
-export function namespaceDependencies(outer: LockParts, rawPrefix: unknown): LockParts {
+export function namespaceDependencies(
+  outer: ClientDependencies,
+  rawPrefix: unknown,
+): ClientDependencies {
   const prefix = new KeyPrefix(rawPrefix);
   const calls = new PrefixedCalls(outer.calls, prefix);
   return {

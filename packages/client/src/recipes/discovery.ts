@@ -1,7 +1,7 @@
 import { LoopStream } from "../runtime/loop-stream.ts";
 import { printedAs } from "../runtime/printable.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import { LiveMirror } from "./mirror.ts";
 import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
 import { servicePrefix } from "./registration.ts";
@@ -34,7 +34,7 @@ export interface Discovery<Value = string>
 
 /** Resolves when the instances are loaded. */
 export async function discover<Value>(
-  deps: LockParts,
+  deps: ClientDependencies,
   service: string,
   options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Discovery<Value>> {

@@ -2,7 +2,7 @@ import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
 import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
@@ -10,7 +10,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
  * lease.
  */
 export async function expiresInMs(
-  { calls, reads, leases }: LockParts,
+  { calls, reads, leases }: ClientDependencies,
   key: ByteSource,
   options: OrDefault<RequestOptions>,
 ): Promise<number | null> {

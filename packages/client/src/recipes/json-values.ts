@@ -9,7 +9,7 @@ import type { Keys } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { type ListOptions, READ_OPTIONS } from "../store/range-options.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import type { Watch, WatchChange, WatchOptions } from "../store/watch-options.ts";
 import {
   type Check,
@@ -94,12 +94,12 @@ type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
  * the input is stored, and each read transforms it.
  */
 export class JsonValues<Value, Input = Value> {
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
   readonly #check: Check<Value>;
   readonly #decode: Decoder<Value>;
 
   /** Applications call `client.json(validator)` instead. */
-  constructor(deps: LockParts, validator: Validator<Value, Input> | undefined) {
+  constructor(deps: ClientDependencies, validator: Validator<Value, Input> | undefined) {
     this.#deps = deps;
     this.#check = validatorArgument(validator);
     this.#decode = jsonDecoder(this.#check);

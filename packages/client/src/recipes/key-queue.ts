@@ -39,7 +39,7 @@ const PROGRESS_RECORDS_MAX = 1024;
 export interface BaseState {
   readonly found: StoredRecord | null;
   /** Null if `found` was read from the store. Otherwise tells whether its commit succeeded. */
-  readonly committed: Promise<boolean> | null;
+  readonly pendingCommit: Promise<boolean> | null;
 }
 
 /** One attempt's exclusive use of the key, until it passes the key on or ends. */

@@ -4,7 +4,12 @@ import { listenerOption, PassedOptions } from "../arguments/options-argument.ts"
 import { unsupported } from "../arguments/option-rules.ts";
 import type { ClientResource } from "../connection/client-calls.ts";
 import { HeldLeadership, type Leadership } from "../locks/election.ts";
-import { acquire, type AcquireOptions, type Holder, type LockParts } from "../locks/holder.ts";
+import {
+  acquire,
+  type AcquireOptions,
+  type Holder,
+  type ClientDependencies,
+} from "../locks/holder.ts";
 import { readStrictTtl } from "../locks/lock.ts";
 import {
   addAbortListener,
@@ -49,7 +54,7 @@ const FINAL_CODES: ReadonlySet<string> = new Set(["invalid", "tooLarge"]);
 
 /** Resolves when the candidate has been stopped and has resigned. */
 export async function lead(
-  deps: LockParts,
+  deps: ClientDependencies,
   { name, value }: { readonly name: ByteSource; readonly value: ByteSource },
   work: LeaderWork,
   options: OrDefault<LeadOptions>,
@@ -66,7 +71,7 @@ export async function lead(
  */
 class Candidate implements ClientResource {
   readonly ended: Promise<void>;
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
   readonly #options: AcquireOptions;
   readonly #work: LeaderWork;
   readonly #onError: (error: unknown) => void;
@@ -77,7 +82,7 @@ class Candidate implements ClientResource {
 
   /** @throws RequestError `invalid`, or `closed`. */
   constructor(
-    deps: LockParts,
+    deps: ClientDependencies,
     election: Pick<AcquireOptions, "name" | "value">,
     work: LeaderWork,
     passed: PassedOptions,

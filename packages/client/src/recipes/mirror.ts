@@ -16,7 +16,7 @@ import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { Confirmations, elapsedMs, type ClockReading, readClock } from "../store/confirmations.ts";
 import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
 import { UnreadChanges, MirrorTable, type Row } from "./mirror-table.ts";
 import type {
@@ -53,7 +53,7 @@ const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value:
 
 /** Resolves when the keys are loaded. */
 export async function mirror<Value>(
-  deps: LockParts,
+  deps: ClientDependencies,
   keys: Keys,
   options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Mirror<Value>> {
@@ -63,7 +63,7 @@ export async function mirror<Value>(
 
 /** Loads the keys at one revision and watches from the next. If the watch ends, it loads again. */
 export class LiveMirror<Value> implements Mirror<Value> {
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
   readonly #keys: Keys;
   readonly #includes: (id: string) => boolean;
   readonly #limits: RequestLimits;
@@ -84,7 +84,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
 
   /** @param defaultDecoder decodes the values unless the option `json` is set. */
   constructor(
-    deps: LockParts,
+    deps: ClientDependencies,
     keys: Keys,
     options: OrDefault<MirrorOptions<Value>>,
     defaultDecoder: Decoder<unknown>,

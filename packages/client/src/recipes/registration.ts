@@ -19,7 +19,7 @@ import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "../locks/contenders.ts";
 import type { Lease } from "../store/lease.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import type { ConditionalPutResult } from "../store/write-options.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import { BackgroundTask } from "./background-task.ts";
@@ -96,7 +96,7 @@ const TTL_MS = 10_000;
 
 /** Resolves when the instance is registered. */
 export async function register(
-  deps: LockParts,
+  deps: ClientDependencies,
   service: string,
   value: ByteSource,
   options: OrDefault<RegisterOptions>,
@@ -113,7 +113,7 @@ export async function register(
 class LiveRegistration implements Registration {
   readonly id: string;
   readonly key: string;
-  readonly #deps: LockParts;
+  readonly #deps: ClientDependencies;
   readonly #ttlMs: number;
   readonly #task: BackgroundTask<RegistrationState>;
   /** What is left of the caller's timeout for the first registration. */
@@ -135,7 +135,7 @@ class LiveRegistration implements Registration {
   /** Ends the wait for a change of the key. */
   #interrupt: JoinedSignal | null = null;
 
-  constructor(deps: LockParts, prefix: string, value: ByteSource, passed: PassedOptions) {
+  constructor(deps: ClientDependencies, prefix: string, value: ByteSource, passed: PassedOptions) {
     const { stack, random } = deps.calls.context.platform;
     const limits = deps.calls.limitsOf(passed);
     this.id = nameArgument("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);

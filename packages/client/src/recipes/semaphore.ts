@@ -7,7 +7,7 @@ import {
   acquire,
   tryAcquire,
   type AcquireOptions,
-  type LockParts,
+  type ClientDependencies,
 } from "../locks/holder.ts";
 import { type HeldWork, whileHeld } from "./with-lock.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -36,7 +36,11 @@ export interface Semaphore {
 }
 
 /** @throws RequestError `invalid` or `tooLarge`. */
-export function createSemaphore(deps: LockParts, name: ByteSource, limit: number): Semaphore {
+export function createSemaphore(
+  deps: ClientDependencies,
+  name: ByteSource,
+  limit: number,
+): Semaphore {
   const { name: nameBytes } = new Contenders(name);
   const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
   const parsePermitOptions = (

@@ -6,7 +6,7 @@
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { toRequestOptions } from "../store/call-scope.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import { type Conflict, RetriedCall, TRANSACT_OPTIONS } from "./retried-call.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
@@ -85,7 +85,7 @@ export interface Tx {
 }
 
 export async function transact<Result>(
-  deps: LockParts,
+  deps: ClientDependencies,
   run: (tx: Tx) => Result | Promise<Result>,
   options: OrDefault<TransactOptions>,
 ): Promise<Result> {
@@ -95,7 +95,7 @@ export async function transact<Result>(
 }
 
 async function runOnce<Result>(
-  { calls, writes }: LockParts,
+  { calls, writes }: ClientDependencies,
   call: RetriedCall,
   run: (tx: Tx) => Result | Promise<Result>,
 ): Promise<{ readonly result: Result } | Conflict> {

@@ -1,6 +1,6 @@
 import { deferred } from "@quorate/wire/net";
 import type { PassedOptions } from "../arguments/options-argument.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import { compare } from "../store/compare.ts";
 import { toRequestOptions } from "../store/call-scope.ts";
 import { put } from "../store/operations.ts";
@@ -16,7 +16,7 @@ type Change<Result> = (
 ) => Promise<{ readonly value: Uint8Array; readonly result: Result }>;
 
 interface Update<Result> {
-  readonly deps: LockParts;
+  readonly deps: ClientDependencies;
   readonly call: RetriedCall;
   readonly key: Uint8Array;
   readonly change: Change<Result>;
@@ -26,7 +26,7 @@ interface Update<Result> {
 
 /** A transaction on one key, which can start from a value that is still being committed. */
 export function update<Result>(
-  deps: LockParts,
+  deps: ClientDependencies,
   key: Uint8Array,
   change: Change<Result>,
   { passed, keepsLease }: { readonly passed: PassedOptions; readonly keepsLease: boolean },
@@ -43,10 +43,10 @@ async function runOnce<Result>(
   const { deps, call, key, change } = context;
   const baseState: BaseState = turn?.baseState ?? {
     found: (await deps.reads.list(key, toRequestOptions(call.remainingLimits()))).kvs[0] ?? null,
-    committed: null,
+    pendingCommit: null,
   };
   if (baseState !== turn?.baseState) call.recordReply();
-  // Use this call's form of the key, because the previous update may have used another namespace.
+  // Use the key as this call names it, because the previous update may have used another namespace.
   const found = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
   let changeResult: Awaited<ReturnType<Change<Result>>>;
   try {
@@ -54,25 +54,25 @@ async function runOnce<Result>(
   } catch (error) {
     // An InvalidValueError names the value's revision, which an uncommitted value lacks. Retry, so
     // that the key is read from the store.
-    const isUncommitted = baseState.committed !== null;
+    const isUncommitted = baseState.pendingCommit !== null;
     if (isUncommitted && error instanceof InvalidValueError) return new Conflict("conflict", key);
     turn?.handOver(baseState);
     // Throw only if the value that caused the error was really committed. Otherwise retry.
-    if (baseState.committed === null || (await call.wait(baseState.committed))) throw error;
+    if (baseState.pendingCommit === null || (await call.wait(baseState.pendingCommit))) throw error;
     return new Conflict("conflict", key);
   }
   const { value, result } = changeResult;
-  const committed = deferred<boolean>();
+  const pendingCommit = deferred<boolean>();
   const next = {
     found: uncommittedRecord(key, { value, lease: null }),
-    committed: committed.promise,
+    pendingCommit: pendingCommit.promise,
   };
   let succeeded = false;
   try {
     succeeded = await commit(context, baseState, value, () => turn?.handOver(next));
     return succeeded ? { result } : new Conflict("conflict", key);
   } finally {
-    committed.resolve(succeeded);
+    pendingCommit.resolve(succeeded);
   }
 }
 
@@ -82,14 +82,14 @@ async function runOnce<Result>(
  */
 async function commit(
   { deps: { writes }, call, key, expiry }: Update<unknown>,
-  { found, committed }: BaseState,
+  { found, pendingCommit }: BaseState,
   value: Uint8Array,
   onSent: () => void,
 ): Promise<boolean> {
   // An uncommitted base value has no revision yet, so compare the value. That suffices, because
   // `change` saw only the value.
   const unchanged =
-    found === null || committed === null
+    found === null || pendingCommit === null
       ? compare(key, "mod", "=", found?.modRevision ?? 0)
       : compare(key, "value", "=", found.value);
   const ttlMs = expiry?.ttlMs ?? null;

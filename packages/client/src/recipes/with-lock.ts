@@ -3,7 +3,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Lock, parseLockOptions, type LockOptions } from "../locks/lock.ts";
 import { describeHolder, revealKey, acquire, type Holder } from "../locks/holder.ts";
-import type { AcquireOptions, LockParts } from "../locks/holder.ts";
+import type { AcquireOptions, ClientDependencies } from "../locks/holder.ts";
 import { keyLostError } from "../locks/withdrawal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -14,7 +14,7 @@ export type Holding = Pick<Lock, "key" | "token" | "signal">;
 export type HeldWork<Result> = (holding: Holding) => Result | PromiseLike<Result>;
 
 export async function withLock<Result>(
-  deps: LockParts,
+  deps: ClientDependencies,
   name: ByteSource,
   work: HeldWork<Result>,
   options: OrDefault<LockOptions>,
@@ -27,7 +27,7 @@ export async function withLock<Result>(
  * than any error from `work`, which the loss may have caused.
  */
 export async function whileHeld<Result>(
-  deps: LockParts,
+  deps: ClientDependencies,
   options: AcquireOptions,
   work: HeldWork<Result>,
 ): Promise<Result> {
@@ -58,7 +58,7 @@ export async function whileHeld<Result>(
  * with a delay, so the key is read as well.
  */
 async function checkLockLost(
-  { reads }: LockParts,
+  { reads }: ClientDependencies,
   { key, token, lease }: Holder,
 ): Promise<Error | null> {
   const { signal } = lease;

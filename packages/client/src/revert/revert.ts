@@ -7,7 +7,7 @@ import type { KeyRecord, LeaseId } from "@quorate/wire";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import type { LockParts } from "../locks/holder.ts";
+import type { ClientDependencies } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope, toRequestOptions } from "../store/call-scope.ts";
 import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
@@ -43,7 +43,7 @@ const BATCH_MAX_BYTES: number = 256 * 1024;
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 export async function revert(
-  dependencies: LockParts,
+  dependencies: ClientDependencies,
   selection: Keys,
   options: RevertOptions,
 ): Promise<RevertResult> {
@@ -113,7 +113,7 @@ function targetArgument(passed: PassedOptions): number | Date {
 }
 
 async function findRevisionAt(
-  dependencies: LockParts,
+  dependencies: ClientDependencies,
   time: Date,
   limits: RequestOptions,
 ): Promise<number> {
@@ -232,7 +232,7 @@ async function* batchSteps(
  * Resolves with that current revision.
  */
 async function makePlan(
-  { calls, reads, leases }: LockParts,
+  { calls, reads, leases }: ClientDependencies,
   { keys, toRevision }: { readonly keys: Keys; readonly toRevision: number },
   plan: PlanStore,
   limits: RequestOptions,

@@ -65,7 +65,7 @@ test("endpoints: when an unresponsive endpoint later turns out to belong to anot
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 
-test("client: warns when only one endpoint replies and the other endpoints are not members of that node's cluster", async (scene) => {
+test("client: warns when only one node replies, and its member list has none of the other endpoints", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
   scene.partition(right.name, main.hosts.slice(1));

@@ -66,7 +66,7 @@ function times<T>(length: number, call: () => Promise<T>): Promise<Set<T>> {
   return Promise.all(Array.from({ length }, call)).then((results) => new Set(results));
 }
 
-test("a query at any member sees the last command, and writes no entry", async (scene) => {
+test("a query at any member reflects the latest command, without appending a log entry", async (scene) => {
   const { cluster, leader, query, add } = await start(scene);
   for (const endpoint of cluster.endpoints) {
     const [count] = await add();

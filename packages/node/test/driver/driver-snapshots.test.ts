@@ -270,7 +270,7 @@ test("snapshots: a follower that receives a corrupt snapshot file catches up fro
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: when a follower reports that the snapshot it received is corrupt, the leader takes its next snapshot on schedule", () => {
+test("snapshots: a transfer that the follower rejects as corrupt does not delay the leader's next snapshot", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     raft: { trailingEntries: 30 },

@@ -218,7 +218,7 @@ test("SnapshotTaker: an explicitly configured log limit is not extended for a gr
   }
 });
 
-test("a log entry raises the snapshot threshold only once, even if it both enlarges the store and shares memory with the store", () => {
+test("snapshot threshold: bytes that a log entry shares with the store are not counted twice", () => {
   const scene = new TakerFixture(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);

@@ -20,7 +20,7 @@ import { scaleIfSlow, resolveTimeout, type Timeout } from "../../connection/conn
 const DESCRIPTION =
   "Plans the recovery of a cluster that has lost its majority for good. Without flags it changes " +
   "nothing: it prints the survivors, what may be lost, and the command that applies the plan. That " +
-  "founds a new lineage on the survivors, from the best log among them.";
+  "creates a new cluster from the survivors, with the most up-to-date log among them.";
 
 const EXAMPLES = `
 Examples:
@@ -48,7 +48,7 @@ interface RecoverFlags {
 
 const PLAN_AGAIN = "quorate recover   (prints the plan for the cluster as it is now)";
 
-/** `retryCommand` repeats the command that failed. */
+/** `RecoveryErrorCode` explains the codes. `retryCommand` repeats the command that failed. */
 function toCommandError(error: RecoveryError, retryCommand: string): CommandError {
   const failures: Readonly<Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>> = {
     unreachable: [

@@ -59,7 +59,7 @@ function narrateTermChange({ nodeId, fact, before, after, atMs }: LiveEvent): Na
   if (fact.kind !== "receive" || after.term === before.term) return [];
   if (stepsDown) {
     const text = `${nodeId} hears of the higher term ${after.term} from ${fact.peer}, so it steps down and becomes a follower.`;
-    return [{ text, atMs, weight: fact.message.type === "RequestVote" ? 0 : 0.5 }];
+    return [{ text, atMs, recencyBonus: fact.message.type === "RequestVote" ? 0 : 0.5 }];
   }
   if (fact.message.type !== "RequestVoteReply") return [];
   const text = `${nodeId} asks for votes in an old term; ${fact.peer} refuses, and tells it of term ${after.term}. ${nodeId} can try again at its next timeout.`;
@@ -80,19 +80,19 @@ function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration
   const rival = leaders.find((one) => one.nodeId !== nodeId && one.after.term === term);
   if (rival !== undefined) {
     const text = `${result} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
-    return { text, atMs, weight: 0.5 };
+    return { text, atMs, recencyBonus: 0.5 };
   }
   const staleLeader = leaders.find(({ after }) => after.term < term);
   if (staleLeader !== undefined) {
     const text = `${result} of term ${term}. ${staleLeader.nodeId} has not heard of that term and still leads term ${staleLeader.after.term}, but can commit no new write.`;
-    return { text, atMs, weight: 0.5 };
+    return { text, atMs, recencyBonus: 0.5 };
   }
   const fullText = [...openingClause(term, relevantEvents), ...votes, result].join("; ");
   const shortText = `${result} of term ${term}.`;
   return {
     text: firstThatFits(`${fullText}.`, [...votes, shortText].join("; "), shortText),
     atMs,
-    weight: 0.5,
+    recencyBonus: 0.5,
   };
 }
 
@@ -103,7 +103,7 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
   const winner = events.find((one) => isTransition(one, "won") && one.term === term)?.nodeId;
   if (winner !== undefined && !isPreVote) {
     const text = lateCampaignText(campaign, winner, events);
-    return { text, atMs: campaign.atMs, weight: context.leaders.length > 0 ? -12 : 0 };
+    return { text, atMs: campaign.atMs, recencyBonus: context.leaders.length > 0 ? -12 : 0 };
   }
   const replies = isPreVote ? preVotesFor(campaign, events) : voteRepliesIn(term, events);
   const text = isPreVote
@@ -117,7 +117,7 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
   return {
     text: firstThatFits(textWithReason, text),
     atMs,
-    weight: context.leaders.length > 0 ? -12 : 0,
+    recencyBonus: context.leaders.length > 0 ? -12 : 0,
   };
 }
 

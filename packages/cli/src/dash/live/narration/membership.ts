@@ -18,7 +18,7 @@ export function narrateMembership(context: LiveContext): Narration[] {
         ? ""
         : ` ${nodeId} is not among them, so it retires.`;
       const text = `${nodeId} commits C_new, which ends the joint phase: from now on only the votes of ${formatList(configuration.voters)} count.${retirementText}`;
-      return [{ text, atMs, weight: 0.9 }];
+      return [{ text, atMs, recencyBonus: 0.9 }];
     }
     const leader = stateIfStillLeader(event, context);
     const entry = appendedBy(event).find(isCurrentConfiguration);
@@ -30,7 +30,7 @@ export function narrateMembership(context: LiveContext): Narration[] {
       return [];
     }
     const text = entry.kind === "members" ? learnerText(event) : membershipChangeText(leader);
-    return text === null ? [] : [{ text, atMs, weight: 0.85 }];
+    return text === null ? [] : [{ text, atMs, recencyBonus: 0.85 }];
   });
 }
 

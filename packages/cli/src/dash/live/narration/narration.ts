@@ -18,7 +18,7 @@ export interface Narration {
    * Makes the sentence count as more recent, or as older if negative: sentences are ranked by `atMs
    * + recencyBonus * messageDelayMs`. Default: 0.
    */
-  readonly weight?: number;
+  readonly recencyBonus?: number;
 }
 
 /** The first wording that fits, or else the last. */
@@ -35,13 +35,13 @@ export function subjectAndVerb(ids: readonly NodeId[], singular: string, plural:
 export function describeQuorumCount(
   configuration: Configuration,
   ids: readonly NodeId[],
-  what: keyof typeof SINGULAR,
+  pluralNoun: keyof typeof SINGULAR,
   purpose = "",
 ): string {
   const { count, needed, inNewConfig } = countVoters(configuration, ids);
   return inNewConfig === undefined
-    ? `${count} of the ${needed} ${what} that it needs${purpose}`
-    : `${count} ${count === 1 ? SINGULAR[what] : what} in C_old (needs ${needed}) and ${inNewConfig.count} in C_new (needs ${inNewConfig.needed})`;
+    ? `${count} of the ${needed} ${pluralNoun} that it needs${purpose}`
+    : `${count} ${count === 1 ? SINGULAR[pluralNoun] : pluralNoun} in C_old (needs ${needed}) and ${inNewConfig.count} in C_new (needs ${inNewConfig.needed})`;
 }
 
 /**

@@ -78,7 +78,7 @@ function narrateRejections(
     {
       text: simultaneousOverwrites.length === 0 ? text : firstThatFits(...combinedWordings, text),
       atMs: last.atMs,
-      weight: 0.2,
+      recencyBonus: 0.2,
     },
   ];
 }
@@ -126,7 +126,7 @@ function narrateStepBack(batch: readonly Rejection[]): Narration[] {
     `${start} ${newIndexesText}, ${why}.`,
     `${start} for ${formatList(peers)}, ${why}.`,
   );
-  return [{ text, atMs: last.atMs, weight: 0.2 }];
+  return [{ text, atMs: last.atMs, recencyBonus: 0.2 }];
 }
 
 function droppedBy(event: MessageTraceEvent): LoggedEntry[] {
@@ -171,7 +171,7 @@ function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveCon
     dropSummary + names + fullReason,
     `${dropSummary}${shortReason}.`,
   );
-  return [{ text, atMs: last.atMs, weight: names === "" ? 0.1 : 0.9 }];
+  return [{ text, atMs: last.atMs, recencyBonus: names === "" ? 0.1 : 0.9 }];
 }
 
 function namesIn(entries: readonly LoggedEntry[], context: LiveContext): string {

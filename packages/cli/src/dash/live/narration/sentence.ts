@@ -25,8 +25,8 @@ const NARRATORS = [
 
 /** One sentence that says what is happening, and why. */
 export function chooseSentence(context: LiveContext, scene: Scene): string {
-  const rankOf = ({ atMs, weight = 0 }: Narration): number =>
-    atMs + weight * context.messageDelayMs;
+  const rankOf = ({ atMs, recencyBonus = 0 }: Narration): number =>
+    atMs + recencyBonus * context.messageDelayMs;
   const candidates = NARRATORS.flatMap((narrator) => narrator(context));
   return (
     candidates.toSorted((one, other) => rankOf(one) - rankOf(other)).at(-1)?.text ??

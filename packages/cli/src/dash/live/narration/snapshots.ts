@@ -19,14 +19,14 @@ function narrateSnapshotTaken(batch: readonly LiveEvent[]): Narration[] {
   const { index } = last.fact;
   const ids = idsOf(batch.filter(({ fact }) => fact.kind === "snapshot" && fact.index === index));
   const text = `${subjectAndVerb(ids, "takes", "each take")} a snapshot up to entry ${index}: the saved state stands for those entries, so the log no longer needs them.`;
-  return [{ text, atMs: last.atMs, weight: 0.9 }];
+  return [{ text, atMs: last.atMs, recencyBonus: 0.9 }];
 }
 
 function narrateTransfer(event: LiveEvent, context: LiveContext): Narration[] {
   const { nodeId, fact, atMs } = event;
   if (fact.kind === "snapshot" && fact.from !== null) {
     const text = `${nodeId} installs ${fact.from}'s snapshot up to entry ${fact.index}, which replaces its log and its state. Later entries come by AppendEntries again.`;
-    return [{ text, atMs, weight: 2.2 }];
+    return [{ text, atMs, recencyBonus: 2.2 }];
   }
   if (fact.kind !== "send" || fact.message.type !== "InstallSnapshot") return [];
   const isPeerUnavailable = context.nodes.some(
@@ -36,5 +36,5 @@ function narrateTransfer(event: LiveEvent, context: LiveContext): Narration[] {
   const { lastIncludedIndex, offset, done } = fact.message;
   const chunkSuffix = offset === 0 && done ? "" : ", chunk by chunk";
   const text = `${nodeId} has discarded the entries that ${fact.peer} needs next, so it sends InstallSnapshot${chunkSuffix}: its saved state up to entry ${lastIncludedIndex}.`;
-  return [{ text, atMs, weight: 0.9 }];
+  return [{ text, atMs, recencyBonus: 0.9 }];
 }

@@ -88,8 +88,8 @@ function narratePending(
     .filter((event) => isTransition(event, "won"))
     .map(({ atMs }) => atMs + messageDelayMs);
   const times = [...steps.map(({ atMs }) => atMs), ...wins].filter((atMs) => atMs <= nowMs);
-  const weight = entry.term < leader.after.term ? 0.05 : 0;
-  return times.length === 0 ? [] : [{ text, atMs: Math.max(...times), weight }];
+  const recencyBonus = entry.term < leader.after.term ? 0.05 : 0;
+  return times.length === 0 ? [] : [{ text, atMs: Math.max(...times), recencyBonus }];
 }
 
 function acknowledges({ fact }: LiveEvent, index: number): boolean {
@@ -151,7 +151,7 @@ function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
   } else {
     text = committedText(nodeId, entry, outcome === "applied", context);
   }
-  return [{ text, atMs, weight: entry.isWrite ? 0.8 : -0.5 }];
+  return [{ text, atMs, recencyBonus: entry.isWrite ? 0.8 : -0.5 }];
 }
 
 function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: NamedEntry): string {
