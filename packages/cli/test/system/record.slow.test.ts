@@ -40,7 +40,7 @@ function runTest(file: string, env: Record<string, string> = {}): Promise<string
   );
 }
 
-const MAJORITY = "quorumReached(state.configuration, (id) => matchIndexOf(state, leader, id))";
+const MAJORITY = "quorumValue(state.configuration, (id) => matchIndexOf(state, leader, id))";
 
 test("quorate record captures a real failover for replays, reports and generated tests", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
