@@ -206,7 +206,10 @@ test("'quorate up' and 'quorate restart' accept an application module that needs
     ledgerWith(quorate, "ledger", `setting: ${lookUp}, written: ${denied}`);
     await quorate.succeed("restart", "n2");
   }
-  ledgerWith(quorate, "ledger", 'setting: null["field " + process.cwd() + " " + process.argv]');
+  const guarded = `try { ${lookUp}; ${write} } catch (error) { console.error(error); process.exit(1); }`;
+  ledgerWith(quorate, "ledger", `setting: (() => { ${guarded} })()`);
+  await quorate.succeed("restart", "n2");
+  ledgerWith(quorate, "ledger", 'setting: null["field " + process.cwd()]');
   assert.match((await quorate.fail(2, "restart", "n2")).stderr, /field[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
   assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -31,8 +32,8 @@ type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isPlacehol
 interface ModuleProblem {
   readonly problem: string;
   readonly remedy: string;
-  /** The error in full, with its causes. */
-  readonly details?: string;
+  /** The error with its stack and causes, or else the exit code and the start of stderr. */
+  readonly details: string;
 }
 
 /**
@@ -78,9 +79,9 @@ async function findModuleProblem(app: string, depth: CheckDepth): Promise<Module
   return await loadModule(app, "link", "n1");
 }
 
-/** A failure without the working directory and the node name, which differ between runs. */
-function fingerprint({ problem, details = problem }: ModuleProblem): string {
-  return details.replaceAll(/quorate-check-\w+|n[01]+/gu, "");
+/** A failure without the working directory, which differs between runs. */
+function fingerprint({ details }: ModuleProblem): string {
+  return details.replaceAll(/quorate-check-\w+/gu, "");
 }
 
 async function loadModule(
@@ -96,28 +97,33 @@ async function loadModule(
   );
   const flags = `--name ${name} --data-dir data --cluster-id check --initial-cluster ${name}=127.0.0.1:1`;
   try {
+    // A file, because a process that the module starts could keep a pipe open.
+    await using stderr = await open(join(cwd, ".stderr"), "w+");
     const child = spawn(
       process.execPath,
       [...nodeFlags, program, "check-app", app, depth, ...flags.split(" ")],
       {
         cwd,
         env: daemonEnvironment(),
-        stdio: ["ignore", "ignore", "ignore", "ipc"],
+        stdio: ["ignore", "ignore", stderr.fd, "ipc"],
         timeout: TIMEOUT_MS,
         killSignal: "SIGKILL",
       },
     );
     // The exit code is not enough: the module itself may have called process.exit.
-    let fault: ModuleProblem | null = {
-      problem: `${app} exited or hung while it was loading`,
-      remedy: "run it with node",
-    };
+    let fault = undefined as ModuleProblem | null | undefined;
     child.on("message", (message: { fault?: ModuleProblem | null }) => {
       if (message.fault !== undefined) fault = message.fault;
     });
     await once(child, "close");
     if (!child.killed) throwIfInterrupted(child.signalCode);
-    return fault;
+    if (fault !== undefined) return fault;
+    const { buffer, bytesRead } = await stderr.read({ position: 0 });
+    return {
+      problem: `${app} exited or hung while it was loading`,
+      remedy: "run it with node",
+      details: `${child.exitCode} ${buffer.toString("utf8", 0, bytesRead)}`,
+    };
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
