@@ -251,7 +251,7 @@ export class QuorateClient extends KeySpace {
         verb: "status",
         fields: () => fields,
         read: ({ status }) => {
-          if (member === null) this.#nodes.updateFromStatus(pinnedTo, status);
+          if (member === null) this.#nodes.learn(pinnedTo, status);
           return status;
         },
       });
@@ -407,7 +407,7 @@ export class QuorateClient extends KeySpace {
    * {@link lead} are stopped first, and get up to a second to resign.
    */
   async close(): Promise<void> {
-    const finishing = this.#calls.finishResources();
+    const finishing = this.#calls.finishParts();
     if (finishing !== null) await awaitDisposal(this.#calls.context, finishing);
     this.#calls.close();
     this.#nodes.close();

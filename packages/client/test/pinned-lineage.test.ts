@@ -16,6 +16,6 @@ test("a client that first connected to a clone of a node accepts the original no
   ] as const) {
     const lineage = new PinnedLineage(null);
     lineage.accept(helloOf("copy", epochs));
-    assert.equal(lineage.findMismatch(helloOf("original", epochs))?.kind, kind);
+    assert.equal(lineage.compare(helloOf("original", epochs))?.kind, kind);
   }
 });

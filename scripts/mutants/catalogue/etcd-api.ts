@@ -57,14 +57,14 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     ...IDLE,
     name: "idle-watch-misses-a-freed-delete",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "if (this.isDeletion(version)) this.summarizeDeletion(version, this.compactedDeletes);",
+    find: "if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);",
     replace: "",
   },
   {
     ...IDLE,
     name: "idle-watch-misses-a-delete-after-a-snapshot",
     file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
-    find: "if (this.#compactedDeletes !== null) versions.summarizeDeletion(at, this.#compactedDeletes);",
+    find: "if (this.#compactedDeletes !== null) versions.summarize(at, this.#compactedDeletes);",
     replace: "",
   },
   {

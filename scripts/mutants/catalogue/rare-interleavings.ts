@@ -11,7 +11,7 @@ export const RARE_INTERLEAVING_MUTANTS: readonly Mutant[] = [
     rule: 39,
     name: "members-outlive-the-log-that-a-snapshot-replaced",
     file: "packages/node/src/raft/install-snapshot.ts",
-    find: "state.configurations.truncateFrom(1);",
+    find: "state.configurations.cutFrom(1);",
     replace: "",
     test: TEST,
   },

@@ -51,8 +51,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: "lease-ends-before-the-log-says-so",
     file: "packages/node/src/kv/kv-state-machine.ts",
     find: "state.sessions.expire(state.clusterTimeMs);",
-    replace:
-      "for (const { id } of state.leases.expiredAt(state.clusterTimeMs)) state.endLease(id);",
+    replace: "for (const { id } of state.leases.dueAt(state.clusterTimeMs)) state.endLease(id);",
     test: LEASES,
   },
   {

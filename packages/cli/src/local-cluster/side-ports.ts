@@ -43,7 +43,7 @@ export function sidePortsOf(file: ClusterFile): RequestedPorts {
   };
 }
 
-/** Takes the ports that `requested` does not specify from `current`. */
+/** Returns `requested`, with missing ports filled in from `current`. */
 export function mergePorts(current: RequestedPorts, requested: RequestedPorts): RequestedPorts {
   const { httpPort = current.httpPort, etcd = current.etcd } = requested;
   return { httpPort, etcd: etcd === true ? (current.etcd ?? true) : etcd };
@@ -150,8 +150,8 @@ export async function moveSidePorts(
 
 function describeDifference(current: ClusterFile, after: PortOffsets, side: SidePort): string {
   if (after[side] === undefined) return "with etcd's API";
-  const isTurnedOn = side === "etcdPortOffset" && current[side] === undefined;
-  if (isTurnedOn) return "without etcd's API";
+  const isEnablingEtcd = side === "etcdPortOffset" && current[side] === undefined;
+  if (isEnablingEtcd) return "without etcd's API";
   const { etcd, httpPort } = sidePortsOf(current);
   const port = side === "etcdPortOffset" ? etcd : httpPort;
   return port === undefined ? `without this ${FLAGS[side]}` : `with ${FLAGS[side]} ${port}`;

@@ -269,7 +269,7 @@ async function append(context: StepContext): Promise<OperationOutcome[]> {
   if (outcome !== "ok") return [outcome];
   const chain = found === null ? [] : textOf(found.value).split(",");
   if (chain.length >= CHAIN_LENGTH_MAX) {
-    keys.markChainFull(key);
+    keys.chainIsFull(key);
     return [outcome];
   }
   const value = [...chain, runner.newValue()].join(",");
@@ -333,7 +333,7 @@ export class KeySpace {
   }
 
   /** Marks a chain as full, so that the next append starts a new one. */
-  markChainFull(key: string): void {
+  chainIsFull(key: string): void {
     this.#chainGenerations.forEach((generation, number) => {
       if (key === `${this.#prefix}chain-${number}-${generation}`) {
         this.#chainGenerations[number] = generation + 1;

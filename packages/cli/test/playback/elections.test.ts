@@ -102,7 +102,7 @@ test("election replay: gives a reason for every role change and refused vote und
     await simulate(seed, { parts: { createCore } });
     for (const trace of all) {
       const traces = new ClusterTraces();
-      for (const line of Buffer.from(trace.readAll()).toString().trimEnd().split("\n")) {
+      for (const line of Buffer.from(trace.whole()).toString().trimEnd().split("\n")) {
         traces.addLine(line);
       }
       assert.deepEqual([...traces.problems], []);

@@ -152,7 +152,7 @@ export class TracedCluster {
   ): ClusterTraces {
     const traces = new ClusterTraces();
     for (const id of ids) {
-      const text = Buffer.from(this.traces.get(id)?.readAll() ?? []).toString();
+      const text = Buffer.from(this.traces.get(id)?.whole() ?? []).toString();
       for (const line of text.trimEnd().split("\n")) traces.addLine(edit(line));
     }
     traces.estimateSkew(this.nowMs);
@@ -197,7 +197,7 @@ export class TracedCluster {
     const { delayMaxMs = 2, lossRate = 0, delayMinMs = 1, slowMs = delayMinMs } = this.#options;
     const posted = { from, to, message };
     this.sent.push({ ...posted, atMs: this.nowMs });
-    if (message.type === "InstallSnapshot") this.traces.get(from)?.recordChunkSent(to, message);
+    if (message.type === "InstallSnapshot") this.traces.get(from)?.chunkSent(to, message);
     if (this.random.chance(lossRate) || this.drops(message)) return;
     const freeMs = this.#linkFreeMs.get(from + to) ?? 0;
     const atMs = Math.max(freeMs, this.nowMs + slowMs + this.random.below(delayMaxMs));

@@ -54,7 +54,7 @@ test("workload: hot keys are replaced over time, so that each key's history stay
   assert.ok([...keys.used].every((key) => key.startsWith("p/")));
   assert.ok(keys.used.size < 300);
   const chain = keys.chain(dice);
-  keys.markChainFull(chain);
+  keys.chainIsFull(chain);
   const later = Array.from({ length: 40 }, () => keys.chain(dice));
   assert.ok(!later.includes(chain), `${chain} goes on beyond ${CHAIN_LENGTH_MAX}`);
 });

@@ -118,7 +118,7 @@ export class BackupSaver {
     this.#target = target;
     this.#historyOption = keepsHistory ? {} : { omitsHistory: true };
     this.#limits = calls.limitsOf(passed);
-    this.#allowsStale = passed.oneOf("consistency", ["linearizable", "stale"]) === "stale";
+    this.#allowsStale = passed.word("consistency", ["linearizable", "stale"]) === "stale";
     this.#endpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
     this.#onProgress = onProgress as (progress: BackupProgress) => void;
     if (this.#endpoint !== null) calls.context.nodes.trust(this.#endpoint);

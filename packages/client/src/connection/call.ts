@@ -221,7 +221,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       need: this.#request.need,
       avoid: this.#lastFailedEndpoint,
       onFound: (found) => {
-        this.#attemptLog.merge(search.finishedAttempts());
+        this.#attemptLog.merge(search.answers());
         this.#cancelSearch = null;
         this.#send(found);
       },
@@ -266,7 +266,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
         : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
     // However short the timeout, an attempt on a slow cluster needs several of its round trips.
-    const minMs = this.#context.nodes.isSlowMode === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
+    const minMs = this.#context.nodes.isSlow === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
     return Math.min(Math.max(limitMs, minMs), ATTEMPT_MAX_MS);
   }
 
@@ -328,7 +328,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   #redirectTarget({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
-    const endpoint = this.#context.nodes.followRedirect(leaderId, leaderAddress);
+    const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
     if (endpoint === null) return null;
     if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
     if (this.#triedEndpoints?.includes(endpoint) !== true) return endpoint;
@@ -434,7 +434,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         onReply: (reply) => {
           cancelTimer();
           if (reply.type === "StatusReply") {
-            this.#context.search.reconnectIfStuck(attempt.endpoint, reply.status);
+            this.#context.search.leaveIfStuck(attempt.endpoint, reply.status);
           }
         },
         // The read has its own handler for a broken connection.
@@ -489,7 +489,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { endpoint, request } = attempt;
     if (request?.sent === true) this.#mayHaveEffect = true;
     request?.abandon();
-    const error = this.#context.nodes.link(endpoint).timeoutError(message);
+    const error = this.#context.nodes.link(endpoint).timedOut(message);
     this.#trace?.retry(endpoint, error.kind);
     this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
@@ -524,9 +524,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const attempt = this.#attempt;
     if (this.#cancelSearch !== null) this.#attemptLog.merge(this.#context.search.attempts());
     if (attempt !== null) {
-      const error = this.#context.nodes
-        .link(attempt.endpoint)
-        .timeoutError(this.#whyNoAnswer(attempt));
+      const error = this.#context.nodes.link(attempt.endpoint).timedOut(this.#whyNoAnswer(attempt));
       this.#attemptLog.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
     }
     const summary = `${this.#request.verb} gave up after ${timeoutMs} ms`;

@@ -57,7 +57,7 @@ export interface ClientResource {
  * The interface through which reads, writes, leases and locks make requests. A namespace wraps it
  * to add its key prefix.
  */
-export type ClientCalls = Omit<CallRunner, "close" | "finishResources" | "historyChanged">;
+export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyChanged">;
 
 /**
  * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
@@ -88,7 +88,7 @@ export class CallRunner {
 
   /** Default request timeout, in ms. */
   get timeoutMs(): number {
-    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlowMode);
+    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlow);
   }
 
   /** The highest store revision in any reply. No read may return an older one. */
@@ -96,7 +96,7 @@ export class CallRunner {
     return this.context.nodes.lineage.revision;
   }
 
-  observeRevision(revision: number): void {
+  saw(revision: number): void {
     const { lineage } = this.context.nodes;
     if (revision > lineage.revision) lineage.revision = revision;
   }
@@ -117,7 +117,7 @@ export class CallRunner {
   }
 
   /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
-  takeUnreportedError(): RequestError | null {
+  takeUnreported(): RequestError | null {
     const error = this.#unreportedHistoryError;
     this.#unreportedHistoryError = null;
     return error;
@@ -126,7 +126,7 @@ export class CallRunner {
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     const limits = options.limits(this.timeoutMs);
-    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlowMode !== undefined;
+    const isTimeoutKnown = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
     if (isTimeoutKnown || options.get("timeoutMs") !== null) return limits;
     return { ...limits, extraMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
@@ -138,7 +138,7 @@ export class CallRunner {
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(build(() => null)) : null;
-    if (this.#unreportedHistoryError !== null) return rejected(this.takeUnreportedError(), trace);
+    if (this.#unreportedHistoryError !== null) return rejected(this.takeUnreported(), trace);
     if (limits.signal !== null) this.#checkDeadlines();
     const sessions = this.#sessions;
     return this.#admit(sizeBytes, trace, (owner) => {
@@ -175,7 +175,7 @@ export class CallRunner {
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(request) : null;
     if (this.#unreportedHistoryError !== null && request.pinnedTo === null) {
-      return rejected(this.takeUnreportedError(), trace);
+      return rejected(this.takeUnreported(), trace);
     }
     return this.#admit(sizeBytes, trace, (owner) =>
       this.#startCall({ request, effect: request.effect, limits, owner, trace }),
@@ -198,7 +198,7 @@ export class CallRunner {
   }
 
   /** Stops the resources that need an open client in order to stop. Null if there are none. */
-  finishResources(): Promise<unknown> | null {
+  finishParts(): Promise<unknown> | null {
     const finishing = [...this.#resources].flatMap((resource) => resource.finish?.() ?? []);
     return finishing.length === 0 ? null : Promise.allSettled(finishing);
   }
@@ -247,7 +247,7 @@ export class CallRunner {
         ),
       keepAlive: (sessionId) =>
         this.#startUnthrottled(
-          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlowMode), signal: null },
+          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlow), signal: null },
           callRequest("KeepSession", {
             verb: "session keep-alive",
             fields: () => ({ sessionId }),

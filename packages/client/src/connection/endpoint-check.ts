@@ -64,7 +64,7 @@ export class EndpointCheck {
   }
 
   /** The configured endpoints that have no status on their current connection. */
-  get linksWithoutStatus(): NodeLink[] {
+  get unheard(): NodeLink[] {
     return this.#configuredLinks.filter((link) => !this.#statuses.has(link));
   }
 
@@ -86,7 +86,7 @@ export class EndpointCheck {
    *
    * @param hasWaited the caller has already given every endpoint time to reply.
    */
-  evaluate(hasWaited = false): RequestError | null {
+  judge(hasWaited = false): RequestError | null {
     if (this.#hasPassed) return null;
     const { clusterId } = this.#options;
     const eligible = this.#configuredLinks.filter(
@@ -108,8 +108,7 @@ export class EndpointCheck {
     this.#sawSeveralClusters ||= groups.length > 1;
     // Keep waiting if the nodes disagree, too. That may be temporary, because the nodes of a new
     // cluster learn its origin one by one.
-    const isUndecided =
-      isMixed || this.linksWithoutStatus.some(({ isUnreachable }) => !isUnreachable);
+    const isUndecided = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
     if (this.isPending && isUndecided && !hasWaited && this.#mayKeepWaiting(eligible.length)) {
       return null;
     }
@@ -171,7 +170,7 @@ export class EndpointCheck {
       // Skip nodes whose member list cannot be compared with the endpoints: those behind a proxy,
       // and those of a recovered cluster, which may have dropped most members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
-      const nonMembers = this.linksWithoutStatus
+      const nonMembers = this.unheard
         .map((link) => link.endpoint)
         .filter((one) => !addresses.has(one));
       if (2 * nonMembers.length <= this.#configuredLinks.length) return null;

@@ -22,12 +22,12 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
  * and the leader.
  */
 export class KnownNodes {
-  readonly endpointCheck: EndpointCheck;
+  readonly check: EndpointCheck;
   /**
    * Whether the node of the latest handshake runs in slow mode (the setting `slow`). Undefined
    * before the first handshake.
    */
-  isSlowMode: boolean | undefined = undefined;
+  isSlow: boolean | undefined = undefined;
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #linkList: NodeLink[] = [];
@@ -66,11 +66,11 @@ export class KnownNodes {
       hasSeenLeader: () => this.#leaderTerm !== 0,
       onAccepted: (endpoint, nodeId) => this.#nodeIds.set(endpoint, nodeId),
       onRejected: (endpoint) => this.forgetLeader(endpoint),
-      isEndpointCheckPending: () => this.endpointCheck.isPending,
+      isEndpointCheckPending: () => this.check.isPending,
       reset: () => this.#forgetMembers(),
     });
     const configured = options.endpoints.map((endpoint) => this.link(endpoint));
-    this.endpointCheck = new EndpointCheck(options, configured, (chosen) =>
+    this.check = new EndpointCheck(options, configured, (chosen) =>
       this.#guard.repinFromEndpoints(chosen),
     );
   }
@@ -89,7 +89,7 @@ export class KnownNodes {
 
   /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
   get leader(): string | null {
-    return this.endpointCheck.isPending ? null : this.#leader;
+    return this.check.isPending ? null : this.#leader;
   }
 
   has(endpoint: string): boolean {
@@ -130,7 +130,7 @@ export class KnownNodes {
    * The next connected endpoint, round-robin, or null. Returns `avoid` only if there is no other.
    */
   anyConnected(avoid: string | null = null): string | null {
-    if (this.endpointCheck.isPending) return null;
+    if (this.check.isPending) return null;
     const links = this.#linkList;
     let avoided: string | null = null;
     for (let left = links.length; left > 0; left -= 1) {
@@ -155,7 +155,7 @@ export class KnownNodes {
    * Updates the members and the leader from a node's status. If the node is not in the client's
    * lineage, returns the mismatch instead.
    */
-  updateFromStatus(endpoint: string, status: NodeStatus): Mismatch | null {
+  learn(endpoint: string, status: NodeStatus): Mismatch | null {
     const mismatch = this.#guard.checkStatus(this.link(endpoint), status);
     if (mismatch === null) this.#applyStatus(endpoint, status);
     this.#recordForCheck(this.link(endpoint), status);
@@ -168,9 +168,7 @@ export class KnownNodes {
    */
   #recordForCheck(link: NodeLink, status: NodeStatus): void {
     const isVoter = this.#voters.some(({ address }) => address === link.endpoint);
-    if (isVoter || this.#options.endpoints.includes(link.endpoint)) {
-      this.endpointCheck.note(link, status);
-    }
+    if (isVoter || this.#options.endpoints.includes(link.endpoint)) this.check.note(link, status);
   }
 
   #applyStatus(endpoint: string, status: NodeStatus): void {
@@ -208,8 +206,8 @@ export class KnownNodes {
    */
   #stillForwards(endpoint: string, status: NodeStatus): boolean {
     if (this.#leader !== endpoint || this.#forwardsTo !== status.leaderId) return false;
-    const leaderLink = this.disconnectedLeaderLink(status);
-    leaderLink?.startConnecting();
+    const leaderLink = this.unreachedLeader(status);
+    leaderLink?.warm();
     return leaderLink !== null;
   }
 
@@ -217,13 +215,7 @@ export class KnownNodes {
    * Given a follower's status, returns the link to its leader if the follower is connected to that
    * leader and this client is not. Otherwise null.
    */
-  disconnectedLeaderLink({
-    role,
-    leaderId,
-    currentTerm,
-    members,
-    peers,
-  }: NodeStatus): NodeLink | null {
+  unreachedLeader({ role, leaderId, currentTerm, members, peers }: NodeStatus): NodeLink | null {
     const leader = members.find(({ id }) => id === leaderId);
     if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
     // Skip this check if the peer list is empty: it may be hidden from a user without the `monitor`
@@ -265,7 +257,7 @@ export class KnownNodes {
   }
 
   /** Follows a redirect. Returns the endpoint to try; null: that address has never worked from here. */
-  followRedirect(leaderId: NodeId | null, address: string): string | null {
+  leaderNamed(leaderId: NodeId | null, address: string): string | null {
     const endpoint = leaderId === null ? address : this.#endpointOf(leaderId, address);
     const { isUnreachable, wasEverConnected } = this.link(endpoint);
     if (isUnreachable && !wasEverConnected) return null;
@@ -285,13 +277,13 @@ export class KnownNodes {
   #onHello(link: NodeLink): void {
     this.#guard.checkHello(link);
     if (link.mismatch?.kind !== "foreign" && link.nodeHello !== null) {
-      this.isSlowMode = link.nodeHello.isSlow === true;
-      if (this.isSlowMode) this.#options.platform.onSlow?.();
+      this.isSlow = link.nodeHello.isSlow === true;
+      if (this.isSlow) this.#options.platform.onSlow?.();
     }
     this.#probeIfUnproven(link);
     // The warning about mixed clusters needs this node's status. Request it here, because the
     // search that dialed the node may be over.
-    if (link.mismatch?.kind === "foreign" && this.endpointCheck.hasPassed) {
+    if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {
       this.#requestStatus(link, (status) => this.#recordForCheck(link, status));
     }
     if (link.mismatch !== null) return;
@@ -311,7 +303,7 @@ export class KnownNodes {
     if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;
     if (!this.#voters.some(({ id }) => id === hello.from)) return;
     this.#statusRequested.add(hello);
-    this.#requestStatus(link, (status) => this.updateFromStatus(link.endpoint, status));
+    this.#requestStatus(link, (status) => this.learn(link.endpoint, status));
   }
 
   #requestStatus(link: NodeLink, onStatus: (status: NodeStatus) => void): void {
@@ -359,9 +351,9 @@ export class KnownNodes {
 
   /** When the leader's connection is lost, connects to the other nodes ahead of the failover. */
   #onConnectionLost(endpoint: string): void {
-    this.endpointCheck.forget(this.link(endpoint));
+    this.check.forget(this.link(endpoint));
     if (this.#leader !== endpoint) return;
     this.#setLeader(null, null);
-    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.startConnecting();
+    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.warm();
   }
 }

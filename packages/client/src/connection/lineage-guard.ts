@@ -124,7 +124,7 @@ export class LineageGuard {
    */
   repinFromEndpoints(chosen: readonly string[]): void {
     if (this.#trustedEndpoints.size > 0) return;
-    this.#lineage.unpin(this.#options.clusterId);
+    this.#lineage.reopen(this.#options.clusterId);
     this.#view.reset();
     const links = this.#view.links();
     // The first link that is checked decides the lineage.
@@ -154,10 +154,10 @@ export class LineageGuard {
 
   #findMismatch(endpoint: string, hello: Hello, hasMatchingMembers: boolean): Mismatch | null {
     const lineage = this.#lineage;
-    if (lineage.isUnpinned && !this.#mayPinLineage(endpoint)) {
+    if (lineage.isOpen && !this.#mayPinLineage(endpoint)) {
       return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
     }
-    const linkMismatch = lineage.findMismatch(hello);
+    const linkMismatch = lineage.compare(hello);
     if (linkMismatch !== null || hasMatchingMembers || lineage.recognizes(hello)) {
       return linkMismatch;
     }
@@ -185,7 +185,7 @@ export class LineageGuard {
    * cluster, or of one that runs release 0.1.
    */
   #proveByStatus(link: NodeLink, status: NodeStatus): void {
-    const mayRepin = this.#lineage.hasNoOriginOrRevision && !this.#view.hasSeenLeader();
+    const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
       // A matching member list is weak proof, because a rebuilt cluster has the same list. Use it
@@ -213,7 +213,7 @@ export class LineageGuard {
   }
 
   #repin(link: NodeLink): void {
-    this.#lineage.unpin();
+    this.#lineage.reopen();
     this.#view.reset();
     for (const one of [link, ...this.#view.links()]) this.#acceptOrReject(one);
   }
@@ -273,7 +273,7 @@ export class LineageGuard {
     const voterLinks = this.#view.voterLinks();
     if (nodeHello === null || linkMismatch === null || !voterLinks.includes(link)) return;
     const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
-    if (next.findMismatch(nodeHello) !== null) return;
+    if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
     const hasAcceptedNode = this.#hasAcceptedNode();
     const replacedLinks = voterLinks.filter((one) => {
@@ -281,14 +281,14 @@ export class LineageGuard {
       if (hello === null || other === null || this.#mayHaveStaleHello(one)) return false;
       if (other.kind === "unproven" && hasAcceptedNode) return false;
       const isMember = members.some(({ id }) => id === hello.from);
-      return isMember && next.findMismatch(hello)?.kind !== "foreign";
+      return isMember && next.compare(hello)?.kind !== "foreign";
     });
     // A single `superseded` node is enough to switch. The members would reject a node that was
     // restored alone, so if this node has a leader, the whole cluster shares its lineage.
     if (linkMismatch.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
       this.#switchLineage(next, linkMismatch.refusal.message);
     } else {
-      for (const one of voterLinks) one.startConnecting();
+      for (const one of voterLinks) one.warm();
     }
   }
 
@@ -297,7 +297,7 @@ export class LineageGuard {
     for (const link of this.#view.links()) {
       if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
     }
-    this.#lineage.endReason = why;
+    this.#lineage.endedBy = why;
     this.#lineage = next;
     this.#view.reset();
     this.#options.onLineageChanged(why);

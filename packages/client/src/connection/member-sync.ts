@@ -43,7 +43,7 @@ export class MemberSync {
       else this.#poll(endpoint, () => this.#pollAll());
       // Also poll the configured endpoints that have not replied yet, to detect one that leads to
       // another cluster.
-      for (const link of this.#nodes.endpointCheck.linksWithoutStatus) this.#poll(link.endpoint);
+      for (const link of this.#nodes.check.unheard) this.#poll(link.endpoint);
     });
     this.#timer.unref();
   }
@@ -58,7 +58,7 @@ export class MemberSync {
     this.#inFlight.add(endpoint);
     const onResult = (status: NodeStatus | null): void => {
       // Another cluster may have taken the address of a former member.
-      const isOurs = status !== null && this.#nodes.updateFromStatus(endpoint, status) === null;
+      const isOurs = status !== null && this.#nodes.learn(endpoint, status) === null;
       if (!isOurs || status.retired || status.leaderId === null) onUnreliable?.();
       this.#inFlight.delete(endpoint);
     };

@@ -206,7 +206,7 @@ export class NodeLink {
    * Builds a timeout error, which records whether the endpoint accepts connections but stays
    * silent.
    */
-  timeoutError(message: string): ConnectionError {
+  timedOut(message: string): ConnectionError {
     const accepted =
       this.isConnected || this.#wasSocketAccepted || this.#dialing?.isAccepted() === true;
     const why = this.#dialing?.isResolving?.() === true ? ": its name is still being resolved" : "";
@@ -239,13 +239,13 @@ export class NodeLink {
     this.#lastRequestId += 1;
     const request = new LinkRequest(this, build(this.#lastRequestId), handlers);
     this.#requests.set(request.requestId, request);
-    if (this.#connection === null) this.startConnecting();
+    if (this.#connection === null) this.warm();
     else this.#transmit(this.#connection, request);
     return request;
   }
 
   /** Starts connecting, unless already connected or connecting. */
-  startConnecting(): void {
+  warm(): void {
     if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
     const { endpoint, hello, keepAlive, dialer } = this.#options;
     this.timing.dialed();

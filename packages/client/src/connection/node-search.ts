@@ -111,17 +111,17 @@ export class NodeSearch {
   }
 
   /** The latest result from each node in this search. */
-  finishedAttempts(): Attempt[] {
+  answers(): Attempt[] {
     return this.#attemptLog.list();
   }
 
-  /** Like {@link finishedAttempts}, plus the nodes that have not replied yet. */
+  /** Like {@link answers}, plus the nodes that have not replied yet. */
   attempts(): Attempt[] {
     const combinedLog = new AttemptLog();
-    combinedLog.merge(this.finishedAttempts());
+    combinedLog.merge(this.answers());
     for (const [endpoint, probe] of this.#probes) {
       if (probe.request === null || combinedLog.has(endpoint)) continue;
-      const error = this.#nodes.link(endpoint).timeoutError("no answer yet");
+      const error = this.#nodes.link(endpoint).timedOut("no answer yet");
       combinedLog.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
     }
     return combinedLog.list();
@@ -199,8 +199,7 @@ export class NodeSearch {
       this.#pauseMs(isRetryCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS),
       {},
     );
-    const denied =
-      !mayReachOtherNode && this.#isDenied() ? deniedError(this.finishedAttempts()) : null;
+    const denied = !mayReachOtherNode && this.#isDenied() ? deniedError(this.answers()) : null;
     this.#deferredStatuses.delete(endpoint);
     if (denied === null) this.#checkEndpoints();
     else this.#failWaiters(denied);
@@ -211,9 +210,9 @@ export class NodeSearch {
    * after every poll, so it needs no timer.
    */
   #checkEndpoints(): void {
-    const refusal = this.#nodes.endpointCheck.evaluate();
+    const refusal = this.#nodes.check.judge();
     if (refusal !== null) this.#failWaiters(refusal);
-    if (this.#nodes.endpointCheck.isPending) return;
+    if (this.#nodes.check.isPending) return;
     for (const [endpoint, status] of this.#deferredStatuses) {
       this.#deferredStatuses.delete(endpoint);
       if (this.#nodes.link(endpoint).isConnected) this.#handleStatus(endpoint, status);
@@ -263,7 +262,7 @@ export class NodeSearch {
   }
 
   #handleStatus(endpoint: string, status: NodeStatus): void {
-    const refusal = this.#nodes.updateFromStatus(endpoint, status)?.refusal;
+    const refusal = this.#nodes.learn(endpoint, status)?.refusal;
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
@@ -273,7 +272,7 @@ export class NodeSearch {
       this.#logFailure(endpoint, hasNoData ? notLeaderError(status) : error);
       return;
     }
-    if (this.#nodes.endpointCheck.isPending) {
+    if (this.#nodes.check.isPending) {
       this.#deferredStatuses.set(endpoint, status);
       if (status.role !== "leader") this.#logFailure(endpoint, notLeaderError(status));
       this.#probeNewEndpoints();
@@ -303,7 +302,7 @@ export class NodeSearch {
    * Reconnects if a follower's disk keeps it from applying entries. It would serve neither reads nor watches,
    * and behind a load balancer the client has no other node to turn to.
    */
-  reconnectIfStuck(endpoint: string, status: NodeStatus): void {
+  leaveIfStuck(endpoint: string, status: NodeStatus): void {
     if (status.role !== "leader" && status.storageState !== "ok") this.#reconnect(endpoint, status);
   }
 
@@ -311,7 +310,7 @@ export class NodeSearch {
   #reconnectIfUnusable(endpoint: string, status: NodeStatus): void {
     const isSearchOverdue = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
     if (isSearchOverdue) this.#reconnect(endpoint, status);
-    else this.reconnectIfStuck(endpoint, status);
+    else this.leaveIfStuck(endpoint, status);
   }
 
   /**
@@ -339,7 +338,7 @@ export class NodeSearch {
 
   #shouldForward(status: NodeStatus): boolean {
     if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
-    const leaderLink = this.#nodes.disconnectedLeaderLink(status);
+    const leaderLink = this.#nodes.unreachedLeader(status);
     if (leaderLink === null) return false;
     const searchedMs = this.#searchedMs();
     if (leaderLink.wasEverConnected || this.#nodes.leader !== null) {

@@ -42,7 +42,7 @@ export class PinnedLineage {
    * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
    * lineage.
    */
-  endReason: string | null = null;
+  endedBy: string | null = null;
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
   /**
@@ -83,21 +83,21 @@ export class PinnedLineage {
   }
 
   /** Whether no node has been accepted yet. */
-  get isUnpinned(): boolean {
+  get isOpen(): boolean {
     return this.#directories.size === 0;
   }
 
   /** Whether the client has seen neither an origin nor a revision. */
-  get hasNoOriginOrRevision(): boolean {
+  get isBlank(): boolean {
     return this.#origin === null && this.revision === 0;
   }
 
-  observeApplicationIndex(index: number): void {
+  sawApplicationAt(index: number): void {
     this.applicationIndex = Math.max(this.applicationIndex, index);
   }
 
   /** Forgets a lineage on which nothing depends yet. */
-  unpin(clusterId: ClusterId | null = this.#clusterId): void {
+  reopen(clusterId: ClusterId | null = this.#clusterId): void {
     this.#clusterId = clusterId;
     this.#directories.clear();
     this.#knownIncarnations.clear();
@@ -118,7 +118,7 @@ export class PinnedLineage {
    * directory that both the client and the node know.
    */
   recognizes(node: Hello): boolean {
-    if (this.isUnpinned || this.#origin !== null) return true;
+    if (this.isOpen || this.#origin !== null) return true;
     return directoriesKnownTo(node).some((known) => this.#knownIncarnations.has(known));
   }
 
@@ -129,7 +129,7 @@ export class PinnedLineage {
   }
 
   /** Null: nothing in the node's hello contradicts this lineage. */
-  findMismatch(node: Hello): Mismatch | null {
+  compare(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
     if (this.#clusterId !== null && clusterId !== this.#clusterId) {
       const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
@@ -146,7 +146,7 @@ export class PinnedLineage {
     return this.#compareDirectory(node) ?? this.#compareEpochs(node);
   }
 
-  /** Learns from a node for which {@link findMismatch} found no mismatch. */
+  /** Learns from a node for which {@link compare} found no mismatch. */
   accept(node: Hello): void {
     const { from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] } = node;
     for (const former of node.replaces ?? []) this.#replacedLineages.add(`${clusterId}/${former}`);
@@ -161,7 +161,7 @@ export class PinnedLineage {
   }
 
   /**
-   * Whether a reply of an accepted node belongs to this lineage. If not, {@link findMismatch} refuses
+   * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses
    * the node from now on. A node announces each epoch before it returns revisions from that epoch.
    * So if it returns a revision beyond the start of an epoch that it has not announced, its history
    * is one that a rollback has discarded.

@@ -32,7 +32,7 @@ export async function surveyNodes(
     });
     try {
       const status = await calls.call(0, limits, { ...request, pinnedTo: endpoint });
-      nodes.updateFromStatus(endpoint, status);
+      nodes.learn(endpoint, status);
       statuses.set(endpoint, status);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
@@ -44,7 +44,7 @@ export async function surveyNodes(
   await Promise.all(
     nodes.endpoints.filter((endpoint) => !initialEndpoints.includes(endpoint)).map(fetchStatus),
   );
-  const refusal = nodes.endpointCheck.evaluate(true);
+  const refusal = nodes.check.judge(true);
   if (refusal !== null) throw refusal;
   const ownClusterStatuses = [...statuses].filter(
     ([endpoint]) => nodes.link(endpoint).mismatch === null,

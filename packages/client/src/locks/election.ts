@@ -205,8 +205,8 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     const { calls, reads, watches } = this.#deps;
     const election = this.#election;
     const requireLineage = (): void => {
-      if (lineage.endReason === null) return;
-      throw calls.takeUnreportedError() ?? historyChangedError(lineage.endReason);
+      if (lineage.endedBy === null) return;
+      throw calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
     };
     const { leader, revision } = await readLeader(reads, election, { timeoutMs: Infinity, signal });
     requireLineage();

@@ -1,5 +1,5 @@
 /*
- * Watches the keys of single contenders for a lock. A contender withdraws when its key is deleted
+ * Watches the key of one contender for a lock. A contender withdraws when its key is deleted
  * or detached from its lease.
  */
 import type { RequestError } from "../runtime/request-error.ts";
@@ -13,7 +13,7 @@ import type { Watch } from "../store/watch-options.ts";
 import type { Watches } from "../store/watch.ts";
 
 /**
- * Ends the lease, and with it the lock, as soon as the holder's key is deleted or loses the lease.
+ * Marks the lease and its lock as lost once the holder's key is deleted or detached from the lease.
  * The key was still in place at `seenRevision`.
  */
 export async function monitorHolderKey(

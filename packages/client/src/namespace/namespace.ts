@@ -30,7 +30,7 @@ export function namespaceDependencies(
     calls,
     reads: new Reads(calls),
     writes: new Writes(calls, outer.writes.ttlLeases),
-    leases: outer.leases.withCalls(calls),
+    leases: outer.leases.through(calls),
     watches: {
       watch: (keys, options, ...rest) => {
         const watch = outer.watches.watch(
@@ -113,12 +113,12 @@ class PrefixedCalls implements ClientCalls {
     return this.#outer.revision;
   }
 
-  observeRevision(revision: number): void {
-    this.#outer.observeRevision(revision);
+  saw(revision: number): void {
+    this.#outer.saw(revision);
   }
 
-  takeUnreportedError(): RequestError | null {
-    return this.#outer.takeUnreportedError();
+  takeUnreported(): RequestError | null {
+    return this.#outer.takeUnreported();
   }
 
   limitsOf(options: PassedOptions): RequestLimits {

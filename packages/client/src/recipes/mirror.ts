@@ -292,14 +292,14 @@ export class LiveMirror<Value> implements Mirror<Value> {
 
 /** @throws RequestError `invalid`. */
 function decoderOption(passed: PassedOptions, defaultDecoder: Decoder<unknown>): Decoder<unknown> {
-  if (!passed.isEnabled("json")) return defaultDecoder;
+  if (!passed.isChosen("json")) return defaultDecoder;
   const json = passed.get("json");
   return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
 }
 
 /** @throws RequestError `historyChanged` if the client has left this lineage. */
-function requireLineage({ endReason }: PinnedLineage): void {
-  if (endReason !== null) throw historyChangedError(endReason);
+function requireLineage({ endedBy }: PinnedLineage): void {
+  if (endedBy !== null) throw historyChangedError(endedBy);
 }
 
 /** The parts of a mirror that its age depends on. */

@@ -218,7 +218,7 @@ class LiveRegistration implements Registration {
     const read = await reads.list(this.key, this.#limits());
     const [found = null] = read.kvs;
     let { revision } = read;
-    if (lineage.endReason !== null) return;
+    if (lineage.endedBy !== null) return;
     this.#isSuperseded = found !== null && this.#isSupersededBy(found, lineage);
     if (!this.#isSuperseded) {
       const written = await this.#repairKey(found, value, lease);

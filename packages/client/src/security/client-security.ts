@@ -30,7 +30,7 @@ export function resolveCredentials(
 ): CurrentCredentials | null {
   const source = selectSource(passed, platform);
   if (source === null) {
-    if (!passed.isEnabled("password")) return null;
+    if (!passed.isChosen("password")) return null;
     const remedy = "also pass credentials, or tls: { ca }";
     throw credentialsError(
       "password",
@@ -57,7 +57,7 @@ function selectSource(
   { defaultCredentials }: Pick<ClientPlatform, "defaultCredentials">,
 ): CredentialsSource | null {
   const given = isForAnotherLibrary(passed.get("credentials")) ? null : passed.get("credentials");
-  if (passed.isEnabled("tls")) {
+  if (passed.isChosen("tls")) {
     if (given !== null && given !== false) {
       throw credentialsError("options", "pass credentials or tls, not both");
     }

@@ -67,7 +67,7 @@ export function readHistory(
     fromRevision: passed.count("fromRevision", 0) ?? 0,
     toRevision: passed.count("toRevision", 0) ?? 0,
     limit: passed.count("limit", 0) ?? 0,
-    isOldestFirst: passed.oneOf("order", ["newest", "oldest"]) === "oldest",
+    isOldestFirst: passed.word("order", ["newest", "oldest"]) === "oldest",
     cursor: null,
   };
   return new HistoryReader(calls, selection, calls.limitsOf(passed));
@@ -109,8 +109,8 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
     let selection: Selection | null = this.#selection;
     while (selection !== null) {
       const page: HistoryReply = await this.#requestPage(selection, signal);
-      if (lineage.endReason !== null) {
-        throw this.#calls.takeUnreportedError() ?? historyChangedError(lineage.endReason);
+      if (lineage.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }
       if (selection.cursor === null) this.revision = page.revision;
       this.compactRevision = page.compactRevision;
@@ -139,7 +139,7 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
       verb: "history",
       fields: () => selection,
       read: (reply) => {
-        this.#calls.observeRevision(reply.revision);
+        this.#calls.saw(reply.revision);
         return reply;
       },
     });

@@ -56,7 +56,7 @@ export class LeaseCalls {
   }
 
   /** Returns a view of the same leases that sends its requests through a namespace's `calls`. */
-  withCalls(calls: ClientCalls): LeaseCalls {
+  through(calls: ClientCalls): LeaseCalls {
     return new LeaseCalls(calls, this.#held);
   }
 
@@ -108,7 +108,7 @@ export class LeaseCalls {
           return { leaseId, ttlMs, session: session() };
         },
         read: (reply) => {
-          this.#calls.observeRevision(reply.revision);
+          this.#calls.saw(reply.revision);
           return { ttlMs: reply.ttlMs, sinceMs: sentAtMs, clockGapMs: uptimeOffsetMs };
         },
       }),
@@ -148,7 +148,7 @@ export class LeaseCalls {
           verb: "lease revocation",
           fields: () => ({ leaseId, session: session() }),
           read: (reply) => {
-            this.#calls.observeRevision(reply.revision);
+            this.#calls.saw(reply.revision);
             return true;
           },
         }),

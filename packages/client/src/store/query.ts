@@ -82,8 +82,8 @@ function queryRequest(
     }),
     read: (reply) => {
       if (reply.type !== "QueryReply") return null;
-      calls.observeRevision(reply.revision);
-      nodes.lineage.observeApplicationIndex(reply.appliedIndex);
+      calls.saw(reply.revision);
+      nodes.lineage.sawApplicationAt(reply.appliedIndex);
       return { answer: reply.answer?.slice() ?? null };
     },
     effect: "read",

@@ -53,8 +53,8 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
     const { lineage } = this.#calls.context.nodes;
     while (pending !== null) {
       const page: RangeReply = await pending.catch(rethrowToCaller);
-      if (lineage.endReason !== null) {
-        throw this.#calls.takeUnreportedError() ?? historyChangedError(lineage.endReason);
+      if (lineage.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }
       this.revision = selection.revision === 0 ? page.revision : selection.revision;
       const kvs = page.packed === undefined ? page.kvs : unpackRecords(page.packed);
@@ -109,7 +109,7 @@ export function readPage(
       minRevision: first ?? calls.revision,
     }),
     read: (reply) => {
-      calls.observeRevision(reply.revision);
+      calls.saw(reply.revision);
       return reply;
     },
   });

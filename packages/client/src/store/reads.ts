@@ -60,7 +60,7 @@ export class Reads {
   readonly #readGet = (reply: ClientReply): ValueResult | null => {
     if (reply.type !== "GetReply") return null;
     const { found, revision, appliedIndex, ageMs } = reply;
-    this.#calls.observeRevision(revision);
+    this.#calls.saw(revision);
     return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
   };
 

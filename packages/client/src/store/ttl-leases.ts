@@ -66,7 +66,7 @@ export function ttlArgument(ttlMs: unknown): number | null {
 export function ttlOption(passed: PassedOptions): number | null {
   const ttlMs = ttlArgument(passed.get("ttlMs"));
   if (ttlMs === null) return null;
-  const conflicting = ["lease", "ignoreLease"].find((name) => passed.isEnabled(name));
+  const conflicting = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
   if (conflicting === undefined) return ttlMs;
   throw invalidArgument(
     conflicting,

@@ -108,7 +108,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     calls.add(this);
     calls.context.members.start();
     addAbortListener(options.signal, this.#onAbort);
-    const unreportedError = calls.takeUnreportedError();
+    const unreportedError = calls.takeUnreported();
     if (unreportedError !== null) this.end(unreportedError);
     else if (options.signal?.aborted === true) this.#onAbort();
     else this.#findNode();
@@ -244,7 +244,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
       case "WatchCreated":
         this.#onCreated(reply.startRevision);
         this.#options.onConnect(reply.revision);
-        this.#calls.observeRevision(reply.revision);
+        this.#calls.saw(reply.revision);
         if (this.#options.progressNotify) this.#shared.nodes.probeIfDue(this.#endpoint, this);
         break;
       case "WatchEvents":
@@ -257,7 +257,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
           break;
         }
         this.#collector.add(reply);
-        this.#calls.observeRevision(reply.revision);
+        this.#calls.saw(reply.revision);
         this.#updateUnreadBytes();
         break;
       case "ErrorReply":

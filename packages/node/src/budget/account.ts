@@ -57,7 +57,7 @@ export class Account implements PoolAccount {
     this.#onEvicted = onEvicted;
     this.#owner = owner;
     this.#pool = budget.poolOf(owner);
-    this.user = this.#pool.getOrCreateUser(owner);
+    this.user = this.#pool.userOf(owner);
     this.user.holders.add(this);
   }
 
@@ -94,7 +94,7 @@ export class Account implements PoolAccount {
     this.#attachToUser();
     for (const use of USES) this.#pool.add(this, use, this.usage[use]);
     if (this.waiting.size > 0) this.#pool.block(this);
-    this.#pool.evictToCapacity();
+    this.#pool.settleOverdraft();
   }
 
   /**
@@ -109,7 +109,7 @@ export class Account implements PoolAccount {
   tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
-    if (!this.tryMakeRoom(need)) return this.#budget.refuse(this.#owner, use, bytes);
+    if (!this.findRoom(need)) return this.#budget.refuse(this.#owner, use, bytes);
     this.charge(use, bytes);
     return null;
   }
@@ -126,7 +126,7 @@ export class Account implements PoolAccount {
     usage.add(use, bytes);
     this.#pool.add(this, use, bytes);
     if (wasIdle || (bytes < 0 && (use === "replies" || use === "requests"))) this.noteProgress();
-    if (bytes > 0) this.#pool.evictToCapacity();
+    if (bytes > 0) this.#pool.settleOverdraft();
     if (this.isClosed && usage.total === 0) this.#pool.remove(this);
   }
 
@@ -190,7 +190,7 @@ export class Account implements PoolAccount {
   }
 
   /** Whether `need` fits now, if necessary after evicting stalled or much larger clients. */
-  tryMakeRoom(need: MemoryNeed): boolean {
+  findRoom(need: MemoryNeed): boolean {
     return !this.isClosed && (this.#pool.fits(this, need) || this.#evictFor(need));
   }
 
@@ -217,7 +217,7 @@ export class Account implements PoolAccount {
   }
 
   #attachToUser(): void {
-    this.user = this.#pool.getOrCreateUser(this.#owner);
+    this.user = this.#pool.userOf(this.#owner);
     this.user.holders.add(this);
   }
 
@@ -283,7 +283,7 @@ class Claim implements Reservation, Waiter {
   }
 
   decide(): void {
-    if (this.#account.waiting.has(this)) this.settle(this.#account.tryMakeRoom(this));
+    if (this.#account.waiting.has(this)) this.settle(this.#account.findRoom(this));
   }
 
   refuseSoon(): void {

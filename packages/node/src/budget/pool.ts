@@ -90,7 +90,7 @@ export class Pool {
     return count;
   }
 
-  getOrCreateUser(owner: Owner): User {
+  userOf(owner: Owner): User {
     let user = this.users.get(owner.name);
     if (user === undefined) {
       user = { owner, usage: new Usage(), holders: new Set(), uploadBytes: 0, slowUploadBytes: 0 };
@@ -129,7 +129,7 @@ export class Pool {
   }
 
   /** Disconnects the largest connections of the largest user, until the pool is within its capacity. */
-  evictToCapacity(): void {
+  settleOverdraft(): void {
     while (this.usage.total > this.capacityBytes) {
       const victim = largest(largest(this.users.values())?.holders ?? []);
       if (victim === null) return;

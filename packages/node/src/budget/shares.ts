@@ -50,7 +50,7 @@ export class Usage {
    * The memory that stays in use until clients close their connections, watches or lock waits.
    * Waiting does not free it.
    */
-  get longLived(): number {
+  get lasting(): number {
     return this.connections + this.watches + this.waiters;
   }
 
@@ -129,8 +129,8 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
 function fitsLongLivedLimit({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
   // The per-user limit is half of the pool. It rises to 5/8 for additional connections, but not for
   // a single connection that already holds much memory in keep-alive streams.
-  const share = use === "connections" && account.longLived <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
-  return user.longLived + bytes <= share * capacityBytes;
+  const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
+  return user.lasting + bytes <= share * capacityBytes;
 }
 
 /** The most that one request can get once all work in progress has ended. It follows from {@link fits}. */
@@ -138,7 +138,7 @@ export function maxAttainableBytes(
   capacityBytes: number,
   { pool, user, account }: Readonly<Record<"pool" | "user" | "account", Usage>>,
 ): number {
-  const takenBytes = pool.longLived + (account.longLived + user.longLived) / 4;
+  const takenBytes = pool.lasting + (account.lasting + user.lasting) / 4;
   return maxRequestBytes(capacityBytes) - Math.ceil(takenBytes / 1.5);
 }
 

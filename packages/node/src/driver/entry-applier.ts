@@ -78,8 +78,8 @@ export class EntryApplier<Result> {
   supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
     this.#backlog = NO_ENTRIES;
     this.#awaitsSnapshot = true;
-    this.#options.proposals.supersededBySnapshot(index, leaderId);
-    this.#options.memberChanges.supersededBySnapshot(index, leaderId);
+    this.#options.proposals.overtaken(index, leaderId);
+    this.#options.memberChanges.overtaken(index, leaderId);
   }
 
   /** The state machine has been restored to `index`. */

@@ -83,7 +83,7 @@ export class PendingProposals<Result> {
    * A snapshot replaced the log up to `index`, so the outcome of proposals in that range is
    * unknown.
    */
-  supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
+  overtaken(index: LogIndex, leaderId: NodeId | null): void {
     const superseded = this.#byIndex.entries().filter(([at]) => at <= index);
     for (const [at] of superseded) this.#byIndex.delete(at);
     for (const [, pending] of superseded) this.#fail(pending, "unknown", leaderId);

@@ -70,7 +70,7 @@ export class AimedFaults {
     });
   }
 
-  get activeFaults(): AimedFault[] {
+  get all(): AimedFault[] {
     return Array.from(this.#faultsByTarget.values(), ({ fault }) => fault);
   }
 
@@ -163,12 +163,12 @@ export class AimedFaults {
   }
 
   #apply(changed: readonly AimedFault[]): void {
-    const { activeFaults } = this;
+    const { all } = this;
     this.#scheduleExpiry();
     // Setting the link rules releases all delayed messages, so do it only if they changed.
     if (changed.some(({ kind }) => kind === "link")) this.#setLinks();
-    this.disk.set(activeFaults.find((fault) => fault.kind === "disk") ?? null);
-    this.gates.set(activeFaults.filter((fault) => fault.kind === "gate"));
+    this.disk.set(all.find((fault) => fault.kind === "disk") ?? null);
+    this.gates.set(all.filter((fault) => fault.kind === "gate"));
   }
 
   #applyRules(rules: readonly LinkFault[], endMs: number): void {
@@ -180,7 +180,7 @@ export class AimedFaults {
 
   #setLinks(): void {
     const linksWithRules = this.#rules.map(linkKey);
-    const aimed = this.activeFaults.filter((fault) => fault.kind === "link");
+    const aimed = this.all.filter((fault) => fault.kind === "link");
     this.#options.transport.setFaults([
       ...this.#rules,
       ...aimed.filter((one) => !linksWithRules.includes(linkKey(one))),

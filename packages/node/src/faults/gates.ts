@@ -44,7 +44,7 @@ export class Gates {
    * Runs `message` through the gates, which call `pass` now, later or never. `peer` is null for a
    * client.
    */
-  intercept<M extends WireMessage>(
+  meet<M extends WireMessage>(
     direction: Gate["direction"],
     peer: NodeId | null,
     message: M,
@@ -60,12 +60,12 @@ export class Gates {
       // Copy the message: its bytes may be a view of the socket's read buffer.
       const body = encodeFrame(message).subarray(FRAME_PREFIX_BYTES);
       this.#heldBytes += body.length + HELD_OVERHEAD_BYTES;
-      this.#held.push(() => this.intercept(direction, peer, decodeBody(body) as M, pass));
+      this.#held.push(() => this.meet(direction, peer, decodeBody(body) as M, pass));
     }
   }
 
   /** Wraps `transport`, so that the gates apply to both incoming and outgoing messages. */
-  wrap(transport: Transport): Transport {
+  around(transport: Transport): Transport {
     return {
       start: (handlers) => {
         this.#afterRelease = () => handlers.onBatchEnd();
@@ -74,17 +74,17 @@ export class Gates {
           onMessage: (from, message) => {
             if (this.isEmpty) handlers.onMessage(from, message);
             else {
-              this.intercept("from", from, message, (passed) => handlers.onMessage(from, passed));
+              this.meet("from", from, message, (passed) => handlers.onMessage(from, passed));
             }
           },
         });
       },
       send: (to, message) => {
         if (this.isEmpty) transport.send(to, message);
-        else this.intercept("to", to, message, (passed) => transport.send(to, passed));
+        else this.meet("to", to, message, (passed) => transport.send(to, passed));
       },
       sendBulk: (to, message) =>
-        this.intercept("to", to, message, (passed) => transport.sendBulk(to, passed)),
+        this.meet("to", to, message, (passed) => transport.sendBulk(to, passed)),
       isDelivering: (to) => transport.isDelivering?.(to) === true,
       isCongested: (peer) => transport.isCongested?.(peer) === true,
       flush: () => transport.flush(),

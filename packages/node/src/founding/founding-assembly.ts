@@ -77,7 +77,7 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
     security,
     meter: options.meter,
   });
-  security.clientRules = {
+  security.clients = {
     limits: clients.limits(security.hasCertificate),
     admits: (_hello, address, presented, isEncrypted) =>
       clients.admits(waitingPort.ownerOf(address, presented), isEncrypted),

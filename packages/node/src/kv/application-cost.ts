@@ -90,7 +90,7 @@ export class ApplicationCost {
   }
 
   /** Calls `hash` and measures it. Returns null instead if the time budget for `use` is exhausted. */
-  hashWithinBudget(use: HashUse, hash: () => string): string | null {
+  rationHash(use: HashUse, hash: () => string): string | null {
     const beganMs = this.#clock.nowMs();
     const [share, refilledAtMs] = [HASH_SHARES[use], Math.max(beganMs, this.#refilledAtMs[use])];
     if ((refilledAtMs - beganMs) * share > HASH_BURST_MS) return null;

@@ -16,7 +16,7 @@ export type ChunkIterator = Iterator<unknown> | AsyncIterator<unknown>;
 
 interface SaveHost {
   /** Throws if the application, or this save, has failed. */
-  throwIfFailed(): void;
+  requireSound(): void;
   onThrown(cause: unknown): void;
   onComplete(sizeBytes: number): void;
   /** Called once the application has finished running code for this save. */
@@ -56,7 +56,7 @@ export class ApplicationSave implements SavedChunks {
 
   /** @throws ApplicationError */
   take(): Uint8Array | null {
-    this.#host.throwIfFailed();
+    this.#host.requireSound();
     assert(this.#state !== "released", "an abandoned save was read");
     return this.#queue.shift() ?? null;
   }
@@ -110,7 +110,7 @@ export class ApplicationSave implements SavedChunks {
   /** Pulls one chunk. With a synchronous iterator, the chunk is queued before this returns. */
   async #pull(): Promise<void> {
     try {
-      this.#host.throwIfFailed();
+      this.#host.requireSound();
       const next = this.#iterator.next();
       const result = "then" in next ? await next : next;
       if (this.#state === "open") this.#accept(result);

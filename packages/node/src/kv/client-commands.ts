@@ -58,7 +58,7 @@ export class ClientCommands {
     if (session === null) return true;
     return (
       !this.#isOtherUsersSession(session.sessionId) &&
-      this.#state.sessions.wouldAccept(session, clusterTimeMs)
+      this.#state.sessions.admits(session, clusterTimeMs)
     );
   }
 
@@ -203,7 +203,7 @@ export class ClientCommands {
       return { kind: "sessionFull", revision, outstanding };
     }
     const { storedResult, reply } = this.#applyChange(command);
-    sessions.storeResponse(sessionId, serial, storedResult);
+    sessions.keep(sessionId, serial, storedResult);
     return reply;
   }
 

@@ -84,7 +84,7 @@ export class HostedApplication {
    * Lets a typed application validate a command, and returns the bytes to propose. Does not read
    * the state, so it may be called during a load.
    */
-  screenCommand(command: Uint8Array): Uint8Array {
+  screen(command: Uint8Array): Uint8Array {
     const application = this.#application as {
       [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
     };
@@ -111,7 +111,7 @@ export class HostedApplication {
     }
     let failure: ApplicationError | null = null;
     const save: ApplicationSave = new ApplicationSave(source as Uint8Array | ChunkIterator, {
-      throwIfFailed: () => {
+      requireSound: () => {
         this.#throwIfFailed();
         if (failure !== null) throw failure;
       },
@@ -213,9 +213,7 @@ export class HostedApplication {
    * requests has exhausted its time budget.
    */
   hash(): string | null {
-    if (this.hasHash) {
-      this.#hash ??= this.#cost.hashWithinBudget("status", () => this.#computeHash());
-    }
+    if (this.hasHash) this.#hash ??= this.#cost.rationHash("status", () => this.#computeHash());
     return this.#hash;
   }
 
@@ -224,7 +222,7 @@ export class HostedApplication {
    * computes nothing and returns the cached hash, if any.
    */
   hashForCheck(isDue: boolean): string | null {
-    if (isDue) this.#hash ??= this.#cost.hashWithinBudget("check", () => this.#computeHash());
+    if (isDue) this.#hash ??= this.#cost.rationHash("check", () => this.#computeHash());
     return this.#hash;
   }
 

@@ -120,7 +120,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Lets a typed application validate a command, and returns the bytes to propose. */
   screenCommand(command: Uint8Array): Uint8Array {
-    return this.#application?.screenCommand(command) ?? command;
+    return this.#application?.screen(command) ?? command;
   }
 
   /** Read access to the application. Null if there is none, or while its state is half loaded. */
@@ -271,7 +271,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       assert(isApplicationLoaded || !hasApplication, "the application has not loaded its state");
       this.#isLoading = false;
       noteDropped(this.#state.versions.reservedBytes);
-      this.#state.versions.pins.invalidateAll();
+      this.#state.versions.pins.abandon();
       this.#state = state;
       this.#splitWork = new SplitWork(state, this.#createClientCommands);
       this.#lastCheck = null;
@@ -362,7 +362,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** All leases, ordered by expiry time. */
   leases(): readonly Lease[] {
     this.#state.versions.work += LIST_ITEM_WORK * this.leaseCount;
-    return this.#state.leases.byExpiry();
+    return this.#state.leases.byEnd();
   }
 
   get leaseCount(): number {
@@ -396,7 +396,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { versions } = this.#state;
     const version = versions.changes.versionAt(position);
     const kv = versions.recordOf(version);
-    const before = isPreviousWanted ? versions.versionBeforeRevision(version) : NONE;
+    const before = isPreviousWanted ? versions.beforeRevisionOf(version) : NONE;
     const prevKv = before === NONE ? null : versions.recordOf(before);
     return { type: kv.version === 0 ? "delete" : "put", kv, prevKv };
   }
@@ -580,7 +580,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { proposedAtMs: timeMs } = command;
     state.stampTime(timeMs);
     if (timeMs !== undefined && hasFeature(state, "stamps")) {
-      state.firstTimedRevision ??= { revision, timeMs };
+      state.firstTimed ??= { revision, timeMs };
     }
     switch (command.kind) {
       case "changes":

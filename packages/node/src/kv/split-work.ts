@@ -68,7 +68,7 @@ export class SplitWork {
     if (mayWriteMany(data)) {
       if (this.#prepared?.entry !== entry) this.#prepared = this.#begin(entry, partWork);
       if (this.#prepared.run?.advance(partWork) === true) return true;
-      return this.#stage(this.#prepared, partWork) || state.advanceStagedWrites(partWork);
+      return this.#stage(this.#prepared, partWork) || state.advance(partWork);
     }
     if (!isMaintenance(data)) return false;
     if (this.#leaseExpiry === null) {
@@ -79,7 +79,7 @@ export class SplitWork {
       state.stampTime(command.proposedAtMs);
       this.#leaseExpiry = {
         hashBefore: state.digest(),
-        expiredLeases: state.leases.expiredAt(timeMs),
+        expiredLeases: state.leases.dueAt(timeMs),
       };
     }
     return this.#endLeases(this.#leaseExpiry.expiredLeases, partWork);
@@ -99,7 +99,7 @@ export class SplitWork {
   expireLeases(lastRevision: number): void {
     const { leases, clusterTimeMs } = this.#state;
     this.#endLeases(
-      this.#leaseExpiry?.expiredLeases ?? leases.expiredAt(clusterTimeMs),
+      this.#leaseExpiry?.expiredLeases ?? leases.dueAt(clusterTimeMs),
       Infinity,
       lastRevision,
     );
@@ -174,7 +174,7 @@ export class SplitWork {
         if (isLarge) state.stage(state.deleteKeysOf(id));
         this.#endingLease = id;
       }
-      if (state.advanceStagedWrites(endWork - state.versions.work)) break;
+      if (state.advance(endWork - state.versions.work)) break;
       state.endLease(this.#endingLease);
       this.#endingLease = null;
     }

@@ -37,7 +37,7 @@ interface Precondition {
    * Returns why an automatic change must not proceed, or null. The function is null for an
    * operator's request.
    */
-  readonly findBlocker: (() => string | null) | null;
+  readonly obstacle: (() => string | null) | null;
 }
 
 interface Dependencies extends Replica {
@@ -62,17 +62,17 @@ export class Membership {
   }
 
   /**
-   * Calls `done` once, now or later. A change with `findBlocker` is automatic, not an operator's.
+   * Calls `done` once, now or later. A change with `obstacle` is automatic, not an operator's.
    * It never confirms a provisional member (an automatic replacement that an operator has yet to
-   * approve), and a replacement is abandoned if `findBlocker` returns a reason before its second
+   * approve), and a replacement is abandoned if `obstacle` returns a reason before its second
    * step.
    */
   change(
     changeRequest: ChangeMembersRequest,
     done: (outcome: MembersOutcome) => void,
-    findBlocker: Precondition["findBlocker"] = null,
+    obstacle: Precondition["obstacle"] = null,
   ): void {
-    const request = { ...changeRequest, findBlocker };
+    const request = { ...changeRequest, obstacle };
     const plan = this.#plan(request);
     if (!isPlan(plan)) {
       done(plan);
@@ -139,14 +139,14 @@ export class Membership {
     else this.#execute(request, { ...plan, steps: [...plan.steps, ...check.steps] }, done);
   }
 
-  #beginReplacement(replaces: Replacement | null, findBlocker: Precondition["findBlocker"]): void {
+  #beginReplacement(replaces: Replacement | null, obstacle: Precondition["obstacle"]): void {
     if (replaces === null) return;
     const { id, withId } = this.#pendingReplacement ?? replaces;
     const supersedesPending = id !== replaces.id || withId !== replaces.withId;
     if (supersedesPending) {
       this.#endReplacement(`${replaces.id} is being replaced with ${replaces.withId} instead`);
     }
-    this.#pendingReplacement = { ...replaces, findBlocker };
+    this.#pendingReplacement = { ...replaces, obstacle };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
@@ -177,7 +177,7 @@ export class Membership {
       return;
     }
     const plan =
-      pending.findBlocker?.() ??
+      pending.obstacle?.() ??
       planReplace(view, pending, { known: this.#knownAddresses(), hasCaughtUp: true });
     // A plan that starts over at the first step means that the new member was removed meanwhile.
     if (typeof plan === "string" || plan.pendingReplacement !== null) {
@@ -218,7 +218,7 @@ export class Membership {
     // Mark `id` as confirmed, unless it is provisional and the change is automatic. An unconfirmed
     // member counts as provisional if another current or former member has its name. So mark even
     // the first one, or it would become provisional as soon as another node joined under that name.
-    const isAutomatic = request.findBlocker !== null;
+    const isAutomatic = request.obstacle !== null;
     if (isAutomatic && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
@@ -229,7 +229,7 @@ export class Membership {
       dryRun,
       force,
       expectedConfigurationIndex: expectedIndex,
-      findBlocker,
+      obstacle,
     }: ChangeMembersRequest & Precondition,
     { target, finalVoters, steps, pendingReplacement }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
@@ -252,7 +252,7 @@ export class Membership {
       return;
     }
     this.#node.driver.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      if (outcome.kind === "applied") this.#beginReplacement(pendingReplacement, findBlocker);
+      if (outcome.kind === "applied") this.#beginReplacement(pendingReplacement, obstacle);
       done(toMembersOutcome(outcome, lines));
     });
   }

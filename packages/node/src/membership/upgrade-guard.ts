@@ -39,7 +39,7 @@ export class UpgradeGuard {
    * Wraps the storage, so that the directory's format is upgraded before the `upgrade` entry is
    * written.
    */
-  wrap(storage: Storage): Storage {
+  around(storage: Storage): Storage {
     return {
       get recovered() {
         return storage.recovered;

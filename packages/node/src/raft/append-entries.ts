@@ -45,7 +45,7 @@ function isWellFormed(state: RaftState, request: AppendEntries): boolean {
   if (index === 0 && term !== 0) return false;
   for (const entry of request.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
-    if (!state.configurations.canDecode(entry)) return false;
+    if (!state.configurations.canRead(entry)) return false;
     ({ index, term } = entry);
   }
   return term <= request.term;

@@ -85,7 +85,7 @@ export class ConfigurationLog {
   }
 
   /** False for a configuration entry that cannot be decoded. */
-  canDecode(entry: LogEntry): boolean {
+  canRead(entry: LogEntry): boolean {
     if (entry.kind !== "configuration") return true;
     try {
       this.#codec.decode(entry.data);
@@ -96,7 +96,7 @@ export class ConfigurationLog {
   }
 
   /** Whether `configuration` can be encoded and decoded again. */
-  canRoundTrip(configuration: Configuration): boolean {
+  canHold(configuration: Configuration): boolean {
     try {
       this.#codec.decode(this.#codec.encode(configuration));
       return true;
@@ -111,7 +111,7 @@ export class ConfigurationLog {
   }
 
   /** The log was truncated from `index` onwards. */
-  truncateFrom(index: LogIndex): void {
+  cutFrom(index: LogIndex): void {
     this.#logConfigurations = this.#logConfigurations.filter((entry) => entry.index < index);
   }
 

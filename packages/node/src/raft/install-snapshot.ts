@@ -70,11 +70,11 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
     state.observer?.changes("mayNotCampaign");
     becomeFollower(state, null);
   }
-  state.outbox.dropAcknowledgements(1, state.persistence.submittedSequence);
+  state.outbox.dropAcknowledgements(1, state.persistence.handedSequence);
   state.log.startAfter(beforeFirst);
   state.persistence.logStartedAfter(lastIncludedIndex);
   state.persistence.switchTo({ point, beforeFirst, keepsLog: false });
-  state.configurations.truncateFrom(1);
+  state.configurations.cutFrom(1);
   state.configurations.startAt({ index: configurationIndex, configuration }, lastIncludedIndex);
   state.snapshot = point;
   state.commitIndex = lastIncludedIndex;
@@ -109,7 +109,7 @@ export function compactLog(
     configuration,
     configurationIndex,
   };
-  const compactableUpTo = state.log.compactableUpTo(
+  const compactableUpTo = state.log.trailingFrom(
     index,
     keepsTrailing ? state.config.trailingEntries : 0,
     TRAILING_MAX_BYTES,
@@ -141,7 +141,7 @@ export function handleInstallSnapshotReply(
   // Index 0 marks the rejection of a chunk that this server sent as the leader of an earlier term.
   // Ignore it.
   if (reply.lastIncludedIndex === 0) return;
-  progress.recordReply();
+  progress.heard();
   if (reply.installed) {
     const wasAwaitingSnapshot = progress.state === "snapshot";
     progress.snapshotInstalled(reply.lastIncludedIndex);

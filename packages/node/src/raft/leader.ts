@@ -127,7 +127,7 @@ export function handleAppendEntriesReply(
   assert(leader !== null, "a leader without its state");
   const progress = leader.progress.get(from);
   if (progress === undefined || !isValidReply(state, leader, reply)) return;
-  progress.recordReply();
+  progress.heard();
   progress.ackedRound = Math.max(progress.ackedRound, reply.round);
   if (reply.success) {
     progress.matched(reply.matchIndex, reply.prevLogIndex);
@@ -159,7 +159,7 @@ function checkForLostLog(
     leader.round += 1;
     progress.doubtedFromRound = leader.round;
   } else if (reply.round >= progress.doubtedFromRound) {
-    progress.resetAfterLogLoss(nextIndexAfterRejection(state, reply));
+    progress.lostItsLog(nextIndexAfterRejection(state, reply));
   }
 }
 

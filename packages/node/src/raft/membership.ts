@@ -81,7 +81,7 @@ export function changeMembers(
   const { configuration } = state;
   const changesVoters = !sameIds(target.voters, configuration.voters);
   const next = changesVoters ? enterJoint(configuration, target) : nonJoint(configuration, target);
-  if (!state.configurations.canRoundTrip(next)) {
+  if (!state.configurations.canHold(next)) {
     return { kind: "refused", code: "invalid", reason: "an id or an address is not well-formed" };
   }
   return { kind: "accepted", ...appendConfiguration(state, leader, next) };

@@ -61,7 +61,7 @@ export class Persistence {
   }
 
   /** The sequence of the newest batch that was submitted to the driver; 0 before the first. */
-  get submittedSequence(): number {
+  get handedSequence(): number {
     return this.#nextSequence - 1;
   }
 
@@ -125,7 +125,7 @@ export class Persistence {
   }
 
   /** Whether {@link take} would give a batch. */
-  hasBatchReady(hardState: HardState, log: RaftLog): boolean {
+  isReady(hardState: HardState, log: RaftLog): boolean {
     if (this.#inFlight !== null) return false;
     return (
       this.#firstUnsubmittedIndex <= log.lastIndex ||
@@ -137,7 +137,7 @@ export class Persistence {
 
   /** Returns the next batch to write, or null if one is in flight or nothing has changed. */
   take(hardState: HardState, log: RaftLog): PersistBatch | null {
-    if (!this.hasBatchReady(hardState, log)) return null;
+    if (!this.isReady(hardState, log)) return null;
     const writesHardState = this.#mustWrite(hardState);
     const batch: PersistBatch = {
       sequence: this.#nextSequence,

@@ -98,7 +98,7 @@ export class Progress {
   }
 
   /** The follower has replied. */
-  recordReply(): void {
+  heard(): void {
     this.silentTicks = 0;
     this.hasAnswered = true;
   }
@@ -144,7 +144,7 @@ export class Progress {
   }
 
   /** The follower has lost entries that it had stored, so probing starts from scratch. */
-  resetAfterLogLoss(nextIndex: LogIndex): void {
+  lostItsLog(nextIndex: LogIndex): void {
     this.matchIndex = 0;
     this.doubtedFromRound = null;
     this.probeFrom(nextIndex);

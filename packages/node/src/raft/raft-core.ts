@@ -322,9 +322,9 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     this.#buildLeaderMessages();
     return (
-      !state.outbox.isEmpty(state.persistence.submittedSequence) ||
+      !state.outbox.isEmpty(state.persistence.handedSequence) ||
       (state.lastApplied < state.commitIndex && !state.applyingIsPaused) ||
-      state.persistence.hasBatchReady(state.hardState(), state.log)
+      state.persistence.isReady(state.hardState(), state.log)
     );
   }
 
@@ -337,7 +337,7 @@ export class RaftCore implements LiveView {
     const committedEntries = this.#takeCommitted();
     const output: Output = {
       messages: outbox.messages,
-      messagesAfterPersist: outbox.takeDeferred(state.persistence.submittedSequence),
+      messagesAfterPersist: outbox.takeDeferred(state.persistence.handedSequence),
       persist,
       committedEntries,
       readStates: outbox.readStates,

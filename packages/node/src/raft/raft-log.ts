@@ -136,7 +136,7 @@ export class RaftLog {
    * The index up to which the log may be compacted after a snapshot at `index`. Of the entries that
    * the snapshot covers, at most `maxEntries` and `maxBytes` remain.
    */
-  compactableUpTo(index: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
+  trailingFrom(index: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
     const oldest = Math.max(index - maxEntries, this.#beforeFirst.index);
     let from = index;
     for (let bytes = 0; from > oldest; from -= 1) {

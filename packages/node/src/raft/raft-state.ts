@@ -248,9 +248,9 @@ export class RaftState {
     const first = entries[0];
     if (first === undefined) return;
     if (first.index <= this.log.lastIndex) this.observer?.truncates?.(first);
-    this.outbox.dropAcknowledgements(first.index, this.persistence.submittedSequence);
+    this.outbox.dropAcknowledgements(first.index, this.persistence.handedSequence);
     this.log.replaceFrom(entries);
-    this.configurations.truncateFrom(first.index);
+    this.configurations.cutFrom(first.index);
     for (const entry of entries) this.configurations.appended(entry);
     this.persistence.logChangedFrom(first.index);
     this.liftVoteFloor();

@@ -22,7 +22,7 @@ type Reason = Transition | FollowReason;
  */
 export class DecisionEvents implements Observer {
   /** Why the node has withdrawn from elections, which the core does not know. */
-  withdrawalReason: string | null = null;
+  withdrawal: string | null = null;
   readonly #options: DecisionEventsOptions;
   readonly #grantedBy = new Set<NodeId>();
   readonly #refusedBy = new Set<NodeId>();
@@ -138,9 +138,15 @@ export class DecisionEvents implements Observer {
     const nowMs = this.#options.clock.nowMs();
     const silenceMs =
       this.#lastLeaderContact.term === 0 ? null : Math.round(nowMs - this.#lastLeaderContact.atMs);
-    const { withdrawalReason } = this;
+    const { withdrawal } = this;
     const downLeader = this.#downLeader;
-    const why = reasonText(reason, { before, after, silenceMs, downLeader, withdrawalReason });
+    const why = reasonText(reason, {
+      before,
+      after,
+      silenceMs,
+      downLeader,
+      withdrawalReason: withdrawal,
+    });
     const { role: from, currentTerm: previousTerm } = before;
     const { role: to, currentTerm: term, leaderId, lastLogIndex, lastLogTerm } = after;
     if (to === "leader") {

@@ -59,12 +59,12 @@ export class PortSecurity implements SecurityFlags {
   /** For every outgoing connection. It presents the node's certificate. */
   readonly dialer: Dialer;
   /** The TLS configuration for a listener. Undefined without a certificate. */
-  readonly listenerSecurity: ListenerSecurity | undefined;
+  readonly setup: ListenerSecurity | undefined;
   /**
    * The rules for client connections on the native port. The component that serves them must set
    * this before the port is opened.
    */
-  clientRules: ClientRules | undefined;
+  clients: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
   readonly #connections: OpenConnections;
   readonly #memberHosts: MemberHosts;
@@ -81,7 +81,7 @@ export class PortSecurity implements SecurityFlags {
     this.#connections = new OpenConnections({ tls, stack, log, wallMs });
     this.#memberHosts = new MemberHosts(stack);
     this.#rejections = new RejectionLog(log, stack);
-    this.listenerSecurity =
+    this.setup =
       tls === null
         ? undefined
         : {
@@ -96,7 +96,7 @@ export class PortSecurity implements SecurityFlags {
           };
     this.dialer = createDialer({
       stack,
-      security: this.listenerSecurity,
+      security: this.setup,
       onConnected: (connection) => this.#track(connection),
     });
   }
@@ -145,8 +145,8 @@ export class PortSecurity implements SecurityFlags {
     const listener = await listen({
       ...options,
       stack: this.#options.stack,
-      security: this.listenerSecurity,
-      clients: this.clientRules,
+      security: this.setup,
+      clients: this.clients,
       accept: (...caller) => (this.isKeyMissing ? KEY_MISSING : options.accept(...caller)),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {
@@ -156,7 +156,7 @@ export class PortSecurity implements SecurityFlags {
         return options.onConnection(connection);
       },
       onRejected: (error) => {
-        this.recordRejection(error);
+        this.reject(error);
         options.onRejected?.(error);
       },
     });
@@ -185,13 +185,13 @@ export class PortSecurity implements SecurityFlags {
       this.#track(connection);
     } else {
       const details = { message: refusal.message, refusal };
-      this.recordRejection(new ConnectionError("helloRefused", connection.remoteAddress, details));
+      this.reject(new ConnectionError("helloRefused", connection.remoteAddress, details));
     }
     return refusal;
   }
 
   /** Logs and counts a connection that was not admitted. */
-  recordRejection(error: ConnectionError): void {
+  reject(error: ConnectionError): void {
     this.#rejections.add(error);
     this.#options.meter?.onRejected(error);
   }

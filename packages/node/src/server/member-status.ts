@@ -105,7 +105,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     lastBackupAtMs: node.backups.lastSavedAtMs,
     faultsAllowed: config.allowFaults,
     faults: node.transport.faults,
-    aimedFaults: node.faults?.activeFaults ?? [],
+    aimedFaults: node.faults?.all ?? [],
     security: node.security.status(),
   };
 }

@@ -210,7 +210,7 @@ export class NodeAssembly implements ServiceDependencies {
    * @throws ListenError if the address is in use.
    */
   async listen(host: string, port: number): Promise<Listener> {
-    this.security.clientRules = {
+    this.security.clients = {
       limits: this.#clients.limits(this.security.hasCertificate),
       admits: ({ from: name }, address, identity, isEncrypted) => {
         const caller = this.access.callerOf({ name, address, isEncrypted }, identity);
@@ -368,8 +368,8 @@ export class NodeAssembly implements ServiceDependencies {
   #createDriver(): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
-      storage: this.guard.wrap(this.faults?.disk ?? directory),
-      transport: this.faults?.gates.wrap(this.transport) ?? this.transport,
+      storage: this.guard.around(this.faults?.disk ?? directory),
+      transport: this.faults?.gates.around(this.transport) ?? this.transport,
     };
     return new RaftDriver<KvResult>({
       ...(this.#options.boundary?.wrap(ports) ?? ports),
@@ -429,7 +429,7 @@ export class NodeAssembly implements ServiceDependencies {
         this.#leadershipWaits.observe(view.role === "leader");
         this.access.observe(configuration);
         this.#unfitLeaderHandOver.check();
-        this.router.onStep(view.commitIndex);
+        this.router.stepped(view.commitIndex);
       },
       onMessageReceived: (from, message) => {
         this.handshakes.received(from, message);
@@ -443,7 +443,7 @@ export class NodeAssembly implements ServiceDependencies {
       onAppliedPart: () => this.#storeChanged(),
       onSnapshotInstalled: () => {
         this.freshness.applied(this.driver.lastApplied);
-        this.watches.onSnapshotLoaded();
+        this.watches.restored();
         this.#storeChanged();
       },
     };
@@ -454,7 +454,7 @@ export class NodeAssembly implements ServiceDependencies {
       onStep: (before, after) => this.housekeeper.onStep(before, after),
       onMessageSent: (to, message) => {
         this.guard.beforeSend(message);
-        if (message.type === "InstallSnapshot") this.#options.trace?.recordChunkSent(to, message);
+        if (message.type === "InstallSnapshot") this.#options.trace?.chunkSent(to, message);
       },
       onMessageReceived: (_from, message) => this.housekeeper.onMessage(message),
       onApplied: (entry, result) => {
@@ -469,7 +469,7 @@ export class NodeAssembly implements ServiceDependencies {
       onSnapshotTaken: (_name, { bytes }) => noteDropped(snapshotThresholdBytes(0, bytes)),
       onSnapshotInstalled: () => {
         this.storeMonitor.onStateReplaced();
-        this.backups.onStoreReplaced();
+        this.backups.restored();
         this.#enforceStoreLevel();
         this.#sendHistoryUpdate();
       },
@@ -479,11 +479,11 @@ export class NodeAssembly implements ServiceDependencies {
   #storeChanged(): void {
     this.#replay.applied(this.driver.lastApplied);
     this.access.applied();
-    this.router.onApplied();
+    this.router.applied();
     // Schedule a round of replies now, so that it sends the watch events after they are dispatched,
     // but before the write's own reply is flushed. A connection then gets both in one socket write,
     // and its client can react to both at once.
-    if (this.watches.onApplied()) this.#replyScheduler.schedule();
+    if (this.watches.applied()) this.#replyScheduler.schedule();
     this.backups.applied();
   }
 

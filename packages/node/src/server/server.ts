@@ -422,7 +422,7 @@ export class QuorateServer {
    * directory's unique id (`incarnation`).
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
-    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.readAll() };
+    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
   }
 
   /** Reads the TLS files now. If they are unusable, it logs a warning and keeps the old ones. */

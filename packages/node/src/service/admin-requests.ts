@@ -30,7 +30,7 @@ export function changeMembers(
   request: ChangeMembersRequest,
   done: Done,
 ): void {
-  const refusal = node.disk.checkWritable();
+  const refusal = node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
   node.membership.change(request, (outcome) => {
     if (outcome.kind === "done") {
@@ -90,7 +90,7 @@ export function finishUpgrade(
   const formats = { previousFormat: formatOf(store.level), format: formatOf(level) };
   const reply = { type: "FinishUpgradeReply", requestId, ...formats } as const;
   if (store.level === level) return done(reply);
-  const refusal = checkMemberLevels(levels, level) ?? node.disk.checkWritable();
+  const refusal = checkMemberLevels(levels, level) ?? node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
   // The cluster's origin (its unique id) must be committed before an upgrade. The leader is about
   // to commit it, so the client should retry.

@@ -85,7 +85,7 @@ export class LabRequests implements DriverObserver<KvResult> {
   readTrace({ requestId, bootId, position }: ReadTraceRequest): Result {
     const trace = this.#trace;
     if (trace === null) return { code: "invalid", message: "this node does not record a trace" };
-    const message = trace.checkPageSize(bootId, position);
+    const message = trace.whyNotSent(bootId, position);
     if (message !== null) return { code: "invalid", message };
     return { type: "ReadTraceReply", requestId, ...trace.page(bootId, position) };
   }

@@ -47,7 +47,7 @@ export class LeaseRequests {
 
   /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
   keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
-    const refusal = this.#checkCanServe() ?? this.#node.disk.checkWritable();
+    const refusal = this.#checkCanServe() ?? this.#node.disk.refuseWrites();
     if (refusal !== null) {
       done(refusal);
       return;
@@ -116,7 +116,7 @@ export class LeaseRequests {
       this.#isScheduled = false;
       return;
     }
-    const refusal = this.#node.disk.checkWritable();
+    const refusal = this.#node.disk.refuseWrites();
     if (refusal !== null) {
       for (const { done } of batch) done(refusal);
       this.#schedule(BATCH_MS);

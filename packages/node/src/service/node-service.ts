@@ -177,7 +177,7 @@ export class NodeService {
   }
 
   #authorize(request: ClientRequest, caller: Caller): Refusal | null {
-    const refusal = this.access.policy.authorize(request, caller);
+    const refusal = this.access.policy.judge(request, caller);
     return refusal === null ? null : this.access.deny(request.type, caller, refusal);
   }
 

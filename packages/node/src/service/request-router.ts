@@ -175,13 +175,13 @@ export class RequestRouter {
   }
 
   /** Call after entries were applied to the store. */
-  onApplied(): void {
+  applied(): void {
     this.#reads.onApplied();
     this.#queries.onApplied();
   }
 
   /** Call after each step of the driver. */
-  onStep(commitIndex: number): void {
+  stepped(commitIndex: number): void {
     this.#leases.earlyRenewals.onStep(commitIndex);
   }
 
@@ -208,8 +208,8 @@ export class RequestRouter {
     reply: Reply,
     context: RequestContext,
   ): void {
-    const gatedReply: Reply = (outgoing) => gates.intercept("to", null, outgoing, reply);
-    gates.intercept("from", null, request, (passed) => this.#route(passed, gatedReply, context));
+    const gatedReply: Reply = (outgoing) => gates.meet("to", null, outgoing, reply);
+    gates.meet("from", null, request, (passed) => this.#route(passed, gatedReply, context));
   }
 
   #route(request: UnaryRequest, reply: Reply, context: RequestContext): void {
@@ -249,7 +249,7 @@ export class RequestRouter {
   #checkDiskSpace(request: WriteRequest): Refusal | null {
     const { driver, disk } = this.#node;
     const bytes = driver.live.role === "leader" ? addedBytes(request) : 0;
-    return bytes === 0 ? null : disk.admitGrowth(bytes);
+    return bytes === 0 ? null : disk.refuseGrowth(bytes);
   }
 
   /** Rejects requests that a removed or stopping node must not serve. */
@@ -278,7 +278,7 @@ export class RequestRouter {
     const { caller } = context;
     return (build) =>
       this.#pacer.whenReadable(request, context, () => {
-        const refusal = this.#node.access.policy.authorize(request, caller);
+        const refusal = this.#node.access.policy.judge(request, caller);
         if (refusal === null) build();
         else done(refusal);
       });
@@ -334,7 +334,7 @@ export class RequestRouter {
     { principal }: Caller,
   ): void {
     const refusal =
-      this.#node.disk.checkWritable() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
+      this.#node.disk.refuseWrites() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(errorReply(this.#node, request.requestId, refusal));
   }

@@ -257,7 +257,7 @@ export class SqliteStorage implements Storage {
     // Do not close if a mount has hidden the directory: closing deletes the socket and the
     // write-ahead log by path. SQLite first checks that its file has not moved, but only by the
     // inode number, which can be the same on another file system.
-    if (this.guard.isHiddenByMount()) this.#fail(coveredError(this.guard.directory));
+    if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
     else await this.#lock.release();
     if (this.#state === "failed") {
       await this.snapshots.close();

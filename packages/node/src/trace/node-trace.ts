@@ -108,7 +108,7 @@ export class NodeTrace implements TraceSink {
    * the core's outputs. The chunk is appended to a `time` row, because the trace readers of
    * released versions ignore extra cells but reject a new kind of row.
    */
-  recordChunkSent(to: NodeId, message: InstallSnapshot): void {
+  chunkSent(to: NodeId, message: InstallSnapshot): void {
     this.cells.push("time", this.#options.wallMs(), to);
     writeMessage(this.cells, message);
   }
@@ -119,7 +119,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Why {@link page} is too large to send to a client, or null if it can be sent. */
-  checkPageSize(bootId: string | null, position: number): string | null {
+  whyNotSent(bootId: string | null, position: number): string | null {
     const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
     const canResume = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
     const entries = this.#firstSegment(bootId)?.checkpoint.entryCount ?? 0;
@@ -157,7 +157,7 @@ export class NodeTrace implements TraceSink {
   }
 
   /** The whole trace, as lines of a recording. */
-  readAll(): Uint8Array {
+  whole(): Uint8Array {
     let page = this.page(null, 0);
     const lines = [page.line];
     while (page.hasMore) {

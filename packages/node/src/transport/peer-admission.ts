@@ -228,7 +228,7 @@ export class Admission {
     }
     if (lastAdmitted !== null) {
       if (lastAdmitted.incarnation !== incarnation) return this.#wrongDirectoryRefusal(hello);
-      // A version without boot numbers sends none, and a new boot id after each start.
+      // Older releases send no boot number. Their boot id changes at each start, so it is not compared.
       const isUnnumbered = bootNumber === null && lastAdmitted.bootNumber === 0;
       if (
         boot.bootNumber === lastAdmitted.bootNumber &&

@@ -9,7 +9,7 @@ import type { PeerBoot } from "./peer-admission.ts";
 export function isSameServer(hello: Hello, known: PeerBoot | null): boolean {
   if (known === null) return true;
   if (hello.incarnation !== known.incarnation) return false;
-  // A version without boot numbers sends none, and a new boot id after each start.
+  // Older releases send no boot number. Their boot id changes at each start, so it is not compared.
   if (hello.bootNumber === null) return known.bootNumber === 0;
   if (hello.bootNumber !== known.bootNumber) return hello.bootNumber > known.bootNumber;
   return hello.bootId === known.bootId;

@@ -76,7 +76,7 @@ test("watch: stays on a healthy node when the client's own link is the bottlenec
   await scene.until(reading);
 });
 
-test("watch: moves away from a partitioned member even before any change is missed", async (scene) => {
+test("watch: leaves a partitioned member even if no key has changed", async (scene) => {
   const cluster = await scene.cluster();
   const isolated = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(isolated !== undefined);

@@ -231,7 +231,7 @@ test("typed state machine: when a handler mutates an argument that came from a s
   assert.deepEqual(decode(application.apply(Buffer.from("add"))), ["ok", 1]);
 });
 
-test("typed state machine: storing a constant in the state and mutating the state leaves the original unchanged", () => {
+test("typed state machine: a constant that is stored in the state is not changed by mutating the state", () => {
   for (const constant of [createState(), Object.freeze(createState())]) {
     const { run } = createMember({ all: [] as (typeof constant)[] });
     for (const change of CHANGES) {

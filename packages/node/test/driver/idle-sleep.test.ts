@@ -127,7 +127,7 @@ test("a node's trace records timer ticks that were postponed while the node was 
   nodes = trio.nodes;
   trio.runFor(2000);
   for (const trace of traces) {
-    const { rows } = JSON.parse(Buffer.from(trace.readAll()).toString()) as TraceLine;
+    const { rows } = JSON.parse(Buffer.from(trace.whole()).toString()) as TraceLine;
     let ticks = 0;
     for (const [at, [kind]] of rows.entries()) {
       if (kind !== "tick") continue;

@@ -110,7 +110,7 @@ test("PendingProposals: when an installed snapshot covers a proposal's index, th
   const { pending, outcomes, propose } = proposals();
   propose("below", 4, 2);
   propose("above", 6, 2);
-  pending.supersededBySnapshot(5, "n2");
+  pending.overtaken(5, "n2");
   assert.deepEqual(
     [...outcomes],
     [["below", { kind: "unknown", code: "leadershipLost", leaderId: "n2" }]],

@@ -110,7 +110,7 @@ test("etcd writes: when the deduplication session is evicted, a write with an un
   await cluster.restart(leader);
 });
 
-test("etcd reads: a serializable read at a lagging follower sees the writes that this follower acknowledged", async () => {
+test("etcd reads: after a write through a lagging follower, a serializable read at that follower sees it", async () => {
   const leader = await cluster.leader();
   const client = clientAt(leader, 1);
   await client.call("Put", pair("lag", "old"));

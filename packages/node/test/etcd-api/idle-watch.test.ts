@@ -36,7 +36,7 @@ class CompactedStore extends WatchedStore {
 
   restart(): void {
     restoreInto(this.machine, readAll(this.machine.snapshot(), 200), 4096);
-    this.hub.onSnapshotLoaded();
+    this.hub.restored();
   }
 
   /** Puts `count` keys that begin with `prefix`. */
@@ -171,7 +171,7 @@ test("Watch: when watches on large ranges catch up during ongoing compaction, ea
   const workOf = (ranges: string[]): number => {
     const watchers = ranges.map((range) => store.watch(range, start));
     const { work } = store.machine;
-    for (let round = 0; watchers.some((one) => store.hub.syncState(one) === "behind"); round++) {
+    for (let round = 0; watchers.some((one) => store.hub.standing(one) === "behind"); round++) {
       assert.ok(round < 40, "the watches do not catch up");
       for (const watcher of watchers) assert.deepEqual(store.pull(watcher), []);
       const { revision } = store.machine;
@@ -344,7 +344,7 @@ test("Watch: on random histories, resumed watches that share a range scan get ev
     }
     for (const watch of watches) {
       const { watcher, range, events } = watch;
-      while (events.at(-1) !== "compacted" && store.hub.syncState(watcher) === "behind") {
+      while (events.at(-1) !== "compacted" && store.hub.standing(watcher) === "behind") {
         pull(watch);
       }
       const expected = history.since(watcher.request.startRevision, range, watcher.request.noPut);

@@ -61,7 +61,7 @@ export class WatchedStore extends SecuredStore {
   do(command: KvCommand): void {
     assert.notEqual(this.apply(ADMIN, command).kind, "refusal");
     this.#service.access.applied();
-    this.hub.onApplied();
+    this.hub.applied();
   }
 
   put(key: string, value: Uint8Array = bytes("v")): void {

@@ -68,7 +68,7 @@ function bench() {
     telemetry: node.telemetry,
   });
   const send = (message: RaftMessage, to = "n2") =>
-    faults.gates.intercept("to", to, message, (one) => passed.push(one));
+    faults.gates.meet("to", to, message, (one) => passed.push(one));
   /** As when the machine is suspended: time passes, but timers stand still. */
   const suspend = (ms: number): void => {
     nowMs += ms;
@@ -82,9 +82,9 @@ test("injected faults: each fault expires after its own duration, reports its st
   faults.aim(LINK, 100);
   faults.aim(GATE, 2500);
   pass(100);
-  assert.deepEqual(faults.activeFaults, [GATE]);
+  assert.deepEqual(faults.all, [GATE]);
   pass(2400);
-  assert.deepEqual([faults.activeFaults, timers.size], [[], 0]);
+  assert.deepEqual([faults.all, timers.size], [[], 0]);
   assert.deepEqual(told, [
     "has a degraded link to n2 (50±10 ms delay), on purpose",
     "drops outgoing AppendEntries, on purpose",
@@ -101,7 +101,7 @@ test("fault injection: a fault rule on a network link overrides a one-off fault 
   assert.deepEqual(links, [[LINK], [RULE], [LINK]]);
   faults.setRules([RULE], 400);
   pass(399);
-  assert.deepEqual([faults.activeFaults, links.at(-1)], [[], [RULE]]);
+  assert.deepEqual([faults.all, links.at(-1)], [[], [RULE]]);
   pass(1);
   assert.deepEqual([links.at(-1), timers.size], [[], 0]);
 });
@@ -143,7 +143,7 @@ test("message faults: a filter drops only messages that match all of its conditi
   }
   send(meant, "n3");
   send(appendReply({ term: 3, matchIndex: 7 }));
-  faults.gates.intercept("from", "n2", meant, (one) => passed.push(one));
+  faults.gates.meet("from", "n2", meant, (one) => passed.push(one));
   assert.equal(passed.length, 7);
 });
 
@@ -191,7 +191,7 @@ test("injected faults: a fault that could never take effect is rejected", () => 
     [{ ...GATE, action: "hold", message: "Put" }, /only receives/u],
   ];
   for (const [fault, words] of wrong) assert.match(faults.aim(fault, 10) ?? "", words);
-  assert.deepEqual(faults.activeFaults, []);
+  assert.deepEqual(faults.all, []);
 });
 
 test("link faults: delays stay within the jitter, and a busy link keeps its message order and throughput", () => {

@@ -182,7 +182,7 @@ test("a range reply that is encoded incrementally equals one encoded all at once
       assert.ok(Buffer.concat(sent).equals(wanted[name]), `seed ${seed}, ${name}`);
       assert.equal(view.pinnedBytes, 0);
       finish(view.close());
-      assert.deepEqual([view.invalidReason, opened.retainedBytes], [null, 0]);
+      assert.deepEqual([view.loss, opened.retainedBytes], [null, 0]);
     }
   }
 });
@@ -260,7 +260,7 @@ test("when slow range reads still need compacted values, the values' memory is c
   overwrite("k");
   overwrite("k");
   assert.deepEqual([mibOf(store.versions.oldVersionBytes), state()], [0, [10, 0, 20]]);
-  times(4, () => one.view.unpinNext());
+  times(4, () => one.view.advance());
   one.view.noteProgress();
   finish(other.view.close());
   assert.deepEqual(state(), [6, 0, 16]);
@@ -275,40 +275,40 @@ test("a range scan keeps compacted key versions in memory only until 8 MiB of ne
   const losses = times(8, () => {
     store.put(keyAt("k", 0), filled(MIB));
     store.compact();
-    return view.invalidReason;
+    return view.loss;
   });
   assert.deepEqual(losses.slice(-2), [null, "compacted"]);
   assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
-test("delaySweepWithin() lets a range scan keep reading a compacted revision until the retained history nearly fills the store quota", () => {
+test("holdWithin() lets a range scan keep reading a compacted revision until the retained history nearly fills the store quota", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const selection = read(first("k", 1), { revision: store.revision });
   const { view } = store.open(selection);
-  view.delaySweepWithin(40 * MIB);
+  view.holdWithin(40 * MIB);
   const overwrite = (): void => {
     store.put(keyAt("k", 0), filled(MIB));
     store.compact();
   };
   times(28, overwrite);
-  assert.deepEqual([view.invalidReason, view.readPart(selection).kvs[0]?.version], [null, 1]);
+  assert.deepEqual([view.loss, view.readPart(selection).kvs[0]?.version], [null, 1]);
   assert.equal(store.open().view.add([selection])?.code, "compacted");
   assert.equal(store.open().view.add([selection], view), null);
   times(2, overwrite);
-  assert.equal(view.invalidReason, "compacted");
+  assert.equal(view.loss, "compacted");
   assert.equal(store.open().view.add([selection], view)?.code, "compacted");
 });
 
 test("when a range scan keeps old key versions in memory, their bookkeeping overhead counts toward the scan's memory limit", () => {
   const store = new Store();
   const { view } = store.open();
-  view.delaySweepWithin(16 * MIB);
+  view.holdWithin(16 * MIB);
   const [key, value] = [keyAt("k", 0), filled(1)];
-  const lossAfter = (puts: number): RangeView["invalidReason"] => {
+  const lossAfter = (puts: number): RangeView["loss"] => {
     times(puts, () => store.put(key, value));
     store.compact();
-    return view.invalidReason;
+    return view.loss;
   };
   assert.deepEqual([lossAfter(110_000), lossAfter(50_000)], [null, "compacted"]);
 });
@@ -327,13 +327,13 @@ for (const [freeMib, loss, heldMib] of [
     };
     const parts = { clock: { after }, storeMaxBytes: (7 + freeMib) * MIB };
     const { view } = store.open();
-    view.delaySweepWithin(parts.storeMaxBytes);
+    view.holdWithin(parts.storeMaxBytes);
     const reply = pinned(store.open(read(first("k", 7))));
     times(7, (at) => store.delete(keyAt("k", at)));
     const state = (): unknown[] => {
       store.compact();
       const sizes = [store.versions.oldVersionBytes, reply.retainedBytes];
-      return [view.invalidReason, sizes.map((bytes) => Math.round(bytes / MIB))];
+      return [view.loss, sizes.map((bytes) => Math.round(bytes / MIB))];
     };
     await whileSending({ parts } as unknown as Backend, view, () => {
       assert.deepEqual(state(), [null, [7, 0]]);
@@ -401,5 +401,5 @@ test("a range read in progress is invalidated when a snapshot replaces the store
   view.add([read(first("k", 1))]);
   pinned({ view });
   restoreInto(store.machine, readAll(store.machine.snapshot()));
-  assert.deepEqual([view.invalidReason, losses], ["replaced", 1]);
+  assert.deepEqual([view.loss, losses], ["replaced", 1]);
 });

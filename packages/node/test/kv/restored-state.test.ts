@@ -52,11 +52,11 @@ test("after a restore from a backup, a lease that was about to expire has its fu
 });
 
 test("after a restore from a backup, a key's history still shows when and by whom the key was last changed", () => {
-  const firstTimedRevision = { revision: 0, timeMs: 1000 };
+  const firstTimed = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), {
     level: NEWEST_LEVEL,
     revision: 1,
-    firstTimedRevision,
+    firstTimed,
   });
   state.stampTime(2000);
   state.stampUser(new Rights(2, "ann", [], keyRightsOf([], [])));

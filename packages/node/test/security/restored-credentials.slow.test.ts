@@ -230,7 +230,7 @@ test("restore: a client whose certificate is newer than the backup gets a 'notRe
   const { policy } = node.access;
   const codes = [1, 2].map((term) => {
     policy.onApplied({ index: term, term, kind: "command", data: new Uint8Array(0) });
-    return policy.authorize({ ...putOf("key"), requestId: 1 } as ClientRequest, caller)?.code;
+    return policy.judge({ ...putOf("key"), requestId: 1 } as ClientRequest, caller)?.code;
   });
   assert.deepEqual(codes, ["notReady", undefined]);
 });

@@ -21,7 +21,7 @@ function guarded(entries: readonly LogEntry[] = []) {
   const { guard } = node;
   node.store.apply({ ...UPGRADE, index: 1, data: encodeCommand({ kind: "upgrade", level: 6 }) });
   node.transport.recheck = () => void calls.push(`peers need ${guard.level}`);
-  const storage = guard.wrap(node.directory);
+  const storage = guard.around(node.directory);
   const append = (entry: LogEntry): void =>
     storage.persist({ sequence: 1, hardState: null, entries: [entry] }, () => undefined);
   return { guard, calls, append };

@@ -201,7 +201,7 @@ test("a backup can be read only on the connection that opened it, and is release
 test("a backup fails when a snapshot replaces the store", () => {
   const node = new Node();
   const handle = node.open();
-  node.backups.onStoreReplaced();
+  node.backups.restored();
   assert.throws(() => node.read(handle), { code: "behind" });
 });
 

@@ -39,7 +39,7 @@ test("DiskSpace: takes one snapshot to free space as the disk runs low, unless t
     [1, true, 0],
   ] as const) {
     const { space, seen } = spaceOf(freeMib);
-    assert.deepEqual([space.isLow, seen], [isShort, { snapshots, isReserveHeld: !isShort }]);
+    assert.deepEqual([space.isShort, seen], [isShort, { snapshots, isReserveHeld: !isShort }]);
   }
 });
 
@@ -47,10 +47,10 @@ test("DiskSpace: when disk space is low, deleting a large value helps only after
   const { leader, space } = spaceOf(16.5);
   const { revision } = leader.do({ kind: "delete", key: bytes("large") });
   leader.clock.pass(1000);
-  assert.equal(space.isLow, true);
+  assert.equal(space.isShort, true);
   leader.do({ kind: "maintain", compactRevision: revision, check: null });
   leader.clock.pass(1000);
-  assert.equal(space.isLow, false);
+  assert.equal(space.isShort, false);
 });
 
 test("DiskSpace: when another program fills the disk, the node releases its reserved space only once free space stops shrinking", () => {
@@ -74,15 +74,15 @@ test("DiskSpace: a snapshot that hits a disk quota marks disk space as low, and 
   const { leader, space, seen } = spaceOf(500);
   space.ranOut();
   leader.clock.pass(4000);
-  assert.deepEqual([space.isLow, seen.snapshots], [true, 0]);
+  assert.deepEqual([space.isShort, seen.snapshots], [true, 0]);
   leader.clock.pass(1500);
-  assert.deepEqual([space.isLow, seen.snapshots], [true, 1]);
+  assert.deepEqual([space.isShort, seen.snapshots], [true, 1]);
 });
 
 test("DiskSpace: an incoming snapshot that does not fit is refused and marks disk space as low", () => {
   const { space } = spaceOf(100);
-  assert.deepEqual([space.tryReceive(200 * MIB), space.isLow], [false, true]);
-  assert.deepEqual([space.tryReceive(20 * MIB), space.isLow], [true, false]);
+  assert.deepEqual([space.tryReceive(200 * MIB), space.isShort], [false, true]);
+  assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
 });
 
 test("DiskSpace: a node low on disk space advertises half of its free space as available for new log entries", () => {
@@ -97,6 +97,6 @@ test("DiskSpace: a node low on disk space advertises half of its free space as a
 });
 
 test("DiskSpace: a file system that holds only the Raft log needs a margin of free space, but no room for a snapshot", () => {
-  assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isLow, true);
-  assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isLow, false);
+  assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isShort, true);
+  assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isShort, false);
 });

@@ -157,7 +157,7 @@ test("WatchHub: when many keys change under thousands of watches, every watch ge
   const watches = new Watches(store);
   const all = times(5000, () => watches.open({ ...first("k", 1000), startRevision: 0 }));
   load(store, 1000);
-  watches.hub.onApplied();
+  watches.hub.applied();
   watches.loop.iterate();
   assert.ok(all.reduce((sum, { pending }) => sum + (pending?.length ?? 0), 0) <= 500_000);
   watches.drain();

@@ -65,7 +65,7 @@ class DiskRun {
   }
 
   end(): void {
-    this.#disk.trouble.clear();
+    this.#disk.trouble.end();
     this.#runFor(2_000_000);
     assert.ok(this.#underWay === 0 || this.#hasFailed, "a batch was never stored");
     if (this.#crash()) this.#storage.cut(0);
@@ -87,7 +87,7 @@ class DiskRun {
     this.#process.kill();
     this.#storage.cut(survivors);
     this.#disk.crash(survivors);
-    this.#disk.trouble.clear();
+    this.#disk.trouble.end();
     this.#underWay = 0;
     this.#hasFailed = false;
     const isRotten = this.#random.chance(0.15);

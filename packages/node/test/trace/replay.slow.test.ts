@@ -30,7 +30,7 @@ class SavedTrace extends NodeTrace {
   override atRest(core: RaftCore): void {
     const { cells } = this;
     super.atRest(core);
-    if (cells !== this.cells && (this.#segments += 1) % 3 === 0) this.saved.push(this.readAll());
+    if (cells !== this.cells && (this.#segments += 1) % 3 === 0) this.saved.push(this.whole());
   }
 }
 
@@ -56,7 +56,7 @@ test("in simulations with faults, replaying a node's trace from any checkpoint r
   for (let seed = 1; seed <= scaled(4, 60); seed += 1) {
     for (const bytes of (await tracesOf(seed)).flatMap((trace) => [
       ...trace.saved,
-      trace.readAll(),
+      trace.whole(),
     ])) {
       const lines = linesOf(bytes);
       for (const [kind] of lines.flatMap(({ rows }) => rows)) kinds.add(kind);
@@ -80,11 +80,9 @@ test("in simulations with faults, replaying a node's trace from any checkpoint r
 test("a node's recorded trace is bounded in size, and replaying it detects an altered output", async () => {
   const trace = (await tracesOf(1))
     .toSorted((a, b) => b.saved.length - a.saved.length)
-    .find((one) =>
-      linesOf(one.readAll()).some(({ rows }) => rows.some(([kind]) => kind === "send")),
-    );
+    .find((one) => linesOf(one.whole()).some(({ rows }) => rows.some(([kind]) => kind === "send")));
   assert.ok(trace !== undefined && trace.saved.length > 2);
-  const lines = linesOf(trace.readAll());
+  const lines = linesOf(trace.whole());
   assert.ok(lines.length <= 4);
   const { position } = trace.page(null, 0);
   assert.deepEqual(
@@ -111,10 +109,10 @@ test("a node refuses new downloads of its debug trace if the trace includes too 
     assert.equal(new Cluster({ logs, coreClass }).view("n1").lastLogIndex, entries);
     return trace;
   };
-  assert.equal(traceOf(2).checkPageSize(null, 0), null);
+  assert.equal(traceOf(2).whyNotSent(null, 0), null);
   const long = traceOf(3);
-  assert.match(long.checkPageSize(null, 0) ?? "", /a log of 3 entries/u);
-  assert.equal(long.checkPageSize("b", long.page(null, 0).position), null);
+  assert.match(long.whyNotSent(null, 0) ?? "", /a log of 3 entries/u);
+  assert.equal(long.whyNotSent("b", long.page(null, 0).position), null);
 });
 
 test("each simulated teaching scenario goes wrong only when the Raft rule that it demonstrates is disabled", () => {

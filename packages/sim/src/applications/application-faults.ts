@@ -92,7 +92,7 @@ export class ApplicationFaults {
     this.#repairs.clear();
     this.#phase.end();
     const { cluster } = this.#targets;
-    for (const { data } of cluster.servers) data.disk.trouble.clear();
+    for (const { data } of cluster.servers) data.disk.trouble.end();
     cluster.start();
   }
 

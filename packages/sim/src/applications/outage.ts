@@ -45,10 +45,10 @@ export function beginOutage(
       case "disksStalled":
       case "followersStalled":
         server.stallDisk(Infinity);
-        return () => data.disk.trouble.clear();
+        return () => data.disk.trouble.end();
       case "disksFull":
         data.disk.trouble.isFull = true;
-        return () => data.disk.trouble.clear();
+        return () => data.disk.trouble.end();
     }
   });
   return () => {

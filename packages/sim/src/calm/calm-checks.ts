@@ -87,7 +87,7 @@ export async function checkStalledLeader(cluster: SimCluster): Promise<void> {
     "Liveness",
     () => `the disk of ${stalled.id} is stalled, and no other node serves writes`,
   );
-  stalled.disk.trouble.clear();
+  stalled.disk.trouble.end();
   cluster.coverage.add("stalledLeadersReplaced");
 }
 

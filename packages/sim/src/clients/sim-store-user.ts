@@ -39,7 +39,7 @@ export class SimStoreUser {
       this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
       const roll = this.#random.below(10);
       if (roll < 5) this.#read();
-      else if (roll < 8) this.#change(this.#workload.storeChange());
+      else if (roll < 8) this.#change(this.#workload.sessionlessChange());
       else this.#change(this.#workload.keepAlive());
       this.start();
     });

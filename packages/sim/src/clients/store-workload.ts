@@ -61,7 +61,7 @@ export class StoreWorkload {
    * Any change except a plain put or delete, for clients without a session. The checkers can track
    * such a client's puts and deletes only if each is unique, and generated ones are not.
    */
-  storeChange(): KeyChange | StoreChange {
+  sessionlessChange(): KeyChange | StoreChange {
     return this.#drawCommand(STORE_CHANGES);
   }
 

@@ -20,7 +20,7 @@ interface Contents {
 /** The contents of the disk's current snapshot, in chunks. */
 export function snapshotChunks({ disk, snapshots }: Contents): readonly Uint8Array[] {
   const { lastIncludedIndex, lastIncludedTerm } = disk.snapshot;
-  return snapshots.completeFileAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
+  return snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
 }
 
 /**

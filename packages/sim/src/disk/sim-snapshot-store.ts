@@ -64,7 +64,7 @@ export class SimSnapshotFiles {
   }
 
   /** The partly received file of this snapshot, or null. */
-  findPartlyReceived(name: SnapshotName): SimFile | null {
+  findReceived(name: SnapshotName): SimFile | null {
     for (const file of this.#files) {
       const isReceived = file.totalBytes !== null && !file.isWhole;
       if (isReceived && keyOf(file.name) === keyOf(name)) return file;
@@ -73,7 +73,7 @@ export class SimSnapshotFiles {
   }
 
   /** The newest complete snapshot file with this last included index and term, or null. */
-  completeFileAt(index: LogIndex, term: Term): SimFile | null {
+  wholeAt(index: LogIndex, term: Term): SimFile | null {
     const files = [...this.#files].filter(
       ({ name, isWhole }) =>
         isWhole && name.lastIncludedIndex === index && name.lastIncludedTerm === term,
@@ -86,7 +86,7 @@ export class SimSnapshotFiles {
   }
 
   /** Removes all partly received files except `kept`. */
-  removePartialExcept(kept: SnapshotName | null): void {
+  removeReceivedBut(kept: SnapshotName | null): void {
     for (const file of this.#files) {
       if (file.totalBytes === null || file.isWhole) continue;
       if (kept === null || keyOf(kept) !== keyOf(file.name)) this.remove(file);
@@ -98,7 +98,7 @@ export class SimSnapshotFiles {
    * and `term`.
    */
   keepOnly(index: LogIndex, term: Term): void {
-    const current = this.completeFileAt(index, term);
+    const current = this.wholeAt(index, term);
     for (const file of this.#files) {
       if (file.isWhole && file !== current) this.remove(file);
     }
@@ -121,8 +121,8 @@ export class SimSnapshotFiles {
    * Simulates bit rot: flips one byte of the complete file at `index`. Returns whether there is
    * such a file.
    */
-  corrupt(index: LogIndex, term: Term, pickOffset: (sizeBytes: number) => number): boolean {
-    const file = this.completeFileAt(index, term);
+  rot(index: LogIndex, term: Term, pickOffset: (sizeBytes: number) => number): boolean {
+    const file = this.wholeAt(index, term);
     if (file === null || file.sizeBytes === 0) return false;
     const bytes = bytesOf(file);
     const offset = pickOffset(bytes.length);
@@ -131,9 +131,9 @@ export class SimSnapshotFiles {
     return true;
   }
 
-  /** Like `corrupt`, but with valid checksums, as a bug or a deliberate edit would leave them. */
+  /** Like `rot`, but with valid checksums, as a bug or a deliberate edit would leave them. */
   forge(index: LogIndex, term: Term): boolean {
-    const file = this.completeFileAt(index, term);
+    const file = this.wholeAt(index, term);
     if (file === null) return false;
     const bytes = bytesOf(file);
     forge(bytes);
@@ -145,13 +145,13 @@ export class SimSnapshotFiles {
 
   /** The file of the snapshot at `index` if it was forged, or null. */
   forgedAt(index: LogIndex, term: Term): Uint8Array | null {
-    const file = this.completeFileAt(index, term);
+    const file = this.wholeAt(index, term);
     return file?.isForged === true ? bytesOf(file) : null;
   }
 
   /** Whether the file of the snapshot at `index` exists and is intact. */
-  isIntactAt(index: LogIndex, term: Term): boolean {
-    const file = this.completeFileAt(index, term);
+  isSoundAt(index: LogIndex, term: Term): boolean {
+    const file = this.wholeAt(index, term);
     return file !== null && matchesSnapshotId(file.name, bytesOf(file));
   }
 
@@ -222,8 +222,8 @@ export class SimSnapshotStore implements SnapshotStore {
 
   receive(name: SnapshotName, totalBytes: number): SnapshotReceiver {
     const { files, later, isSound, onResumed } = this.#options;
-    files.removePartialExcept(name);
-    const file = files.findPartlyReceived(name) ?? files.create(name, totalBytes);
+    files.removeReceivedBut(name);
+    const file = files.findReceived(name) ?? files.create(name, totalBytes);
     if (file.storedBytes > 0) onResumed?.(name);
     const calls = new CallGuard(later);
     return {
@@ -261,7 +261,7 @@ export class SimSnapshotStore implements SnapshotStore {
   open(): SnapshotReader | null {
     const { files, current, later, readLater = later } = this.#options;
     const { lastIncludedIndex, lastIncludedTerm } = current();
-    const file = files.completeFileAt(lastIncludedIndex, lastIncludedTerm);
+    const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
     if (file === null) return null;
     const bytes = bytesOf(file);
     const calls = new CallGuard(readLater);

@@ -65,7 +65,7 @@ export class MemberData {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     requireInvariant(
       lastIncludedIndex === 0 ||
-        this.snapshots.completeFileAt(lastIncludedIndex, lastIncludedTerm) !== null,
+        this.snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm) !== null,
       "Snapshot Durable",
       () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is incomplete`,
     );

@@ -269,17 +269,17 @@ export class SqliteSimStorage implements CrashableStorage {
   #chooseFailure(): void {
     const { random, disk } = this.#context;
     const { trouble } = disk;
-    if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextBackgroundSync = true;
+    if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextTidying = true;
     else if (trouble.failsNextSync) this.#syncToFail = "first";
     trouble.failsNextSync = false;
     if (this.#syncToFail === "first") this.#imageBeforeFailure = this.#directory.read();
-    else if (trouble.failsNextBackgroundSync) this.#syncToFail = "second";
+    else if (trouble.failsNextTidying) this.#syncToFail = "second";
   }
 
   /** Runs the loop's background work. */
   #runInBackground(work: () => void): void {
     if (this.#hasCrashed || this.#hasFailed) return;
-    if (this.#context.disk.trouble.failsNextBackgroundSync) {
+    if (this.#context.disk.trouble.failsNextTidying) {
       this.#syncToFail = "first";
       this.#failsInBackground = true;
       this.#imageBeforeFailure = this.#directory.read();
@@ -307,7 +307,7 @@ export class SqliteSimStorage implements CrashableStorage {
     if (this.#syncToFail === "none") return false;
     // The system reports the error once. The next sync succeeds, but lost data stays lost.
     this.#syncToFail = "none";
-    this.#context.disk.trouble.failsNextBackgroundSync = false;
+    this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
     // A rollback erases a write that ran out of space. Treat its failed sync like a background one:
     // no pending write can survive.

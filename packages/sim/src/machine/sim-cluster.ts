@@ -231,7 +231,7 @@ export class SimCluster implements SimWorld {
     this.streams?.endFaults();
     for (const node of this.nodes) {
       if (node.isPaused) node.resume();
-      node.disk.trouble.clear();
+      node.disk.trouble.end();
     }
   }
 

@@ -179,11 +179,7 @@ export class SimNode {
   /** Corrupts one byte of the stopped node's snapshot. Returns whether it has a snapshot. */
   corruptSnapshot(pickOffset: (sizeBytes: number) => number): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    const isCorrupted = this.data.snapshots.corrupt(
-      lastIncludedIndex,
-      lastIncludedTerm,
-      pickOffset,
-    );
+    const isCorrupted = this.data.snapshots.rot(lastIncludedIndex, lastIncludedTerm, pickOffset);
     this.#isCorrupted ||= isCorrupted;
     return isCorrupted;
   }
@@ -531,7 +527,7 @@ export class SimNode {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     if (lastIncludedIndex === 0) return true;
     const forged = this.data.snapshots.forgedAt(lastIncludedIndex, lastIncludedTerm);
-    if (forged === null) return this.data.snapshots.isIntactAt(lastIncludedIndex, lastIncludedTerm);
+    if (forged === null) return this.data.snapshots.isSoundAt(lastIncludedIndex, lastIncludedTerm);
     const isValid = canRestore(forged);
     if (!isValid) this.#world.coverage.add("forgedSnapshotsRefused");
     return isValid;

@@ -131,11 +131,11 @@ export function messageFabric(components: NodeComponents): NodeFabric {
         onApplied: (entry, result) => {
           if (housekeeper === null) return;
           housekeeper.onApplied(entry, result);
-          watches.onApplied();
+          watches.applied();
         },
         onSnapshotInstalled: () => {
-          watches.onSnapshotLoaded();
-          watches.onApplied();
+          watches.restored();
+          watches.applied();
         },
       },
       ...components.observers,

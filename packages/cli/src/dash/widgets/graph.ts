@@ -18,7 +18,7 @@ export interface Graph extends PanelHeading {
   /** Where two series share a cell, the cell gets the colour of the earlier series. */
   readonly series: readonly Series[];
   /** The y axis extends at least to this value, so that small values look small. */
-  readonly least: number;
+  readonly minAxisTop: number;
   /** Shown if nothing is above zero. */
   readonly emptyText: string;
 }
@@ -59,7 +59,7 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
   return panel({ ...graph, footer }, size, paint, ({ columns, rows }) => {
     const plot = { columns: Math.max(0, columns - LABEL_COLUMNS - 2), rows };
     const highest = maxValue(graph);
-    const top = roundUp(Math.max(graph.least, highest));
+    const top = roundUp(Math.max(graph.minAxisTop, highest));
     const lines = plotLines(graph, top, plot, paint);
     if (highest === 0 && rows > 1) {
       lines[(rows - 1) >> 1] = paint.tone("dim", centred(graph.emptyText, plot.columns));

@@ -113,7 +113,7 @@ export function uncommittedGraph(traffic: Traffic): Graph {
   };
 }
 
-type Plot = Pick<Graph, "timesMs" | "spanMs" | "series" | "least">;
+type Plot = Pick<Graph, "timesMs" | "spanMs" | "series" | "minAxisTop">;
 
 function areaGraph(traffic: Traffic, getValue: SampleGetter): Plot {
   const { samples } = traffic;
@@ -133,7 +133,7 @@ function plot(
   minAxisTop: number,
   series: readonly Series[],
 ): Plot {
-  return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, least: minAxisTop };
+  return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, minAxisTop };
 }
 
 /**

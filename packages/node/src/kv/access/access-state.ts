@@ -106,7 +106,7 @@ export class AccessState {
    * Whether the certificate might still be accepted after its record is deleted. That is so if it
    * may have been issued in a period that was passed to {@link restored}.
    */
-  mayBeValidWithoutRecord(name: string, serial: string): boolean {
+  mayNeedNoRecord(name: string, serial: string): boolean {
     const { certificates = [] } = this.#records.users.get(name) ?? {};
     return serial !== UNRECORDED_SERIAL && isInPeriod(certificates, issueTimeOf(serial));
   }

@@ -103,7 +103,7 @@ export class ValueSlabs {
 
   /**
    * Size of the live pairs that share memory with log entries and were stored since
-   * {@link resetBorrowedBytes}.
+   * {@link forgetLenders}.
    */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
@@ -113,7 +113,7 @@ export class ValueSlabs {
    * Resets {@link borrowedBytes}. Call when all entries so far are about to leave the log, which
    * makes the store the only owner of their memory.
    */
-  resetBorrowedBytes(): void {
+  forgetLenders(): void {
     this.#borrowingSlabs = new Set();
     this.#borrowedBytes = 0;
   }
@@ -153,12 +153,12 @@ export class ValueSlabs {
   }
 
   /** Length of the value at `location`, in bytes. */
-  valueBytesAt(location: number): number {
+  lengthAt(location: number): number {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 8);
   }
 
   /** A view of the value at `location`, valid until any value changes. */
-  valueViewAt(location: number): Uint8Array {
+  viewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
     if (slab.borrowedPair !== null) return slab.borrowedPair.subarray(this.keyBytesAt(location));
     const offset = location % SLAB_BYTES;
@@ -170,8 +170,8 @@ export class ValueSlabs {
    * The value at `location`, valid even after the pair is moved or freed. A large value is returned
    * without copying, so the caller must not modify the result.
    */
-  stableValueAt(location: number): Uint8Array {
-    const value = this.valueViewAt(location);
+  lastingAt(location: number): Uint8Array {
+    const value = this.viewAt(location);
     if (!this.#slabAt(location).holdsManyPairs) return value;
     // Uses Node's pool: for a small value, a separate allocation would cost more than the rest of
     // the read.
@@ -281,7 +281,7 @@ export class ValueSlabs {
       const location = slab.number * SLAB_BYTES + offset;
       this.#compactionOffset += size;
       if (this.#owner.locationOf(slot) !== location) continue;
-      const newLocation = this.store(slot, this.keyAt(location), this.valueViewAt(location));
+      const newLocation = this.store(slot, this.keyAt(location), this.viewAt(location));
       this.#owner.moved(slot, newLocation);
       slab.liveBytes -= size;
       bytesLeft -= size;

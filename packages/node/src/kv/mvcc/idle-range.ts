@@ -73,7 +73,7 @@ export class IdleRange {
   }
 
   /** Whether a watch from `start` is already known to have missed a change. */
-  hasMissedChange(start: number): boolean {
+  refutes(start: number): boolean {
     return start < this.#newestChangeRevision || start < this.#versions.compactedDeletes.since;
   }
 
@@ -103,9 +103,7 @@ export class IdleRange {
     const versions = this.#versions;
     const puts = start === this.#newestChangeRevision ? this.#newestPuts : [];
     const bytes = puts.reduce((sum, version) => sum + versions.bytesOf(version), 0);
-    if (this.hasMissedChange(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) {
-      return null;
-    }
+    if (this.refutes(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) return null;
     const changes = puts.map((version) => ({
       sub: versions.fieldsOf(version).sub,
       event: { type: "put", kv: versions.recordOf(version), prevKv: null } as WatchEvent,
@@ -172,7 +170,7 @@ export class IdleRange {
     if (revision < this.#newestChangeRevision) return;
     if (revision > this.#newestChangeRevision) this.#newestPuts = [];
     this.#newestChangeRevision = revision;
-    if (this.covers(revision)) versions.summarizeDeletion(version, versions.compactedDeletes);
+    if (this.covers(revision)) versions.summarize(version, versions.compactedDeletes);
     if (isPut && !isFiltered && this.#newestPuts.length <= EVENTS_MAX) {
       this.#newestPuts.push(version);
     }

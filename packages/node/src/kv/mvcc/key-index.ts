@@ -69,10 +69,10 @@ export class KeyIndex {
   }
 
   /**
-   * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link flushBatches}
+   * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link settle}
    * is called.
    */
-  addBatched(slot: number, hash: number): void {
+  addSoon(slot: number, hash: number): void {
     const batches = (this.#batches ??= new Int32Array(SHARDS * BATCH_MAX * 2));
     const shard = hash & (SHARDS - 1);
     const count = this.#batchCounts[shard] ?? 0;
@@ -84,7 +84,7 @@ export class KeyIndex {
   }
 
   /** Inserts all batched keys. */
-  flushBatches(): void {
+  settle(): void {
     const batches = this.#batches;
     if (batches === null) return;
     for (let shard = 0; shard < SHARDS; shard++) this.#flushShard(shard, batches);

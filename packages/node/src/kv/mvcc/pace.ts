@@ -16,7 +16,7 @@ export class Pacer {
     this.#store = store;
   }
 
-  get shouldYield(): boolean {
+  get isDue(): boolean {
     return this.#store.work >= this.#endWork;
   }
 

@@ -54,7 +54,7 @@ export function* selectAll(
   store: SizedSource,
   selection: RangeSelection,
   visitKeys: (visitor: VersionVisitor) => Steps<void>,
-  pacer: Pick<Pacer, "shouldYield">,
+  pacer: Pick<Pacer, "isDue">,
 ): Steps<Selected> {
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);

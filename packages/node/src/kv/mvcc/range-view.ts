@@ -35,21 +35,21 @@ export type ViewRecords = Pick<
 export interface ViewListener {
   /** The size of the compacted versions that the store keeps for this view has changed. */
   onRetained(bytes: number): void;
-  /** See {@link RangeView.invalidReason}. */
+  /** See {@link RangeView.loss}. */
   onLost(): void;
 }
 
 /**
  * A consistent view of key ranges, which can be read while newer entries are applied. Run `add`,
  * `count`, `select` and `pin` in this order, and `close` in any case. No step may run once the view
- * is invalidated (see {@link invalidReason}).
+ * is invalidated (see {@link loss}).
  */
 export class RangeView implements PinHolder {
   /** The store's revision when the view was opened. */
   readonly revision: number;
   oldestRevision: number;
   ranges: readonly RangeScan[] = [];
-  readonly workCounter: WorkCounter = new WorkCounter();
+  readonly effort: WorkCounter = new WorkCounter();
   pinnedBytes = 0;
   storeMaxBytes = 0;
   isWaiting = false;
@@ -57,7 +57,7 @@ export class RangeView implements PinHolder {
    * Why the view was invalidated, or null: its revision was compacted before its versions were
    * pinned, or a snapshot replaced the store.
    */
-  invalidReason: "compacted" | "replaced" | null = null;
+  loss: "compacted" | "replaced" | null = null;
   readonly #store: VersionStore;
   readonly #listener: ViewListener;
   #pinnedCount = 0;
@@ -85,7 +85,7 @@ export class RangeView implements PinHolder {
    * Lets the scan delay the sweep (the freeing of compacted versions) for as long as writes still
    * fit in the store's quota.
    */
-  delaySweepWithin(quotaBytes: number): void {
+  holdWithin(quotaBytes: number): void {
     const { payloadBytes } = this.#store;
     this.storeMaxBytes = payloadBytes + HISTORY_MAX_SHARE * (quotaBytes - payloadBytes);
   }
@@ -106,7 +106,7 @@ export class RangeView implements PinHolder {
 
   /** Evaluates a compare at the view's revision. Call it before {@link pin}. */
   holds(compare: Compare): Steps<boolean> {
-    return scanCompare(this.#store, compare, this.revision, this.workCounter);
+    return scanCompare(this.#store, compare, this.revision, this.effort);
   }
 
   /**
@@ -116,7 +116,7 @@ export class RangeView implements PinHolder {
    */
   add(selections: readonly RangeSelection[], earlier?: RangeView): StoreRefusal | null {
     const state = { revision: this.revision, versions: this.#store };
-    const heldFrom = earlier?.invalidReason === null ? earlier.oldestRevision : Infinity;
+    const heldFrom = earlier?.loss === null ? earlier.oldestRevision : Infinity;
     for (const { revision } of selections) {
       if (revision >= heldFrom && revision <= this.revision) continue;
       const refusal = checkRevision(state, revision);
@@ -125,7 +125,7 @@ export class RangeView implements PinHolder {
     this.ranges = selections.map((selection) => {
       const revision = selection.revision === 0 ? this.revision : selection.revision;
       this.oldestRevision = Math.min(this.oldestRevision, revision);
-      return new RangeScan(this.#store, selection, revision, this.workCounter);
+      return new RangeScan(this.#store, selection, revision, this.effort);
     });
     return null;
   }
@@ -148,7 +148,7 @@ export class RangeView implements PinHolder {
     for (const range of this.ranges) yield* range.select();
   }
 
-  /** Keeps the selected versions until {@link unpinNext}. Returns the sum of `sizeOf` for each range. */
+  /** Keeps the selected versions until {@link advance}. Returns the sum of `sizeOf` for each range. */
   *pin(sizeOf: (version: number, keysOnly: boolean) => number): Steps<number[]> {
     const store = this.#store;
     const sums: number[] = [];
@@ -159,7 +159,7 @@ export class RangeView implements PinHolder {
         this.#pinnedCount += 1;
         this.pinnedBytes += VERSION_BYTES + store.bytesOf(version);
         sum += sizeOf(version, range.selection.keysOnly);
-        if (this.workCounter.add(1)) yield;
+        if (this.effort.add(1)) yield;
       }
       sums.push(sum);
     }
@@ -168,7 +168,7 @@ export class RangeView implements PinHolder {
   }
 
   /** Unpins the next version, in the order of the reply. */
-  unpinNext(): void {
+  advance(): void {
     while (this.#nextVersionIndex === this.ranges[this.#nextRange]?.versions.length) {
       this.#nextRange += 1;
       this.#nextVersionIndex = 0;
@@ -176,7 +176,7 @@ export class RangeView implements PinHolder {
     const version = this.ranges[this.#nextRange]?.versions[this.#nextVersionIndex++] ?? 0;
     this.#pinnedCount -= 1;
     this.pinnedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
-    this.workCounter.total += this.#store.pins.unpin(version) ? FREE_WORK : UNPIN_WORK;
+    this.effort.total += this.#store.pins.unpin(version) ? FREE_WORK : UNPIN_WORK;
   }
 
   /** Call when the client has read a part of the reply. */
@@ -187,9 +187,9 @@ export class RangeView implements PinHolder {
   *close(): Steps {
     const { pins } = this.#store;
     pins.endScan(this);
-    while (this.#pinnedCount > 0 && this.invalidReason !== "replaced") {
-      this.unpinNext();
-      if (this.workCounter.add(0)) yield;
+    while (this.#pinnedCount > 0 && this.loss !== "replaced") {
+      this.advance();
+      if (this.effort.add(0)) yield;
     }
     pins.remove(this);
     this.charge(0);
@@ -202,7 +202,7 @@ export class RangeView implements PinHolder {
   }
 
   lose(reason: "compacted" | "replaced"): void {
-    this.invalidReason = reason;
+    this.loss = reason;
     this.#store.pins.endScan(this);
     this.#listener.onLost();
   }

@@ -57,10 +57,10 @@ export function* firstSortedInSteps(
   store: SizedSource,
   selection: Order,
   versions: readonly number[],
-  pacer: Pick<Pacer, "shouldYield">,
+  pacer: Pick<Pacer, "isDue">,
 ): Steps<number[]> {
   const { sortTarget, sortOrder, limit } = selection;
-  if (pacer.shouldYield) yield;
+  if (pacer.isDue) yield;
   if (sortTarget !== "value" || isOneRun(store, versions)) {
     return firstSorted(store, selection, versions);
   }
@@ -77,7 +77,7 @@ export function* firstSortedInSteps(
       (a !== undefined && direction * compareBytes(store.viewOf(a), store.viewOf(b)) <= 0);
     merged.push((isLeft ? a : b) as number);
     if (isLeft) fromLeft += 1;
-    if (pacer.shouldYield) yield;
+    if (pacer.isDue) yield;
   }
   return merged;
 }
@@ -89,7 +89,7 @@ export function* firstSortedInSteps(
 export function sortedByKey(
   store: VersionStore,
   versions: readonly number[],
-  pacer: Pick<Pacer, "shouldYield">,
+  pacer: Pick<Pacer, "isDue">,
 ): Steps<number[]> {
   const keyOf = (version: number): Uint8Array => {
     store.work += 4 + (store.keyBytesOf(version) >>> 8);

@@ -22,7 +22,7 @@ export class VersionHashInput {
   readonly #withoutLease: Float64Array = this.#withLease.subarray(0, 7);
 
   of(versions: VersionTable, version: number, keyBytes: number): Float64Array {
-    versions.writeHashInput(version, this.#withLease);
+    versions.describe(version, this.#withLease);
     return this.#complete(keyBytes);
   }
 

@@ -56,7 +56,7 @@ interface PinnedStore {
  */
 export class VersionPins {
   /** The number of versions that only pins keep in memory. */
-  retainedCount = 0;
+  droppedCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
   /** Pin counts by version, in chunks that are allocated at first use. */
@@ -89,7 +89,7 @@ export class VersionPins {
 
   noteProgress(holder: PinHolder): void {
     if (this.#holders.delete(holder)) this.#holders.add(holder);
-    this.updateCharges();
+    this.settle();
   }
 
   /** Call once `holder` has no pins left. */
@@ -102,7 +102,7 @@ export class VersionPins {
    * Invalidates all readers. Call when a snapshot replaces the store, or they would keep the old
    * store in memory.
    */
-  invalidateAll(): void {
+  abandon(): void {
     for (const holder of this.#holders) holder.lose("replaced");
   }
 
@@ -119,7 +119,7 @@ export class VersionPins {
     const count = (counts[at] ?? 0) - 1;
     counts[at] = count === DROPPED ? 0 : count;
     if (count !== DROPPED) return false;
-    this.retainedCount -= 1;
+    this.droppedCount -= 1;
     this.#retainedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
     this.#free(version);
     return true;
@@ -132,7 +132,7 @@ export class VersionPins {
     const count = counts?.[at] ?? 0;
     if (counts === undefined || count === 0) return this.#free(version);
     counts[at] = count + DROPPED;
-    this.retainedCount += 1;
+    this.droppedCount += 1;
     this.#retainedBytes += VERSION_BYTES + this.#store.bytesOf(version);
   }
 
@@ -160,7 +160,7 @@ export class VersionPins {
   }
 
   /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
-  updateCharges(): void {
+  settle(): void {
     const changedBytes = Math.abs(this.#retainedBytes - this.#chargedBytes);
     if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeHolders();
   }

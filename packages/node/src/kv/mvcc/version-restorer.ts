@@ -60,23 +60,23 @@ export class VersionRestorer {
       const rowAt = rowsAt + at * rowBytes;
       const keyBytes = view.getUint32(pairAt + 4);
       const isFirst = startsKey[at] === 1;
-      const keySlot = isFirst ? keys.allocate() : versions.keySlotOf(this.#lastVersion);
+      const keySlot = isFirst ? keys.take() : versions.keySlotOf(this.#lastVersion);
       const version = versions.addRow(run, rowAt, keySlot, isFirst ? NONE : this.#lastVersion);
       this.#register(version, keySlot, locations[at] ?? 0);
       if (isFirst) {
         order.append(keySlot);
-        index.addBatched(keySlot, keyHash(seed, bytes, pairAt + PAIR_HEADER_BYTES, keyBytes));
+        index.addSoon(keySlot, keyHash(seed, bytes, pairAt + PAIR_HEADER_BYTES, keyBytes));
       }
       pairAt += sizeOf(keyBytes + view.getUint32(pairAt + 8));
     }
   }
 
   /** Adds a key's only version. Keys may come in any order. */
-  addSingle({ key, value, ...fields }: SingleVersion): void {
+  addOnly({ key, value, ...fields }: SingleVersion): void {
     const { index, values, order, keys, seed, versions } = this.#tables;
     const hash = keyHash(seed, key);
     if (index.find(key, hash) !== NONE) throw damaged("a key appears twice");
-    const keySlot = keys.allocate();
+    const keySlot = keys.take();
     const location = values.store(this.#versionCount, key, value);
     this.#register(versions.add({ ...fields, keySlot }, NONE), keySlot, location);
     index.add(keySlot, hash);
@@ -87,7 +87,7 @@ export class VersionRestorer {
   finish({ hasGapsAtCompaction }: VersionTotals): void {
     const { versions, changes, index } = this.#tables;
     const { firstRevision, revision } = this.#span;
-    index.flushBatches();
+    index.settle();
     const changeLogVersions = this.#changeLogVersions.subarray(0, this.#changeLogCount);
     if (hasGapsAtCompaction) this.#closeGaps(changeLogVersions);
     if (!pushInOrder(changes, versions, changeLogVersions, [firstRevision, revision])) {

@@ -146,7 +146,7 @@ export class VersionStore {
   get oldVersionCount(): number {
     return (
       this.#visibleTotals?.oldVersionCount ??
-      this.#versions.count - this.#keyCount - this.pins.retainedCount
+      this.#versions.count - this.#keyCount - this.pins.droppedCount
     );
   }
 
@@ -200,7 +200,7 @@ export class VersionStore {
 
   /** Call when a snapshot of the whole store is about to replace the log. */
   noteSnapshot(): void {
-    this.#values.resetBorrowedBytes();
+    this.#values.forgetLenders();
     this.#grownBytes = 0;
   }
 
@@ -270,7 +270,7 @@ export class VersionStore {
    * The key's version before the revision of `version`. {@link NONE} if that revision created the
    * key, or if the earlier version is compacted.
    */
-  versionBeforeRevision(version: number): number {
+  beforeRevisionOf(version: number): number {
     const { version: count, modRevision: revision } = this.#versions.fieldsOf(version);
     if (count === 1 || revision <= this.#compactRevision) return NONE;
     let at = version;
@@ -354,7 +354,7 @@ export class VersionStore {
 
   /** A view of the value, valid until the store next changes. */
   viewOf(version: number): Uint8Array {
-    const view = this.#values.valueViewAt(this.#versions.locationOf(version));
+    const view = this.#values.viewAt(this.#versions.locationOf(version));
     this.work += 2 + workOfBytes(view.length);
     return view;
   }
@@ -374,7 +374,7 @@ export class VersionStore {
    * caller must not modify it.
    */
   valueOf(version: number): Uint8Array {
-    return this.#values.stableValueAt(this.#versions.locationOf(version));
+    return this.#values.lastingAt(this.#versions.locationOf(version));
   }
 
   /** The record of `version`, which is safe to retain: see {@link valueOf}. */
@@ -400,11 +400,11 @@ export class VersionStore {
     const newest = slot === NONE ? NONE : this.#keys.newestOf(slot);
     const isNew = newest === NONE || versions.isDeletion(newest);
     const { leaseHigh, leaseLow } = leaseWords(lease);
-    const keySlot = slot === NONE ? this.#keys.allocate() : slot;
+    const keySlot = slot === NONE ? this.#keys.take() : slot;
     this.#add({ key, value }, newest, {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
-      version: isNew ? 1 : versions.putCountOf(newest) + 1,
+      version: isNew ? 1 : versions.countOf(newest) + 1,
       valueCrc: crc32(value),
       keyDigest: newest === NONE ? digestOf(key) : versions.keyDigestOf(newest),
       keySlot,
@@ -531,7 +531,7 @@ export class VersionStore {
       this.#freeBefore(version);
       this.#changes.shift();
     }
-    this.pins.updateCharges();
+    this.pins.settle();
     return changesLeft === 0;
   }
 
@@ -539,7 +539,7 @@ export class VersionStore {
    * Records a compacted deletion in `summary`: `version` itself if it is a deletion, or else the
    * version before it, if that is one.
    */
-  summarizeDeletion(version: number, summary: CompactedDeletes): void {
+  summarize(version: number, summary: CompactedDeletes): void {
     const deletion = this.isDeletion(version) ? version : this.olderOf(version);
     if (deletion === NONE || !this.isDeletion(deletion)) return;
     const revision = this.modRevisionOf(deletion);
@@ -566,7 +566,7 @@ export class VersionStore {
   /** Frees the version before `version`, and the whole key if `version` is its final deletion. */
   #freeBefore(version: number): void {
     const previous = this.#versions.previousOf(version);
-    if (this.isDeletion(version)) this.summarizeDeletion(version, this.compactedDeletes);
+    if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);
     if (previous !== NONE) {
       this.#drop(previous);
       this.#versions.forgetPrevious(version);
@@ -630,7 +630,7 @@ export class VersionStore {
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
     this.#oldVersionBytes += bytes;
-    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.valueBytesAt(location)));
+    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.lengthAt(location)));
   }
 
   #hashInputOf(version: number, keyBytes: number): Float64Array {

@@ -137,7 +137,7 @@ export class VersionTable {
   }
 
   /** See {@link VersionFields.version}. */
-  putCountOf(slot: number): number {
+  countOf(slot: number): number {
     return this.#chunk(slot).getFloat64(offsetOf(slot) + 16);
   }
 
@@ -146,7 +146,7 @@ export class VersionTable {
   }
 
   /** Writes the fields that the state hash covers into `hashInput`. */
-  writeHashInput(slot: number, hashInput: Float64Array): void {
+  describe(slot: number, hashInput: Float64Array): void {
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
     hashInput[0] = view.getUint32(at + 60);

@@ -14,13 +14,13 @@ import { TAG_AUTHORS } from "../encoding/snapshot-format.ts";
 
 const HEAD_BYTES = 21;
 
-export function encodeAuthors({ authors, firstTimedRevision }: KvState): Uint8Array {
+export function encodeAuthors({ authors, firstTimed }: KvState): Uint8Array {
   const list = authors.list();
   const block = new BlockBuilder(HEAD_BYTES);
   const head = block.reserve(HEAD_BYTES);
   block.view.setUint8(head, TAG_AUTHORS);
-  setSafeInteger(block.view, head + 1, firstTimedRevision?.revision ?? 0);
-  setSafeInteger(block.view, head + 9, firstTimedRevision?.timeMs ?? 0);
+  setSafeInteger(block.view, head + 1, firstTimed?.revision ?? 0);
+  setSafeInteger(block.view, head + 9, firstTimed?.timeMs ?? 0);
   block.view.setUint32(head + 17, list.length);
   for (const [author, name] of list) {
     const at = block.reserve(5 + name.length);
@@ -38,10 +38,10 @@ export function readAuthors(reader: RecordReader, state: KvState): void {
   if (revision > state.revision || timeMs > STAMP_TIME_MAX_MS || count > AUTHORS_MAX) {
     throw damaged(malformed);
   }
-  state.firstTimedRevision = timeMs === 0 ? null : { revision, timeMs };
+  state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
-    const isAscending = author > state.authors.lastNumber && author <= AUTHOR_MAX;
+    const isAscending = author > state.authors.last && author <= AUTHOR_MAX;
     if (!isAscending || !isAccessName(name)) throw damaged(malformed);
     state.authors.add(author, name);
   }

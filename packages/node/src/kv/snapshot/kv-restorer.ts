@@ -228,7 +228,7 @@ export class KvRestorer implements StateRestorer {
     if (hasFeature(this.#state, "mvcc")) throw damaged("a key has the layout of an older format");
     const version = readSingleVersion(reader);
     check.addSingle(version);
-    this.#versionRestorer?.addSingle(version);
+    this.#versionRestorer?.addOnly(version);
   }
 
   #readVersions(reader: RecordReader, check: VersionCheck): void {

@@ -152,7 +152,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#leases = leases.copy();
     this.#application = application === null ? null : new ApplicationWriter(application);
     versions.beginReading();
-    sessions.beforeChangeListeners = [...sessions.beforeChangeListeners, this.#beforeSessionChange];
+    sessions.beforeChange = [...sessions.beforeChange, this.#beforeSessionChange];
   }
 
   read(maxBytes: number): Uint8Array | null {
@@ -184,7 +184,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#stage = "ended";
     const { versions, sessions } = this.#state;
     versions.endReading();
-    sessions.beforeChangeListeners = sessions.beforeChangeListeners.filter(
+    sessions.beforeChange = sessions.beforeChange.filter(
       (listener) => listener !== this.#beforeSessionChange,
     );
     this.#replies.length = 0;
@@ -341,7 +341,7 @@ export class KvSnapshot implements StateSnapshot {
         oldestRevision = modRevision;
         continue;
       }
-      if (this.#compactedDeletes !== null) versions.summarizeDeletion(at, this.#compactedDeletes);
+      if (this.#compactedDeletes !== null) versions.summarize(at, this.#compactedDeletes);
       // Of the earlier versions, only the one that is current at the compaction point is readable.
       if (oldestRevision > this.#compactRevision && !versions.isDeletion(at)) found.push(at);
       break;

@@ -19,6 +19,6 @@ export function beginLineage(state: KvState, revision: number, index: LogIndex):
   // that the restore undid later changes.
   versions.compact(revision);
   state.epochs = [];
-  state.firstTimedRevision = null;
+  state.firstTimed = null;
   state.appliedIndex = index;
 }

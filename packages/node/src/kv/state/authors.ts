@@ -23,7 +23,7 @@ export class Authors {
   #lastNumber = ADMIN_AUTHOR;
 
   /** The highest number so far. */
-  get lastNumber(): number {
+  get last(): number {
     return this.#lastNumber;
   }
 
@@ -47,7 +47,7 @@ export class Authors {
     return this.#lastNumber;
   }
 
-  /** `author` must be above {@link lastNumber}. */
+  /** `author` must be above {@link last}. */
   add(author: number, name: string): void {
     this.#names.set(author, name);
     this.#numbers.set(name, author);

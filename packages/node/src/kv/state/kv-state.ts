@@ -39,7 +39,7 @@ export class KvState {
   readonly versions: VersionStore = new VersionStore(this.hash);
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
-  readonly pacer: Pacer = new Pacer(this.versions);
+  readonly pace: Pacer = new Pacer(this.versions);
   level: StoreLevel = 1;
   /**
    * The number of commands that have changed a key, plus one if {@link markEtcdApi} moved the empty
@@ -63,7 +63,7 @@ export class KvState {
    * The revision and time of the first command that carried a wall-clock time since the cluster was
    * created or restored.
    */
-  firstTimedRevision: TimedRevision | null = null;
+  firstTimed: TimedRevision | null = null;
   #staged: {
     readonly writes: Steps;
     readonly digestsBefore: Record<SnapshotContent, string>;
@@ -100,21 +100,21 @@ export class KvState {
     const digestsBefore = { whole: this.digest(), current: this.digest("current") };
     this.#staged = { writes, digestsBefore };
     this.versions.hideWrites();
-    this.leases.visibleKeys = new Map();
+    this.leases.shownKeys = new Map();
   }
 
   /** Continues the staged writes for about `work` work units. Returns whether any are left. */
-  advanceStagedWrites(work: number): boolean {
-    return this.#staged !== null && this.pacer.run(this.#staged.writes, work).done !== true;
+  advance(work: number): boolean {
+    return this.#staged !== null && this.pace.run(this.#staged.writes, work).done !== true;
   }
 
   /** Makes `writes`, or what is left of them if they were staged. The caller increments the revision. */
   write(writes: Steps): void {
-    this.pacer.run(this.#staged?.writes ?? writes, Infinity);
+    this.pace.run(this.#staged?.writes ?? writes, Infinity);
     if (this.#staged === null) return;
     this.#staged = null;
     this.versions.showWrites();
-    this.leases.visibleKeys = null;
+    this.leases.shownKeys = null;
   }
 
   compactRevisionOf(content: SnapshotContent): number {
@@ -194,12 +194,12 @@ export class KvState {
 
   /** The writes of {@link endLease}. The keys stay attached, since the lease is about to be removed. */
   *deleteKeysOf(id: LeaseId): Steps {
-    const { versions, pacer } = this;
+    const { versions, pace } = this;
     const found = [...this.leases.keysOf(id)].map((slot) => versions.newestOf(slot));
-    const inOrder = found.length > 1 ? yield* sortedByKey(versions, found, pacer) : found;
+    const inOrder = found.length > 1 ? yield* sortedByKey(versions, found, pace) : found;
     versions.work += LEASE_WORK;
     for (const [sub, version] of inOrder.entries()) {
-      if (pacer.shouldYield) yield;
+      if (pace.isDue) yield;
       versions.work += LEASE_WORK;
       versions.delete(version, { revision: this.revision + 1, sub });
     }
@@ -215,10 +215,10 @@ export class KvState {
   }
 
   #saveVisibleKeys(id: LeaseId): void {
-    const { visibleKeys } = this.leases;
-    if (visibleKeys === null || visibleKeys.has(id)) return;
+    const { shownKeys } = this.leases;
+    if (shownKeys === null || shownKeys.has(id)) return;
     const keys = this.leases.keysOf(id);
     this.versions.work += keys.size;
-    visibleKeys.set(id, new Set(keys));
+    shownKeys.set(id, new Set(keys));
   }
 }

@@ -52,7 +52,7 @@ export class LeaseTable {
    * While a large write is partly applied and hidden from readers: the keys that each affected
    * lease had before the write. Otherwise null.
    */
-  visibleKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
+  shownKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
 
   /** @param hash Updated with every change to the leases. */
   constructor(hash: StateHash) {
@@ -88,7 +88,7 @@ export class LeaseTable {
 
   /** Slots of the keys attached to a lease. */
   keysOf(id: LeaseId): ReadonlySet<number> {
-    return this.visibleKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
+    return this.shownKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
   }
 
   /**
@@ -109,7 +109,7 @@ export class LeaseTable {
   }
 
   /** All leases, ordered by expiry time. Ties keep the order in which they were granted. */
-  byExpiry(): Lease[] {
+  byEnd(): Lease[] {
     const leases: Lease[] = [...this.#leases.values()];
     // Sorting only the times, without a comparison function, is several times faster.
     const ends = new Float64Array(leases.length);
@@ -161,7 +161,7 @@ export class LeaseTable {
   }
 
   /** The expired leases, ordered by expiry time. */
-  expiredAt(clusterTimeMs: number): IteratorObject<Lease> {
+  dueAt(clusterTimeMs: number): IteratorObject<Lease> {
     if (clusterTimeMs < this.#noneEndsBeforeMs) return [].values();
     const due: Lease[] = [];
     let earliestExpiryMs = Infinity;

@@ -95,7 +95,7 @@ export class SessionTable {
   #noneEndsBeforeMs = 0;
   #extraReplies = 0;
   /** Called before a session is changed or removed. There is one for each open snapshot. */
-  beforeChangeListeners: readonly ((session: Session) => void)[] = [];
+  beforeChange: readonly ((session: Session) => void)[] = [];
 
   /** @param hash Includes the sessions after each {@link updateHash}. */
   constructor(hash: StateHash) {
@@ -158,7 +158,7 @@ export class SessionTable {
    * Whether the session would accept this change at `clusterTimeMs`: the session is alive and not
    * full, and the change is not a duplicate.
    */
-  wouldAccept({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
+  admits({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
     const unacknowledged = [...session.responses.entries()].filter(
@@ -189,7 +189,7 @@ export class SessionTable {
   touch(id: number, ackedBelow: number, now: CommandTime): Session | null {
     const session = this.#find(id);
     if (session === undefined) return null;
-    for (const listener of this.beforeChangeListeners) listener(session);
+    for (const listener of this.beforeChange) listener(session);
     if (session.hashSums !== null) this.#unhashed.add(session);
     this.#unhash(session);
     session.lastActiveIndex = now.index;
@@ -204,7 +204,7 @@ export class SessionTable {
   }
 
   /** Stores the response to a change. Call {@link touch} first. */
-  storeResponse(id: number, serial: number, response: ChangeResult): void {
+  keep(id: number, serial: number, response: ChangeResult): void {
     const session = this.#find(id);
     if (session === undefined) return;
     this.#extraReplies -= extraRepliesOf(session);
@@ -291,7 +291,7 @@ export class SessionTable {
   }
 
   #remove(session: LiveSession): void {
-    for (const listener of this.beforeChangeListeners) listener(session);
+    for (const listener of this.beforeChange) listener(session);
     this.#sessions.delete(session.id);
     for (const [, response] of session.responses.entries()) this.#dropReply(response);
     this.#extraReplies -= extraRepliesOf(session);

@@ -56,7 +56,7 @@ export class TransactionDraft implements SizedSource {
   /** @param revision The store's revision before the transaction. */
   constructor(state: KvState, revision: number) {
     this.#state = state;
-    this.#pacer = state.pacer;
+    this.#pacer = state.pace;
     this.#store = state.versions;
     this.#base = { revision, sub: Infinity };
   }
@@ -141,7 +141,7 @@ export class TransactionDraft implements SizedSource {
     for (const record of this.#supersededRecords) {
       count(record, -1);
       this.#store.work += DRAFTED_WORK;
-      if (this.#pacer.shouldYield) yield;
+      if (this.#pacer.isDue) yield;
     }
     return added;
   }
@@ -151,7 +151,7 @@ export class TransactionDraft implements SizedSource {
     const revision = this.#base.revision + 1;
     let sub = 0;
     for (const write of this.#writes) {
-      if (this.#pacer.shouldYield) yield;
+      if (this.#pacer.isDue) yield;
       if (!("operation" in write)) {
         // Scan the range again. The earlier writes are in the store by now, so this finds the same
         // keys as the draft did at this step.
@@ -231,7 +231,7 @@ export class TransactionDraft implements SizedSource {
       if (put.replaces !== NONE) this.#supersededRecords.add(put.replaces);
       this.#sortedPuts.splice(this.#countBelow(key), 0, record);
       this.#store.work += INDEXED_WORK;
-      if (this.#pacer.shouldYield) yield;
+      if (this.#pacer.isDue) yield;
     }
   }
 

@@ -95,7 +95,7 @@ export class TransactionRun {
     this.start = start;
     this.#state = state;
     this.#store = state.versions;
-    this.#pacer = state.pacer;
+    this.#pacer = state.pace;
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#limits = limitsOf(state, transaction);
@@ -178,7 +178,7 @@ export class TransactionRun {
   /** Charges one step, and returns whether to yield before it. */
   #chargeStepAndShouldYield(): boolean {
     this.#store.work += STEP_WORK;
-    return this.#pacer.shouldYield;
+    return this.#pacer.isDue;
   }
 
   *#plan(transaction: Transaction): Steps<Plan> {

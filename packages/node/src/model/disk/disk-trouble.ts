@@ -12,14 +12,14 @@ export class DiskTrouble {
   /** The next sync to complete reports an error. */
   failsNextSync = false;
   /** The next background sync of the database, which no write waits for, reports an error. */
-  failsNextBackgroundSync = false;
+  failsNextTidying = false;
 
   /** Clears all faults. */
-  clear(): void {
+  end(): void {
     this.isFull = false;
     this.isReadOnly = false;
     this.stalledUntilUs = 0;
     this.failsNextSync = false;
-    this.failsNextBackgroundSync = false;
+    this.failsNextTidying = false;
   }
 }

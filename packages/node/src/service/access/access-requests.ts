@@ -71,7 +71,7 @@ export class AccessRequests {
     // is proposed twice: the first removes any registration, and the second lists the serial as
     // revoked.
     const changes = requested.flatMap((one): AccessChange[] =>
-      one.kind === "revokeCertificate" && store.access.mayBeValidWithoutRecord(one.user, one.serial)
+      one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
         ? [one, one]
         : [one],
     );
@@ -89,7 +89,7 @@ export class AccessRequests {
     const { driver, store, hold, disk } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    if (hasFeature(store, "access")) return this.#checkSettings(changes) ?? disk.checkWritable();
+    if (hasFeature(store, "access")) return this.#checkSettings(changes) ?? disk.refuseWrites();
     if (!hasFeature({ level: hold.expectedLevel }, "access")) return { code: "notUpgraded" };
     return { code: "notReady", message: "the cluster is still enabling users; retry shortly" };
   }

@@ -25,14 +25,14 @@ export class PermissionCheck {
    * up. After `wait`, call again once the wait has ended.
    */
   authorize(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
-    const refusal = this.#access.policy.authorize(request, caller);
+    const refusal = this.#access.policy.judge(request, caller);
     if (refusal === null || this.#isCaughtUp !== null) return refusal;
     if (!this.#access.mayBeOutdated(refusal, caller)) return refusal;
     this.#catchUp();
     return "wait";
   }
 
-  /** Audits a refusal from {@link authorize}, and returns the error for the caller. */
+  /** Audits a refusal from {@link judge}, and returns the error for the caller. */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }

@@ -76,7 +76,7 @@ export class Policy {
   }
 
   /** Authorizes the request. Returns null to allow it, or the refusal. */
-  authorize(request: ClientRequest, caller: Caller): Refusal | null {
+  judge(request: ClientRequest, caller: Caller): Refusal | null {
     if (!caller.isEncrypted && carriesPassword(request)) return PASSWORD_NEEDS_TLS;
     if (!caller.isEncrypted && requiresTls(request)) return LOCKS_ITSELF_OUT;
     if (request.type !== "ActAs" && caller.via === null && !this.isAuthEnabled) return null;

@@ -175,7 +175,7 @@ export class BackupRequests {
   ): void {
     const { store, clock } = this.#node;
     const { requestId, handle } = request;
-    if (store.isLoading) this.onStoreReplaced();
+    if (store.isLoading) this.restored();
     const backup = this.#backups.get(handle);
     const filling = backup?.owner === owner ? (backup.streaming?.stream.fill(clock) ?? null) : null;
     if (filling === null) {
@@ -256,7 +256,7 @@ export class BackupRequests {
    * Call when a snapshot has replaced the store. Drops all open backups, because they would keep
    * the old store in memory.
    */
-  onStoreReplaced(): void {
+  restored(): void {
     for (const backup of this.#activeBackups) {
       this.#drop(backup, "behind", "the node fell behind, and replaced its state");
     }

@@ -91,7 +91,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   /** Whether the disk lacks space for the next snapshot and the margin. */
-  get isLow(): boolean {
+  get isShort(): boolean {
     return this.#retryAtMs !== null || this.#lowestFreeBytes < this.#marginBytes;
   }
 
@@ -167,7 +167,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
       this.#storedSinceSnapshot = { bytes: 0, whileLowBytes: 0 };
     }
     this.#storedSinceSnapshot.bytes += bytes;
-    this.#storedSinceSnapshot.whileLowBytes = this.isLow
+    this.#storedSinceSnapshot.whileLowBytes = this.isShort
       ? this.#storedSinceSnapshot.whileLowBytes + bytes
       : 0;
     this.#admittedBytes = Math.max(0, this.#admittedBytes - bytes);
@@ -202,7 +202,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    * starts to free space this early, so that it need not refuse writes.
    */
   get #isNearlyLow(): boolean {
-    return this.isLow || this.#lowestFreeBytes < 2 * this.#marginBytes;
+    return this.isShort || this.#lowestFreeBytes < 2 * this.#marginBytes;
   }
 
   #fits(bytes: number): boolean {
@@ -254,7 +254,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     // Wait until the free space is stable: a program that is still filling the disk would take the
     // released reserve too.
     const isSettled = nowMs - this.#lastChange.atMs >= MEASURE_MS / 2;
-    if (this.#retryAtMs !== null || (this.isLow && isSettled)) volume.setReserve(false);
+    if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
     else if (
       this.#lowestFreeBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
       this.#node.directory.sizeBytes() + this.#node.driver.snapshotStatus().bytes > RESERVE_BYTES

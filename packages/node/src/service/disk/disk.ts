@@ -64,19 +64,19 @@ export class Disk {
   /** The state that the node reports. */
   state(): StorageState {
     const state = this.logState();
-    return state === "ok" && this.space.isLow ? "full" : state;
+    return state === "ok" && this.space.isShort ? "full" : state;
   }
 
   shortage(): Shortage | null {
     const { directory, store } = this.#node;
     const writeShortage = this.#node.faults?.disk.shortage ?? directory.shortage();
-    if (writeShortage !== null || !this.space.isLow) return writeShortage;
+    if (writeShortage !== null || !this.space.isShort) return writeShortage;
     const remedy = `Free disk space, or ${shrinkRemedyFor(store)}`;
     return { what: NO_SNAPSHOT_ROOM, remedy, isOfRoom: true };
   }
 
   /** A leader whose disk is full or stalled rejects writes, because it could not complete them. */
-  checkWritable(): Refusal | null {
+  refuseWrites(): Refusal | null {
     const state = this.logState();
     if (state === "ok" || this.#node.driver.live.role !== "leader") return null;
     if (state === "full") {
@@ -93,10 +93,10 @@ export class Disk {
    * On the leader, accounts for a write that adds about `bytes` to the store. Returns the refusal
    * if disk space is too low, or null.
    */
-  admitGrowth(bytes: number): Refusal | null {
+  refuseGrowth(bytes: number): Refusal | null {
     const { identity, store } = this.#node;
     const { neededForQuorum } = this.#followers;
-    const lowOnSpace = this.space.isLow ? [identity.nodeId, ...neededForQuorum] : neededForQuorum;
+    const lowOnSpace = this.space.isShort ? [identity.nodeId, ...neededForQuorum] : neededForQuorum;
     if (lowOnSpace.length > 0) {
       const remedy = `free disk space, or ${shrinkRemedyFor(store)}`;
       const message = `on ${lowOnSpace.toSorted().join(", ")} ${NO_SNAPSHOT_ROOM}: ${remedy}; reads and deletes still work`;

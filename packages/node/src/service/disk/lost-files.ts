@@ -84,7 +84,7 @@ export class LostFiles {
     this.#isWithdrawn = true;
     this.#timer?.cancel();
     this.#onWithdrawn();
-    this.#node.telemetry.source.decisions.withdrawalReason = "it has lost its files";
+    this.#node.telemetry.source.decisions.withdrawal = "it has lost its files";
     this.#node.telemetry.emit({
       kind: "filesLost",
       severity: "bad",

@@ -57,7 +57,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   /** The message to send, or null to drop it. */
   outbound(to: NodeId, message: RaftMessage): RaftMessage | null {
     if (message.type === "AppendEntriesReply") {
-      return this.#space.isLow ? { ...message, ...this.#space.report() } : message;
+      return this.#space.isShort ? { ...message, ...this.#space.report() } : message;
     }
     if (message.type !== "AppendEntries" || message.entries.length === 0) return message;
     const report = this.#reports.get(to);
@@ -83,7 +83,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
       isActive(id) && peers.some((peer) => peer.id === id && peer.state !== "snapshot");
     const hasSpace = (id: NodeId): boolean =>
       id === this.#node.identity.nodeId
-        ? !this.#space.isLow
+        ? !this.#space.isShort
         : takesEntries(id) && !this.#reports.has(id);
     this.#neededForQuorum = hasQuorum(configuration, hasSpace)
       ? []

@@ -118,7 +118,7 @@ export class QueryRequests {
   #evaluate({ request, caller }: PendingQuery): QueryReply | Refusal {
     const { store, driver, access } = this.#node;
     const result =
-      access.policy.authorize(request, caller) ??
+      access.policy.judge(request, caller) ??
       this.#checkAge(request) ??
       store.queryable?.query(request.query) ??
       behindRefusal("it is loading a snapshot");

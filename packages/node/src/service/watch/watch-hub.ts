@@ -190,7 +190,7 @@ export class WatchHub {
    * Call after entries were applied. Dispatches their changes at the end of this loop iteration,
    * and returns whether such a dispatch is due.
    */
-  onApplied(): boolean {
+  applied(): boolean {
     // Discard the cached batch: a compaction may have removed the previous values (`prevKv`) that
     // its events carry.
     this.#lastBatch = null;
@@ -202,7 +202,7 @@ export class WatchHub {
   }
 
   /** Call after a snapshot has replaced the state, which invalidates all positions. */
-  onSnapshotLoaded(): void {
+  restored(): void {
     this.#lastBatch = null;
     for (const watcher of this.#watchers) {
       // Nothing was pending for this watcher, so it is up to date with the last dispatch.
@@ -242,7 +242,7 @@ export class WatchHub {
    * If the watcher's next message is the one with these `events`, which {@link next} has just
    * returned, counts it as sent to this watcher too. Otherwise returns false and changes nothing.
    */
-  tryShare(watcher: Watcher, events: readonly WatchEvent[]): boolean {
+  share(watcher: Watcher, events: readonly WatchEvent[]): boolean {
     const batch = this.#lastBatch;
     if (batch?.events !== events || !batch.canShareWith(watcher)) return false;
     this.#advance(watcher, batch);
@@ -260,7 +260,7 @@ export class WatchHub {
   }
 
   /** Whether the watcher is behind, current or ahead. Do not call while entries are being applied. */
-  syncState(watcher: Watcher): WatchSyncState {
+  standing(watcher: Watcher): WatchSyncState {
     if (!this.#isDispatchPaused && this.#dispatchPosition < this.#store.changes.end) {
       this.#dispatch();
     }
@@ -304,7 +304,7 @@ export class WatchHub {
     this.#idleRangeProofs.step(watcher);
     const events = proof.isComplete ? proof.eventsAt(revision, request) : [];
     this.#turnQueue.charge(this.#store.work - work);
-    if (events === null || proof.hasMissedChange(revision)) return "compacted";
+    if (events === null || proof.refutes(revision)) return "compacted";
     sink.ready(watcher);
     if (!proof.isComplete) return null;
     this.#idleRangeProofs.leave(watcher);

@@ -58,9 +58,9 @@ export class WatchRequests {
         }
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
-      share: ({ events }) => hub.tryShare(watcher, events),
+      share: ({ events }) => hub.share(watcher, events),
       rewind: (to) => hub.rewind(watcher, to),
-      standing: () => hub.syncState(watcher),
+      standing: () => hub.standing(watcher),
       close: () => hub.close(watcher),
     };
   }

@@ -89,7 +89,7 @@ export class WriteRequests {
   constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#batcher = new WriteBatcher(node.driver, node.proposer, {
-      checkDisk: () => node.disk.checkWritable(),
+      checkDisk: () => node.disk.refuseWrites(),
       refuse: ({ reply, requestId }, refusal) => reply(errorReply(node, requestId, refusal)),
       settle: (waiter, outcome) => this.#settle(waiter, outcome),
     });

@@ -113,7 +113,7 @@ export class BlankDirectory implements WaitingDirectory {
    * deliberately does not trigger this, because the copy may be incomplete.
    */
   isCovered(): boolean {
-    return this.#guard.isHiddenByMount();
+    return this.#guard.isCovered();
   }
 
   save(record: WaitingRecord): void {
@@ -151,7 +151,7 @@ export class BlankDirectory implements WaitingDirectory {
       ...this.#options,
       ...plan,
       addresses,
-      ...(restored === undefined ? {} : { formatVersion: this.stage.formatVersion(restored) }),
+      ...(restored === undefined ? {} : { formatVersion: this.stage.format(restored) }),
       besides: toleratedFiles(this.#options),
     });
     adoptStagedRestore(directory);

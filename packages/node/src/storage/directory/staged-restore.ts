@@ -96,7 +96,7 @@ export class StagedRestore implements RestoreStaging {
    *
    * @throws StorageError `io`.
    */
-  formatVersion(state: InitialState): number {
+  format(state: InitialState): number {
     const path = join(this.#guard.directory, RESTORE_FOLDER, stagedFileName(state));
     const bytes = Buffer.alloc(4);
     try {

@@ -20,7 +20,7 @@ export class DirectoryGuard {
    * Whether the path now leads to another directory. False while it leads nowhere, as between two
    * renames.
    */
-  isHiddenByMount(): boolean {
+  isCovered(): boolean {
     return (inodeOf(this.directory) ?? this.#inode) !== this.#inode;
   }
 

@@ -116,7 +116,7 @@ export class StoreNode {
     const result = this.store.apply(entry);
     this.lastApplied = entry.index;
     this.parts.access.policy.onApplied(entry);
-    this.router.onApplied();
+    this.router.applied();
     return result;
   }
 
@@ -130,7 +130,7 @@ export class StoreNode {
     if (sent.type === "Txn") assert.deepEqual(encodeFrame(request), encodeFrame(sent));
     const context = contextOf({ sharesEntries });
     const caller = { ...context.caller, ...from, isEncrypted: true, principal };
-    const refusal = this.parts.access.policy.authorize(request, caller);
+    const refusal = this.parts.access.policy.judge(request, caller);
     if (refusal !== null) reply(this.parts.service.refuse(request.requestId, refusal));
     else if (request.type === "Watch") this.#replay(request, reply);
     else this.router.handle(request, reply, { ...context, caller });

@@ -87,7 +87,7 @@ export class Sender {
   /** Checks the caller's permission for `request`, without sending it. @throws EtcdError */
   async authorize(request: ClientRequest): Promise<void> {
     const { parts, caller } = this.#options;
-    if (parts.service.access.policy.authorize(request, caller) === null) return;
+    if (parts.service.access.policy.judge(request, caller) === null) return;
     const refusal = await this.#checkAccess(request);
     if (refusal !== null) throw new RefusedError(refusal, caller);
   }
@@ -101,9 +101,7 @@ export class Sender {
   #attempt(pending: PendingRequest): Promise<ClientReply> {
     const { parts, caller } = this.#options;
     const { request } = pending;
-    if (parts.service.access.policy.authorize(request, caller) === null) {
-      return this.#submit(pending);
-    }
+    if (parts.service.access.policy.judge(request, caller) === null) return this.#submit(pending);
     return this.#checkAccess(request).then<ClientReply>(
       (refusal) => refusal ?? this.#submit(pending),
     );

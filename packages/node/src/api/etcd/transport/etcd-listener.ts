@@ -118,7 +118,7 @@ export class EtcdListener implements Listener {
 
   #createServer(): StreamServer {
     const { security, protocols } = this.#options;
-    const { listenerSecurity } = security();
+    const { setup } = security();
     const chooseProtocol = (offered: readonly string[]): string | undefined =>
       protocols().find((name) => offered.includes(name));
     return systemStack.createServer(
@@ -127,10 +127,7 @@ export class EtcdListener implements Listener {
         // new ones.
         socketsMax: Infinity,
         tls: undefined,
-        security:
-          listenerSecurity === undefined
-            ? undefined
-            : { ...listenerSecurity, chooseProtocol, allowsTls12: true },
+        security: setup === undefined ? undefined : { ...setup, chooseProtocol, allowsTls12: true },
       },
       {
         onSocket: (socket) => this.#track(socket),
@@ -208,6 +205,6 @@ export class EtcdListener implements Listener {
   }
 
   #reject(error: ConnectionError): void {
-    this.#options.security().recordRejection(error);
+    this.#options.security().reject(error);
   }
 }

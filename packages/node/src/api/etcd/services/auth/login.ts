@@ -56,7 +56,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
     const request = { type: "Authenticate", requestId: 0, user, password } as const;
     const { address, isEncrypted } = connection;
     const anonymous = access.identify({ name: "etcd", address, isEncrypted }, null);
-    const refusal = access.policy.authorize(request, anonymous);
+    const refusal = access.policy.judge(request, anonymous);
     if (refusal !== null && refusal !== PASSWORD_NEEDS_TLS) {
       throw new RefusedError(service.refuse(0, access.deny(request.type, anonymous, refusal)));
     }

@@ -42,7 +42,7 @@ export function hashKeys(
     for (let rest: KeyRange | null = ALL_KEYS; rest !== null; rest = hashPart(rest)) {
       await steps.awaitTurn(call.connection);
       if (call.isEnded) throw timedOut();
-      if (view.invalidReason !== null) throw viewLostError();
+      if (view.loss !== null) throw viewLostError();
     }
     const hashRevision = view.oldestRevision;
     return { header, hash: hash.digest().readUInt32BE(), compactRevision, hashRevision };

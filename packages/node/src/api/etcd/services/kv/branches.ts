@@ -34,7 +34,7 @@ export function* chooseBranch(
 ): Steps<Branch | null> {
   let succeeded = true;
   for (const compare of transaction.compare) {
-    if (view.workCounter.total > maxScanWork) return null;
+    if (view.effort.total > maxScanWork) return null;
     succeeded = yield* view.holds(compare);
     if (!succeeded) break;
   }

@@ -18,7 +18,7 @@ export async function withHeldView<Result>(
   use: (view: RangeView) => Promise<Result>,
 ): Promise<Result> {
   const view = parts.store.openView(NO_LISTENER);
-  view.delaySweepWithin(parts.storeMaxBytes);
+  view.holdWithin(parts.storeMaxBytes);
   try {
     return await use(view);
   } finally {

@@ -153,7 +153,7 @@ export class RangeReads {
     const { service } = backend.parts;
     const { caller } = sender.context;
     const authorize = (): void => {
-      const refusal = service.access.policy.authorize(request, caller);
+      const refusal = service.access.policy.judge(request, caller);
       if (refusal === null) return;
       const denial = service.access.deny(request.type, caller, refusal);
       throw new RefusedError(service.refuse(request.requestId, denial), caller);

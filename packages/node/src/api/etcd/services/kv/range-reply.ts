@@ -134,7 +134,7 @@ export class RangeReply {
       while (step.done !== true) {
         await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
-        if (view.invalidReason !== null) return null;
+        if (view.loss !== null) return null;
         // Report progress, so that the client is not treated as stalled: it is the node's scan that
         // holds the memory.
         call.account.noteProgress();
@@ -159,7 +159,7 @@ export class RangeReply {
           const view = this.#open();
           const planning = this.#plan(view);
           resolve({ view, planning, first: planning.next() });
-          connection.noteRead(BYTES_PER_SCANNED_KEY * view.workCounter.total);
+          connection.noteRead(BYTES_PER_SCANNED_KEY * view.effort.total);
         } catch (error) {
           reject(error as Error);
         }
@@ -178,9 +178,7 @@ export class RangeReply {
       },
       onLost: () => this.#wake(),
     });
-    if (this.#restarts > 0 || deletion !== undefined) {
-      view.delaySweepWithin(backend.parts.storeMaxBytes);
-    }
+    if (this.#restarts > 0 || deletion !== undefined) view.holdWithin(backend.parts.storeMaxBytes);
     return view;
   }
 
@@ -239,7 +237,7 @@ export class RangeReply {
       for (let isLast = false; !isLast; view.noteProgress()) {
         await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
-        if (view.invalidReason !== null) throw STATE_REPLACED;
+        if (view.loss !== null) throw STATE_REPLACED;
         authorize();
         const { value: length, done } = slices.next();
         isLast = done === true;

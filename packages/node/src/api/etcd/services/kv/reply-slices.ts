@@ -46,7 +46,7 @@ export function* fillSlices(
     }
     let isFirst = true;
     for (const version of versions) {
-      if (at > flushThreshold || (at > 0 && view.workCounter.add(0))) {
+      if (at > flushThreshold || (at > 0 && view.effort.add(0))) {
         yield at;
         at = 0;
       }
@@ -68,7 +68,7 @@ export function* fillSlices(
       }
       at = format.writeTail(slice, at, record);
       isFirst = false;
-      view.unpinNext();
+      view.advance();
     }
   }
   return at;
