@@ -15,8 +15,8 @@ export class ConfigError extends Error {
   readonly code = "config";
   readonly faults: readonly ConfigFault[];
 
-  constructor(faults: readonly ConfigFault[], options?: { readonly cause: unknown }) {
-    super(faults.map((fault) => `${fault.key}: ${fault.problem}`).join("; "), options);
+  constructor(faults: readonly ConfigFault[]) {
+    super(faults.map((fault) => `${fault.key}: ${fault.problem}`).join("; "));
     this.faults = faults;
   }
 }

@@ -79,6 +79,6 @@ async function attempt<T>(
     return await step();
   } catch (error) {
     const problem = `${path} ${what}: ${error instanceof Error ? error.message : String(error)}`;
-    throw new ConfigError([{ key: "app", problem, remedy }], { cause: error });
+    throw Object.assign(new ConfigError([{ key: "app", problem, remedy }]), { cause: error });
   }
 }
