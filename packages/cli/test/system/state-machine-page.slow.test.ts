@@ -206,7 +206,9 @@ test("'quorate up' and 'quorate restart' accept an application module that needs
     ledgerWith(quorate, "ledger", `setting: ${lookUp}, written: ${denied}`);
     await quorate.succeed("restart", "n2");
   }
-  const guarded = `try { ${lookUp}; ${write} } catch (error) { console.error(error); process.exit(1); }`;
+  // Older versions of Node.js may not announce a denied write, so there the two exits must differ.
+  const report = Number(process.versions.node.split(".")[0]) >= 26 ? "" : "console.error(error)";
+  const guarded = `try { ${lookUp}; ${write} } catch (error) { ${report}; process.exit(1); }`;
   ledgerWith(quorate, "ledger", `setting: (() => { ${guarded} })()`);
   await quorate.succeed("restart", "n2");
   ledgerWith(quorate, "ledger", 'setting: null["field " + process.cwd()]');

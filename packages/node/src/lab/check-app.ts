@@ -1,3 +1,4 @@
+import { subscribe } from "node:diagnostics_channel";
 import { setTimeout as delay } from "node:timers/promises";
 import { inspect } from "node:util";
 import { ConfigError } from "../config/config-error.ts";
@@ -15,6 +16,11 @@ const SETTLE_MS = 100;
  * running, so this runs in a child process, which sends the result to its parent and exits.
  */
 export async function checkApp(path: string, mode: string): Promise<never> {
+  // After a denied write, a failure of the read-only run says nothing about the module.
+  subscribe("node:permission-model:fs", () => {
+    process.send?.({ fault: null });
+    process.exit(0);
+  });
   process.on("uncaughtExceptionMonitor", (error) => {
     const problem = `${path} failed to load: ${String(error)}`;
     process.send?.({ fault: { problem, remedy: "run it with node", details: describe(error) } });
