@@ -26,7 +26,8 @@ test(
     terminal.press("o");
     await terminal.shows(/made n1 time out|! [^\n]*leader/u);
     terminal.press("H", "y");
-    await terminal.shows(/· [^\n]*[Hh]eal/u);
+    // Wait for the result, not the progress line: a late result would replace the next message.
+    await terminal.shows(/Nothing to heal|Healed/u);
     terminal.press("x", "y");
     await terminal.shows(/4\/5 up.*killed n1/su);
     terminal.press("q");

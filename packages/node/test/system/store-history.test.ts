@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { compare, op, QuorateClient } from "@quorate/client/lib";
 import type { Operation, RangeEntry, Verdict, WatchEvent } from "@quorate/checker";
 import { checkHistory } from "@quorate/checker";
+import type { Daemon } from "@quorate/testkit/daemon";
 import { Daemons } from "@quorate/testkit/daemons";
 import { eventually } from "@quorate/testkit/eventually";
 import { realTimeMs } from "@quorate/testkit/real-time";
@@ -113,22 +114,29 @@ function problemWith(
 test("the linearizability checker accepts a real cluster's history across a leader kill, and rejects tampered versions of it", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const leader = await cluster.leader();
-  // It knows only the leader when it opens its watch, which therefore has to move.
   const watcher = new RecordingClient("watcher", [leader.address]);
   const last = new RecordingClient("last", cluster.endpoints);
   const workers = CLIENTS.map((name) => new RecordingClient(name, cluster.endpoints));
   const everybody = [watcher, last, ...workers];
   t.after(() => Promise.all(everybody.map(({ client }) => client.close())));
 
+  // The client may choose any member for its watch, so make that member the leader.
+  const leaderWithWatch = (): Promise<Daemon> =>
+    eventually("the leader to serve the watch", async () => {
+      for (const node of cluster.nodes) {
+        const { watches, role, nodeId } = await cluster.status(node);
+        if (watches !== 1) continue;
+        if (role === "leader") return node;
+        await last.client.moveLeader(nodeId).catch(() => null);
+      }
+      return null;
+    });
   const work = async (worker: RecordingClient, place: number): Promise<void> => {
     for (let round = 0; round < ROUNDS; round += 1) {
       if (place === 0 && round === ROUNDS / 2) {
         // From a status it learns of the other members.
         await watcher.client.status(leader.address);
-        await eventually("the leader to serve the watch", async () =>
-          (await cluster.status(leader)).watches === 1 ? true : null,
-        );
-        await leader.end();
+        await (await leaderWithWatch()).end();
       }
       // Two clients want each key.
       const number = round + (place % 2);
