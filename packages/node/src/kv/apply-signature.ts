@@ -27,13 +27,22 @@ export function takesContext(apply: object): boolean {
   return !PRIMITIVE_DEFAULT.test(second) || readsContextField(tokens, name);
 }
 
-/** Whether the source has `name.index`, `name?.index` or `{ index } = name`, or the same with `timeMs`. */
+/** Whether the source reads `index` or `timeMs` from the parameter `name`, or copies its fields. */
 function readsContextField(tokens: readonly string[], name: string): boolean {
-  const variable = String.raw`(?<![\p{ID_Continue}$]|\. ?)${name.replaceAll("$", "[$]")}`;
+  const escapedName = name.replaceAll("$", "[$]");
+  const variable = String.raw`(?<![\p{ID_Continue}$]|\. ?)${escapedName}`;
   const field = String.raw`\b(?:index|timeMs)\b`;
-  const access = String.raw`${variable}[ ?]*\. ?${field}`;
-  const destructuring = String.raw`\{[^{}]*${field}[^{}]*\} = ${variable} (?!\? [^?])`;
-  return new RegExp(`${access}|${destructuring}`, "u").test(tokens.join(" "));
+  // x || {}, x ?? {}, x ? x : {}
+  const withFallback = String.raw`${variable} (?:\| \||\? \?|\? ${variable} :) \{[^{}]*\}`;
+  const patterns = [
+    // x.index, x?.index, x["index"], (x || {}).index
+    String.raw`(?:${variable}|\( ${withFallback} \))(?:[ ?]*\. ?| \[ ["'])${field}`,
+    // const { index } = x
+    String.raw`\{[^{}]*${field}[^{}]*\} = (?:${withFallback}|${variable} (?!\? [^?]))`,
+    // { ...x }
+    String.raw`\. \. \. ${escapedName} (?:,[^()[\]{]*)?\}`,
+  ];
+  return new RegExp(patterns.join("|"), "u").test(tokens.join(" "));
 }
 
 /** The parameters in a function's source, without spaces, and with each literal reduced to `0` or `""`. */

@@ -71,6 +71,11 @@ test("application: apply(command, x = false) is passed the context only if it re
     "const { index: id } = x",
     "const { timeMs = 0 } = x || {}",
     "const { index } = x ?? {}",
+    "const { index } = x ? x : { index: 0 }",
+    "x['index']",
+    "log((x || {}).index)",
+    "log({ ...x, kind })",
+    "log({ kind, ...x })",
   ]) {
     assert.deepEqual(countArguments("x = false", body), new Set([2]), body);
   }
@@ -81,6 +86,12 @@ test("application: apply(command, x = false) is passed the context only if it re
     "/* x.index */",
     "const { index } = xs",
     "const { index } = x ? draft : state",
+    "log((x ? draft : state).index)",
+    "x ? ['index'] : []",
+    "find(x || 1).index",
+    "log([...x, {}])",
+    "log({ ...x && { isDraft: true } })",
+    "deposit(1, x)",
   ]) {
     assert.deepEqual(countArguments("x = false", body), new Set([1]), body);
   }
