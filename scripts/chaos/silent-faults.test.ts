@@ -10,7 +10,7 @@ assert.ok(one !== undefined && leader !== undefined);
 const fired = { kind: "fired", effect: "" } as const;
 const idle = { kind: "idle", why: "" } as const;
 
-test("chaos: a fault kind is reported as ineffective until one of its variants takes effect", () => {
+test("chaos: a kind of fault, such as pausing a node, is reported as ineffective if no fault of that kind has taken effect", () => {
   assert.deepEqual(findUnfiredFaults(PAUSES, []).ofSilentKinds, PAUSES);
   const records = [{ fault: leader, outcome: idle }];
   assert.deepEqual(findUnfiredFaults(PAUSES, records).ofSilentKinds, PAUSES);

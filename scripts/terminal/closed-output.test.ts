@@ -18,7 +18,7 @@ test("a script that only prints output exits silently when its stdout pipe is cl
   assert.equal(throughHead(""), "a line\n");
 });
 
-test("a long-running script shuts down as it does on Ctrl-C when its stdout pipe is closed", () => {
+test("when its stdout pipe is closed, a long-running script shuts down as if Ctrl-C had been pressed", () => {
   const running = `const running = setInterval(() => {}, 1000);
     process.on("SIGINT", () => { clearInterval(running); writeSync(3, "in order\\n"); });`;
   const lines = throughHead(running).trim().split("\n");

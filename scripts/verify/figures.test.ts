@@ -32,7 +32,7 @@ test("README figures: when a number differs between the README and the performan
   ]);
 });
 
-test("the check of the README's benchmark numbers reports an error if a heading or row that it relies on is renamed", () => {
+test("checking the README's benchmark numbers fails if an expected heading or table row has been renamed", () => {
   assert.deepEqual(mismatchedFigures(README.replace("Figures", "Speed"), PERFORMANCE), [
     'README.md: no table under "Figures"',
   ]);

@@ -118,7 +118,7 @@ test("watch: two streams that deliver different changes for one revision are a v
   assert.equal(problemOf(check(...unknown, one, other)), "watchPhantom");
 });
 
-test("watch checker: a key matches its base64 form, and a delete of the key 'a=1' is not mistaken for a put of a=1", () => {
+test("watch checker: treats a key's text and base64 forms as equal, and does not confuse delete('a=1') with put('a', '1')", () => {
   const bytes = { b64: "YQ==" };
   const told = watch({ events: [put(1, "a", "1")], throughRevision: 1 });
   const operations = [

@@ -61,7 +61,7 @@ test("util.inspect shows keys and values at any nesting depth of a transaction's
   assert.match(inspect(change), /key: <Bytes 'k'>/u);
 });
 
-test("a RequestError keeps its message in JSON, with control characters from the node escaped", async (t) => {
+test("a RequestError's JSON includes the node's error message, with control characters escaped", async (t) => {
   const error: unknown = await (await clientOf(t)).delete("k").catch((failure: unknown) => failure);
   assert.ok(error instanceof RequestError);
   const { name, code, outcome, message } = JSON.parse(JSON.stringify(error)) as RequestError;

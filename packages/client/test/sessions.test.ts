@@ -333,7 +333,7 @@ test("session: cancelling one write while the session opens does not fail the ot
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: when the only waiting write is cancelled, the client abandons its OpenSession request, and the next write starts afresh", async (t) => {
+test("session: when the only write waiting for a session is cancelled, the next write sends a new OpenSession request", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);

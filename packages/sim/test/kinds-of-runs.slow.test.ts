@@ -51,7 +51,7 @@ for (const [kind, run] of Object.entries(KINDS)) {
   });
 }
 
-test("simulator: after a restore from backup, replacing a committed entry is a violation only if the backup includes that entry", async () => {
+test("simulator: after a restore, only the committed entries included in the backup must stay unchanged", async () => {
   let Core = RaftCore;
   const stage = new Testbed(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),

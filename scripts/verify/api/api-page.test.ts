@@ -28,7 +28,7 @@ export class Box {
 }`,
 };
 
-test("API reference: lists every export, and each inherited option once", (t) => {
+test("API reference: lists every export, and does not repeat inherited options", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-api-"));
   t.after(() => rmSync(folder, { recursive: true }));
   for (const [name, text] of Object.entries(SOURCES)) writeFileSync(join(folder, name), text);

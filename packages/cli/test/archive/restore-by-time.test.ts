@@ -199,7 +199,7 @@ test("archive: a point-in-time restore warns of missing changes if the clock may
   }
 });
 
-test("point-in-time restore: warns that leases may be newer than the target time, even if the backup came from a node with a slow clock", async () => {
+test("point-in-time restore: a slow clock on the backup's node does not hide the warning that leases may be newer than the target time", async () => {
   const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.

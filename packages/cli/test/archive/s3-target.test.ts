@@ -250,7 +250,7 @@ test("S3: a multipart upload survives an outage, but aborts if its final 200 rep
   );
 });
 
-test("S3: a download is retried through an outage, but fails after three attempts if the server has never replied", async (t) => {
+test("S3: a download is retried throughout an outage, but is tried only three times if the server has never replied to any request", async (t) => {
   const { target } = await scriptedTarget(t, [...OUTAGE, reply(200, "value")], {
     failsFast: false,
   });

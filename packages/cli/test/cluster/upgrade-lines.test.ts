@@ -22,7 +22,7 @@ function linesOf(...changes: readonly Partial<NodeStatus>[]): string {
   return upgradeLines({ ...report, nodes }, (_tone, text) => text, hints).join("\n");
 }
 
-test("upgrade status: prints nothing if all nodes run the same version, even if one has not yet applied the upgrade's log entry", () => {
+test("upgrade status: prints nothing when all nodes run the same version, even if a node has yet to apply the upgrade's log entry", () => {
   assert.equal(linesOf(OLD, OLD, OLD), "");
   assert.equal(linesOf(FINISHED, FINISHED, HELD), "");
 });

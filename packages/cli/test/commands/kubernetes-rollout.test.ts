@@ -53,7 +53,7 @@ function runRollout(status: object, node: object = {}, variables: object = {}): 
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
 }
 
-test("Kubernetes rollout script: when a version 0.2.0 cluster is degraded, proceeds only if the sole cause is a nearly full store", () => {
+test("Kubernetes rollout script: proceeds on a degraded 0.2.0 cluster only if the sole problem is a nearly full store", () => {
   assert.match(runRollout({}), /evicted/u);
   for (const [status, node] of [
     [{ reasons: ["prod-1 is paused", NEARLY_FULL] }, {}],

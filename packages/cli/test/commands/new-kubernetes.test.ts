@@ -49,7 +49,7 @@ test("kubernetes: the TLS names include the client Service as well as the config
   assert.equal(names({ "cluster-key": undefined }), "");
 });
 
-test("kubernetes: a newly generated overlay carries over only the settings that the user changed in the base manifest", () => {
+test("kubernetes: only settings that the user changed in the base manifest are copied into a new overlay", () => {
   const changes = (base: string): string[] =>
     [...overlayFile("prod", base).text.matchAll(/^ +- .* path: \S+\/(\w+\/\w+), value: (\S+)/gmu)]
       .map(([, field, value]) => `${field} ${value}`)

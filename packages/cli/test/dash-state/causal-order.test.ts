@@ -130,7 +130,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("dashboard: a pre-vote rejection is listed after the matching request, even if the same node also asked five seconds earlier", () => {
+  it("dashboard: when a node requests pre-votes twice, a rejection of the second request is listed after both requests", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };

@@ -133,7 +133,7 @@ test("dashboard: a past role change is shown at the time when it happened, not w
   assert.equal(cluster.view().timeline.rolePeriods[0]?.atMs, wallMs);
 });
 
-test("dashboard: nodes that cannot be reached behind a load balancer or partition are shown as unreachable, not as down", () => {
+test("dashboard: when connected through a load balancer, shows partitioned nodes as unreachable, not as down", () => {
   const cluster = new SyntheticCluster([]);
   const health = () => cluster.view().health;
   const via = addressOf("n9");

@@ -280,7 +280,7 @@ describe("dashboard screens: colour, plain and ASCII output show the same conten
     }
   });
 
-  it("ASCII mode shows a distinct symbol and label pair for each node state", () => {
+  it("dashboard: every node state stays distinguishable in ASCII mode", () => {
     const style: DrawingStyle = { colours: "none", ascii: true };
     const glyphs = new Set<string>();
     for (const name of ["healthy", "election", "down", "paused", "two-leaders"]) {

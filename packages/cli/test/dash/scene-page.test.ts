@@ -212,7 +212,7 @@ test("live view: a three-node cluster shows both the diagram and the logs at 80x
   assert.match(draw(PAGES["far-behind"], { columns: 80, rows: 18 }).join(), /╭ n3.*Logs/u);
 });
 
-test("live view: the header names an isolated leader, but not a dead leader", () => {
+test("live view: the header still shows a leader that is isolated, but shows 'NO LEADER' if the leader is down", () => {
   const sides = [
     { nodes: ["n1"], hasQuorum: false },
     { nodes: ["n2", "n3"], hasQuorum: true },

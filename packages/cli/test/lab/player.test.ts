@@ -45,7 +45,7 @@ test("Raft demo: without the current-term commit rule, Figure 8 shows an old-ter
   );
 });
 
-test("Raft demo: with the current-term commit rule off, the Figure 8 captions say that an old-term entry is committed by replica count", () => {
+test("Raft demo: when the current-term commit rule is off, Figure 8's captions say that the leader commits an old entry by counting replicas", () => {
   const moments = figure8.steps.map(({ frameAt }) => frameAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);

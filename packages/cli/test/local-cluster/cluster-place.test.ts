@@ -138,7 +138,7 @@ test("a symlink to a cluster folder opens that cluster under its real name", (co
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });
 
-test("after the CLI's state folder is moved, a separate data directory is still found, whether that directory moved along or stayed", (context) => {
+test("after the CLI's state folder is moved, an external data directory is still found, whether or not the data was moved too", (context) => {
   const home = temporaryFolder(context);
   const stateRoot = join(home, "state", "quorate");
   storeCluster(stateRoot, "demo", { directory: join(home, "data") });

@@ -199,7 +199,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
   );
 
   await context.test(
-    "quorate elect: an observer (--listen) sees the elected process, and interrupting that process deletes its election key",
+    "quorate elect: the winner's key is visible with --listen, and is deleted when the winner is interrupted",
     async () => {
       const leader = quorate.spawn(["elect", "boss", "me"]);
       const lines = linesOf(leader);

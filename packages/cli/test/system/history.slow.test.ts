@@ -207,7 +207,7 @@ test("the history, del and revert commands work against a real node", async (con
   );
 
   await context.test(
-    "quorate revert: when the revert triggers compaction of the pre-revert revision, no undo command is printed",
+    "quorate revert: warns that a revert cannot be undone if the preceding revision has been compacted",
     async () => {
       const isTold = async (): Promise<true | null> => {
         await client.deleteRange({ prefix: "" });

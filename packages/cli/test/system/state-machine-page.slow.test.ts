@@ -232,7 +232,7 @@ test("member replace: when the application module fails to load for the new memb
   await transfer();
 });
 
-test("quorate restart: the trial load of the application module uses a placeholder node name that differs from every real node's name", async (t) => {
+test("quorate restart: the application module is first test-loaded under a node name that no real node uses", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   await quorate.up("-n", "1", "--app", ledgerWith(quorate, "ledger", ""));
   await quorate.succeed("add-node", "n0");

@@ -17,7 +17,7 @@ async function adviceFor(code: RequestErrorCode, reason: ErrorReason | null): Pr
   return (await explainFailure({ error, target, tookMs: 1, isWrite: true })).remedies.join();
 }
 
-test("a command advises deleting keys only when keys have filled the quota", async () => {
+test("a CLI error suggests 'quorate del' only when the storage quota is exceeded", async () => {
   assert.match(await adviceFor("storageFull", "storeQuota"), /quorate del/u);
   assert.doesNotMatch(await adviceFor("overloaded", null), /quorate del/u);
   assert.equal(

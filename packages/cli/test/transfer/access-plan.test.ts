@@ -8,7 +8,7 @@ import { planAccess } from "../../src/transfer/etcd/access-plan.ts";
 const ONE_KEY: KeyPermission = { type: "read", key: Buffer.from("a"), rangeEnd: Buffer.alloc(0) };
 const OPEN_END: KeyPermission = { ...ONE_KEY, rangeEnd: Buffer.of(0) };
 
-test("import --users: skips roles and users whose names would grant extra permissions in the target cluster", () => {
+test("import --users: skips a role or user if a name clash in the target cluster would grant extra permissions", () => {
   const here: AccessInfo = {
     accessRevision: 1,
     isTlsRequired: false,

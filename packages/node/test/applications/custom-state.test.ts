@@ -22,7 +22,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
   }
 });
 
-test("backup: when members' states diverge, the majority's state is saved; without a majority, the backup is marked as disputed", async (scene) => {
+test("backup: when members' states diverge, the backup holds the majority's state, or is marked as disputed if no majority agrees", async (scene) => {
   let created = 0;
   const cluster = await scene.cluster({
     applicationOf: () => {

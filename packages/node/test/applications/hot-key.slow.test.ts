@@ -85,7 +85,7 @@ test("hot key: concurrent updates succeed even if the value is too large for a t
   assert.equal((await stored())?.version, 3);
 });
 
-test("concurrent updates of one key: when the first update fails to commit, its uncommitted value does not make the next update fail", async (scene) => {
+test("concurrent updates of one key: when an update fails to commit, the next update starts from the stored value", async (scene) => {
   const { client, other } = await setUp(scene);
   await scene.until(other.put("n", "1"));
   const take = (options = {}) =>

@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("a client does not fail over to another cluster with the same name, even if one of its own cluster's members has never started", async (scene) => {
+test("even if one member has never started, a client does not fail over to another cluster with the same name", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -57,7 +57,7 @@ test("cluster identity: a client refuses a new cluster's node that reuses a memb
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`client: detects that the cluster was re-created when contacting the former ${first}, even if an initial member never started`, async (scene) => {
+  test(`client: on contacting the former ${first}, detects a re-created cluster, even if an initial member never started`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -197,7 +197,7 @@ test("a client does not mistake restarts and failovers for a restored or re-crea
   }
 });
 
-test("a client is not pinned to the first cluster that it contacts if that cluster has never elected a leader", async (scene) => {
+test("a client can switch to another cluster if the first cluster it contacted has never elected a leader", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });

@@ -25,7 +25,7 @@ async function setUp(scene: Scene) {
 
 for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "all members now start" : "a different member is now missing";
-  test(`client: detects a re-created cluster through a node it has not used before, even if one original member never started (${rebuilt})`, async (scene) => {
+  test(`client: on first contact with a node, detects a re-created cluster, even if an original member never started (${rebuilt})`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.partition("app", [met]);
     const joinFirst = scene.partition("app", ["n1"]);
@@ -47,7 +47,7 @@ test("client: when an initial member never started, failing over to an unfamilia
   assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
 });
 
-test("client: when only two of three members ever start, reads work through either, even if the client connected before the election", async (scene) => {
+test("client: after connecting before the first election, can read from both running members, even if the third member never starts", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   const joinPeers = scene.partition("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();

@@ -65,7 +65,7 @@ test("endpoints: when an unresponsive endpoint later turns out to belong to anot
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 
-test("client: warns when only one node replies, and its member list has none of the other endpoints", async (scene) => {
+test("client: warns when the only responding node lists none of the client's other endpoints as members", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
   scene.partition(right.name, main.hosts.slice(1));
@@ -78,7 +78,7 @@ test("client: warns when only one node replies, and its member list has none of 
 });
 
 for (const clusterId of ["main", "other"]) {
-  test(`endpoints: when a leaderless node of another cluster (named ${clusterId}) has taken a member's address, the client ignores it`, async (scene) => {
+  test(`endpoints: the client ignores a leaderless node from another cluster (named ${clusterId}) that answers at a member's address`, async (scene) => {
     const stray = await scene.cluster({ name: "stray", hosts: ["other", "gone", "n3"], clusterId });
     stray.stop();
     const main = await scene.cluster();

@@ -67,7 +67,7 @@ test("recipes: an option that would have no effect is rejected, and the error sa
   }
 });
 
-test("a ttlMs so small that it was probably meant as seconds is rejected, except by client methods that existed in version 0.1", async (scene) => {
+test("a ttlMs below 2000 is rejected as a likely unit mistake, except by lock(), campaign() and grantLease()", async (scene) => {
   const client = await clientOf(scene);
   const options = { ttlMs: 30 };
   const permits = client.semaphore("s", 2);
@@ -86,7 +86,7 @@ test("a ttlMs so small that it was probably meant as seconds is rejected, except
   assert.equal((await scene.until(client.grantLease(30))).ttlMs, 2000);
 });
 
-test("when a client closes, iteration over its client-side caches and service discovery objects ends", async (scene) => {
+test("closing a client ends the iterators of its caches and service discovery objects", async (scene) => {
   const client = await clientOf(scene);
   const registration = await scene.until(client.register("web", "here", { id: "1" }));
   const mirror = await scene.until(client.mirror(ALL_KEYS));

@@ -49,7 +49,7 @@ for (const order of ["before", "after"]) {
   });
 }
 
-test("after a cluster rollback undoes a lock release, the delayed event of that release does not give the lock to a waiter", async (scene) => {
+test("when a cluster rollback undoes a lock release, a waiter does not get the lock, even if the release event arrives afterwards", async (scene) => {
   const { writer, client, rollBack, meetOther } = await setUp(scene);
   const held = await scene.until(writer.lock("m", { ttlMs: 600_000 }));
   const waited = assert.rejects(client.lock("m", { ttlMs: 600_000, timeoutMs: 20_000 }), {

@@ -144,7 +144,7 @@ test("transact: when a read fails because of a compaction, the transaction resta
   assert.deepEqual(await contents(), ["a=1", "b=2", "c=2 3"]);
 });
 
-test("transact: does not run again after a commit whose outcome is unknown", async (scene) => {
+test("transact: when a commit's outcome is unknown, the transaction is not retried", async (scene) => {
   const { program, contents } = await setUp(scene);
   const { client } = program("sessionless", false);
   const run = async (tx: Tx): Promise<void> => {

@@ -231,7 +231,7 @@ test("typed state machine: when a handler mutates an argument that came from a s
   assert.deepEqual(decode(application.apply(Buffer.from("add"))), ["ok", 1]);
 });
 
-test("typed state machine: a constant that is stored in the state is not changed by mutating the state", () => {
+test("typed state machine: when a constant object is stored in the state, mutating the state leaves the original object unchanged", () => {
   for (const constant of [createState(), Object.freeze(createState())]) {
     const { run } = createMember({ all: [] as (typeof constant)[] });
     for (const change of CHANGES) {
@@ -298,7 +298,7 @@ test("typed state machine: deleting a property of a frozen constant fails the co
   assert.match(String(reason), /read only/u);
 });
 
-test("typed state machine: a Map's getOrInsert methods insert only a missing key, and a refusal undoes them", () => {
+test("typed state machine: a Map's getOrInsert methods insert only missing keys, and are rolled back if the command is refused", () => {
   // The project's types are those of Node.js 24, which lacks these methods.
   type NewerMap = Map<string, string[]> & {
     getOrInsert(key: string, value: string[]): string[];

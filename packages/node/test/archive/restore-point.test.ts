@@ -192,7 +192,7 @@ test("archive: when log entries are missing, revisions before the gap and from t
   assert.ok(!("afterGap" in (await failedRestore(archive, { revision: 5 }))));
 });
 
-test("archive verification: when a damaged full backup has been replaced at the same log index, the replacement is read", async () => {
+test("archive verification: when two full backups have the same log index and one is damaged, the intact backup is used", async () => {
   const archive = new LiveStore().puts(3).archive();
   const cut = fullName("prod/first", { index: 1, revision: 0, timeMs: timeAt(1) - 1 });
   archive.objects.set(cut, Buffer.from("cut"));

@@ -48,7 +48,7 @@ test("a single user cannot exhaust the memory budget by opening many connections
   assert.deepEqual(evicted, []);
 });
 
-test("a user's watches cannot use up the memory for that user's connections and requests", () => {
+test("a user's watches always leave enough memory for that user's connections and requests", () => {
   const { open, fill } = setUp();
   fill("app", "watches");
   const next = open("app");

@@ -19,7 +19,7 @@ function setUp() {
   return { connect, closed };
 }
 
-test("when a port reaches its connection limit, the user with the most connections loses some until all users have equal shares", () => {
+test("when a port reaches its connection limit, the heaviest user's connections are evicted until all users have equal shares", () => {
   const { connect, closed } = setUp();
   assert.deepEqual([connect("hog", 20), connect("other", 20), connect("hog", 20)], [10, 5, 0]);
   assert.deepEqual(closed, ["hog 10", "hog 9", "hog 8", "hog 7", "hog 6"]);

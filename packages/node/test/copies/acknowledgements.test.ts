@@ -66,7 +66,7 @@ test("rollback detection: losing state that was never durable does not count as 
   assert.match(lossAfter(messages, { votedFor: "n2" }), /entry 1,/u);
 });
 
-test("a running node permanently stops taking part in Raft if a peer shows that the node has lost entries it acknowledged", () => {
+test("when a peer shows that a running node has lost acknowledged entries, that node permanently stops taking part in Raft", () => {
   const rows = new Map<string, PeerBoot>();
   const view = { currentTerm: 3, lastLogIndex: 5 };
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };

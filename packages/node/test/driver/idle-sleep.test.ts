@@ -114,7 +114,7 @@ test("in an idle cluster, the leader wakes once per heartbeat, and the followers
   );
 });
 
-test("a node's trace records timer ticks that were postponed while the node was idle, without giving them a wrong timestamp", () => {
+test("when an idle node postpones timer ticks, its trace still records them, and never with a wrong timestamp", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
   const trio = new Trio((...given) => {

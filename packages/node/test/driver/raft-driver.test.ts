@@ -261,7 +261,7 @@ test("RaftDriver: propose() throws on data that is not a Uint8Array, and appends
   assert.equal(bench.driver.view().lastLogIndex, before);
 });
 
-test("RaftDriver: heartbeat replies that wait for a stalled disk are coalesced into the newest reply", () => {
+test("RaftDriver: when heartbeat replies queue up behind a stalled disk write, only the newest reply is sent", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   const answered = (): number[] =>
     bench.transport.sent.flatMap(({ message }) =>

@@ -48,7 +48,7 @@ for (const slowCount of [1, 2, 3]) {
   });
 }
 
-test("RaftDriver: a new leader applies its entries even if its log is at the size limit, so that reads work", () => {
+test("RaftDriver: a new leader applies its entries even if its log is at the size limit", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"], { snapshotLogBytes: MIB });
   for (const id of cluster.ids) cluster.start(id);
   const first = cluster.leader();

@@ -317,7 +317,7 @@ test("when a node has paused writing a snapshot because commits stalled, it writ
   assert.equal(scene.calls.length, 1);
 });
 
-test("SnapshotTaker: when snapshot writing has paused and no more entries are applied, it resumes 60 ms after the last entry", () => {
+test("SnapshotTaker: a paused snapshot resumes once no entry has been applied for 60 ms", () => {
   const scene = underLoad(70, 5);
   assert.equal(continuesAfter(scene, 20), false);
   scene.clock.pass(38);

@@ -101,7 +101,7 @@ test("application: an exception stops only the member where it is thrown, and a 
   await assertCounts([await restart()], count);
 });
 
-test("application: a leader whose apply() throws acknowledges and applies no further command", async (t) => {
+test("application: after apply() throws on the leader, no further command is applied or acknowledged", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const counter = new FailingCounter();
   const node = await members.start("a", { counter });
@@ -123,7 +123,7 @@ test("application: an apply() result that is not a Uint8Array fails only that re
   await node.client.put("key", "value");
 });
 
-test("application: async or missing methods are refused at the start", async (t) => {
+test("application: a node fails to start if an application method is async or missing", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   for (const method of ["apply", "save", "load", "hash"]) {
     for (const wrong of [async () => await Promise.resolve(), null]) {
@@ -153,7 +153,7 @@ test("when a member's application state differs from the leader's, the mismatch 
   assert.equal(right.status().differsFrom, null);
 });
 
-test("a node warns at its start only if it will not pass the context to the application's apply", async (t) => {
+test("a node warns at startup only if the application's apply() will not receive the context argument", async (t) => {
   class DryRunCounter extends Counter {
     override apply(command: Uint8Array, isDryRun: unknown = false): Uint8Array {
       return isDryRun === true ? command : super.apply(command);

@@ -45,7 +45,7 @@ test("startNode: reusing an application object across a restart applies no comma
   await assertCounts([await members.start("a", { counter })], 3);
 });
 
-test("startNode: starts after a first start that crashed or could not listen", async (t) => {
+test("startNode: succeeds even if an earlier attempt crashed or found the port in use", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const directory = join(members.folder, "a");
   mkdirSync(directory);
@@ -59,7 +59,7 @@ test("startNode: starts after a first start that crashed or could not listen", a
   await send(node, 1);
 });
 
-test("startNode: a cluster restarts after one member joined through a snapshot and another was removed", async (t) => {
+test("startNode: a cluster can be restarted with its original options after members were added and removed", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const settings = FREQUENT_SNAPSHOTS;
   const [a, b, c] = await members.startThree(() => ({ settings }));

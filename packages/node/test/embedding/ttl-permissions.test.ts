@@ -13,7 +13,7 @@ import { startCluster } from "../../src/embedding/index.ts";
 /** Its window lasts for months, so the puts of a test share a lease. */
 const TTL = { ttlMs: 1e12 };
 
-test("when a user loses permission to use the lease behind earlier puts with a TTL, new puts with a TTL still succeed", async (t) => {
+test("puts with a TTL still succeed after the user loses access to the lease that earlier puts shared", async (t) => {
   await using cluster = await startCluster({ size: 1, secure: true });
   const { endpoints } = cluster;
   const platform = steppedPlatform();

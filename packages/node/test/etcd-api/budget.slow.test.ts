@@ -193,7 +193,7 @@ budgetTest(
 );
 
 budgetTest(
-  "a large gzip request is decompressed off the main thread, and counts against the memory limit until that is done",
+  "a large gzip request counts against the memory budget until it is decompressed, even if the client disconnects",
   async (t) => {
     const zlib = process.getBuiltinModule("node:zlib");
     const session = await openSession(t, ADMIN);
@@ -419,7 +419,7 @@ budgetTest(
 );
 
 budgetTest(
-  "when a health probe's keep-alive connection reaches the time limit for logging in, the node answers once more before closing it",
+  "when a health probe's keep-alive connection reaches the login deadline, it is closed only after the next reply",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...ANONYMOUS, keepAlive: true });

@@ -113,7 +113,7 @@ test("etcd KV: invalid requests get etcd's error messages, with etcd's order of 
   });
 });
 
-test("etcd Txn: each operation's header has the old revision until the transaction's first write", async () => {
+test("etcd Txn: operations that precede the first write report the old revision in their response headers", async () => {
   const before = revisionOf(await client.call("Put", pair("txn/a", "1")));
   const read = { requestRange: under("txn") };
   const nothing = { requestDeleteRange: { key: bytes("txn/none") } };
@@ -226,7 +226,7 @@ test("etcd Compact: older revisions can no longer be read", async () => {
   await refuses("Compact", { revision }, Code.outOfRange, compacted);
 });
 
-test("etcd Lease: is granted, listed and revoked with its keys", async () => {
+test("etcd Lease: a lease can be granted and listed, and revoking it deletes its keys", async () => {
   const id = "ffffffffffffff85";
   assert.equal((await client.call("LeaseGrant", { ttl: -3 })).ttl, 2);
   assert.equal((await client.call("LeaseGrant", { id, ttl: 600 })).id, id);

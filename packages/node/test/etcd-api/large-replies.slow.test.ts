@@ -144,7 +144,7 @@ test("large replies: concurrent gets that together exceed the memory budget are 
   await untilReleased();
 });
 
-test("large replies: LeaseTimeToLive lists a lease's keys unless they can never fit in the memory budget", async () => {
+test("large replies: LeaseTimeToLive lists all of a lease's keys, or fails if the list is too large for the memory budget", async () => {
   const lease = await grant(client);
   const attach = async (from: number, batches: number): Promise<void> => {
     for (let batch = from; batch < from + batches; batch++) {

@@ -30,7 +30,7 @@ async function addShopper(admin: EtcdClient, name: string): Promise<void> {
   await admin.call("UserGrantRole", { user: name, role: "shop" });
 }
 
-test("users and roles can be changed through a follower, with etcd's errors", async () => {
+test("users and roles can be changed through a follower, and invalid changes fail with etcd's error messages", async () => {
   const admin = createClient((await cluster.leader()) + 1, ADMIN);
   await admin.call("RoleAdd", { name: "shop" });
   const perm = { permType: 2, key: Buffer.from("shop/"), rangeEnd: Buffer.from("shop0") };
@@ -136,7 +136,7 @@ test("key history records the user who made a write, whichever member forwarded 
   assert.equal(reply.changes.map(({ user }) => user).join(), Array(3).fill("(admin),alice").join());
 });
 
-test("a node's certificate names the hosts that etcd's clients verify", async () => {
+test("a node's certificate is valid for localhost and for the host advertised to etcd clients", async () => {
   const [host, port] = (cluster.endpoints[0] ?? "").split(":");
   const socket = connect({ host, port: Number(port), ca: ADMIN.ca });
   await once(socket, "secureConnect");

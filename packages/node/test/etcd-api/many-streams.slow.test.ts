@@ -10,7 +10,7 @@ const { Put, Watch } = METHODS;
 const CREATE = Watch.request.frame({ createRequest: { key: Buffer.from("k") } });
 const STREAMS = 6000;
 
-test("thousands of watch streams can be replaced at once, on a connection that stays open", async (t) => {
+test("a client can cancel and reopen thousands of watch streams at once without losing its connection", async (t) => {
   await using cluster = await startEtcdCluster({ size: 1 });
   const session = await rawSession(t, cluster.endpoints[0] ?? "");
   const open = async () => {

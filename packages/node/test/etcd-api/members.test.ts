@@ -65,7 +65,7 @@ test("HashKV is equal on all members, and changes with every write to a large ke
   await assert.rejects(client.call("HashKV", { revision: 1000 }), /future revision/u);
 });
 
-test("Hash is equal on all members, and changes only with the keys", async () => {
+test("etcd's Hash call returns the same hash on all members, and the hash changes only when a key changes", async () => {
   const client = await follower();
   const hashAt = async (one: EtcdClient): Promise<number> => {
     await one.call("Range", { key: Buffer.from("a") });

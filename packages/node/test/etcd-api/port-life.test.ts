@@ -22,7 +22,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const key = Buffer.from("a");
 
-test("etcd-advertise: defaults to the node's own host, and must be reachable", () => {
+test("etcd-advertise: defaults to the node's own host, and rejects a wildcard or malformed address", () => {
   const base = { name: "a", "data-dir": "d", "cluster-id": "c", "initial-cluster": "a=db1:7001" };
   const urlOf = (listen?: string, advertise?: string, usesTls = false): string => {
     const given = { ...base, "etcd-listen": listen, "etcd-advertise": advertise };

@@ -74,7 +74,7 @@ test("etcd Txn: a read-only branch may return a very large reply, even if the br
   assert.equal(await get(client, "written"), undefined);
 });
 
-test("etcd Txn: when a transaction is rejected because its reply would be too large, it is appended to the log only once", async () => {
+test("etcd Txn: rejecting a transaction for an oversized reply takes only one log entry", async () => {
   const logged = (): number => cluster.servers[0]?.status().lastLogIndex ?? 0;
   const tooLarge = { compare: [allAreNew], success: [{ requestPut: pair("written") }, list] };
   // The leader's own entries can fall in between.

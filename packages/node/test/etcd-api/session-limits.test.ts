@@ -67,7 +67,7 @@ test("enlarged HTTP/2 windows count against the memory budget, are limited per u
   assert.equal(second.sent[0]?.initialWindowSize, WINDOWS.wideBytes);
 });
 
-test("when memory is needed for a reply, an enlarged HTTP/2 flow-control window is shrunk to free some", () => {
+test("an enlarged HTTP/2 flow-control window shrinks when a reply needs the memory", () => {
   const { limits, account, sent } = recordingSessions().open();
   limits.noteLargeRequest(account);
   assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
@@ -141,7 +141,7 @@ test("when the limit on concurrent uploads is reached, a further request waits w
   assert.deepEqual([waiting.isGranted, warnings], [true, []]);
 });
 
-test("a large put enlarges the HTTP/2 window, and a backlog of unfinished requests shrinks it", async (t) => {
+test("the HTTP/2 window grows after a large put, and shrinks when unfinished requests pile up", async (t) => {
   const session = await rawSession(t, endpoint);
   const untilWindow = (bytes: number): Promise<unknown> =>
     until(`a window of ${bytes}`, () => session.remoteSettings.initialWindowSize === bytes, 5);

@@ -93,7 +93,7 @@ test("injected faults: each fault expires after its own duration, reports its st
   ]);
 });
 
-test("fault injection: a fault rule on a network link overrides a one-off fault on that link until the rule expires", () => {
+test("fault injection: when a network link has both a fault rule and a one-off fault, the rule takes precedence until it expires", () => {
   const { faults, pass, links, timers } = bench();
   faults.aim(LINK, 300);
   faults.setRules([RULE], 100);

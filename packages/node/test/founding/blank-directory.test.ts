@@ -95,7 +95,7 @@ test("the file that marks a data directory as uninitialized is gone once the nod
   assert.ok(staysLearner(directory));
 });
 
-test("uninitialized data directory: detects that another directory has replaced it at the same path", async (t) => {
+test("an uninitialized node detects when its data directory is replaced by another directory at the same path", async (t) => {
   const directory = join(temporaryFolder(t), "data");
   const blank = await openBlank(directory);
   t.after(() => blank.close());

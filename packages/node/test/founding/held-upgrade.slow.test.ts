@@ -136,7 +136,7 @@ test("while a format upgrade is deferred, a request that needs the new format fa
   assert.deepEqual(isTimed, [true, false]);
 });
 
-test("when the leader crashes before replicating a data format upgrade, it can rejoin the cluster and the upgrade can be retried", async (t) => {
+test("a data format upgrade can be retried if the leader crashes before replicating it and then rejoins", async (t) => {
   const { site } = await heldCluster(t);
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);

@@ -224,7 +224,7 @@ for (const side of ["leader", "joiner"] as const) {
   });
 }
 
-test("joining: when a node is added and removed again before it learns of either, it joins under a new id", async (t) => {
+test("joining: a node that was added and then removed without its knowledge joins under a new id", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   site.onConfigurationAppended = () => n4.crash();

@@ -137,7 +137,7 @@ test("an operator can confirm the replacement of a member that lost its data, ei
   assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
 });
 
-test("when a node has rejoined under a new id and its outdated data volume reappears, the node can recover by having its data wiped", async (t) => {
+test("when a node's old data volume reappears after the node has rejoined under a new id, wiping the volume lets the node join again", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.untilVoters();

@@ -257,7 +257,7 @@ test("history: an arbitrary cursor returns no keys outside the requested range",
   }
 });
 
-test("key history: when the table of users who made writes is full, deleted users are evicted and their ids are never reused", () => {
+test("key history: when the table of authors is full, deleted users are evicted and their ids are never reused", () => {
   assert.ok(AUTHORS_MAX > LIMITS.users.value);
   const authors = new Authors();
   const numberOf = (name: string) =>

@@ -24,7 +24,7 @@ function keepAlive(store: StoreUnderTest, atMs: number): KvResult {
 }
 
 // Rules: 51
-test("after a lease's TTL has elapsed, its keys are deleted by the leader's next periodic maintenance entry, not by an ordinary write", () => {
+test("an expired lease's keys are deleted when the leader's next maintenance entry is applied, not when an ordinary write is", () => {
   const store = withLease();
   store.apply({ kind: "put", key: bytes("other"), value: bytes("v") }, { atMs: 2 * TTL_MS });
   assert.notEqual(store.machine.get(bytes("k")), null);

@@ -317,7 +317,7 @@ for (const [freeMib, loss, heldMib] of [
   [1, "compacted", [0, 7]],
   [20, null, [7, 0]],
 ] as const) {
-  test(`with ${freeMib} MiB of store quota free, keeping deleted values for a slow client's reply still leaves space for new writes`, async () => {
+  test(`when deleted values are kept for a slow client's reply, the store still has space for new writes (${freeMib} MiB of quota free)`, async () => {
     const store = new Store();
     times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
     const timers: (() => void)[] = [];

@@ -83,7 +83,7 @@ test("Sessions: a retried transaction does not read a revision that has since be
   assert.equal(again.kind === "refusal" && again.refusal.outcome, "unknown");
 });
 
-test("KvStateMachine: all members reject a read of a compacted revision, even if it is still in memory (etcd #18667)", () => {
+test("KvStateMachine: a read of a compacted revision is rejected even by a member that still has that revision in memory (etcd #18667)", () => {
   const members = [new StoreUnderTest(), new StoreUnderTest()] as const;
   // The second has a watcher for whom it keeps what is compacted.
   members[1].machine.holdChanges(0);
@@ -144,7 +144,7 @@ test("Sessions: a session expires once it is idle for longer than its TTL, measu
 });
 
 // Rules: 50
-test("Sessions: with 64 unacknowledged responses, a session rejects new writes until one is acknowledged", () => {
+test("Sessions: a session with 64 unacknowledged responses rejects new writes until the client acknowledges a response", () => {
   const store = new StoreUnderTest();
   const sessionId = open(store);
   for (let serial = 1; serial <= 64; serial++) {

@@ -230,7 +230,7 @@ function leased(count: number, keyBytes?: number): StorePair {
 }
 
 for (const [name, command] of Object.entries(REMOVALS)) {
-  test(`incremental apply: the ${name} of many long leased keys runs in bounded steps`, () => {
+  test(`incremental apply: the ${name} of many long keys attached to a lease is split into bounded steps`, () => {
     const twins = leased(6000, 1024);
     twins.apply(command);
     assert.ok(twins.parts.keyCount <= 1);

@@ -60,7 +60,7 @@ async function tryLimit(limit: Limit, trial: Trial, node: TrialNode, api: Api): 
   }
 }
 
-test("limits: every entry of the LIMITS table has a boundary test and an API that enforces it", () => {
+test("limits: every entry of the LIMITS table has a boundary test and is enforced by at least one API", () => {
   const tried = Object.values(GROUPS).flatMap((trials) => Object.keys(trials));
   assert.deepEqual(tried.toSorted(), Object.keys(LIMITS).toSorted());
   for (const [name, limit] of Object.entries(LIMITS)) {

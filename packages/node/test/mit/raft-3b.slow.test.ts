@@ -90,7 +90,7 @@ test("TestFailAgree3B: a follower that comes back catches up and takes part", as
   await group.one("107", 3, true);
 });
 
-test("TestFailNoAgree3B: nothing is committed while three of five are cut off", async (seed) => {
+test("TestFailNoAgree3B: nothing is committed while three of five servers are disconnected", async (seed) => {
   const group = new RaftGroup(5, { seed });
   await group.one("10", 5, false);
   const leader = await group.checkOneLeader();

@@ -117,7 +117,7 @@ test("Leader crash 2: an entry stored only on the leader is overwritten, and the
 });
 
 // Rules: S8c
-test("Leader crash 3: when all followers have the uncommitted entry, it gets committed, and the client's retry is deduplicated (S8c)", () => {
+test("Leader crash 3: an uncommitted entry that reached all followers gets committed, and the client's retry is deduplicated (S8c)", () => {
   const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.store("n2", "n3");

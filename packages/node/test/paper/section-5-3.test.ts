@@ -229,7 +229,7 @@ test("AppendEntries: commits no further than the last entry of the message (Figu
 });
 
 // Rules: S7
-test("Leader: initializes every follower's nextIndex to its own last index + 1 (§5.3)", () => {
+test("Leader: initializes every follower's nextIndex to the leader's last log index + 1 (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2] });
   server.win();
   const known = server.core.view().peers.map(({ id, nextIndex, matchIndex }) => ({

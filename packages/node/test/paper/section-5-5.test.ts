@@ -52,7 +52,7 @@ test("Idempotence: a RequestVote that is repeated after the voter's crash gets t
 });
 
 // Rules: S18
-test("Idempotence: entries that are in the log already are ignored, and acknowledged (§5.5)", () => {
+test("Idempotence: a follower acknowledges duplicate entries without storing them again (§5.5)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1] });
   const entries = [entry(2, 1), entry(3, 1)];
   const request = appendAfter(1, [1, 1], entries);

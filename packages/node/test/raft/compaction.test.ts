@@ -191,7 +191,7 @@ test("Restart: a log that ends before the snapshot's index is rejected", () => {
   assert.throws(() => new ServerUnderTest(start), InvariantError);
 });
 
-test("Leader: after compaction, sends a lagging follower log entries if it still has them, and a snapshot otherwise (§7)", () => {
+test("Leader: sends log entries to a lagging follower, or a snapshot if the needed entries are compacted (§7)", () => {
   const make = (): ServerUnderTest => {
     const server = new ServerUnderTest({ log: TEN, config: { trailingEntries: 4 } });
     server.win();

@@ -67,7 +67,7 @@ test("when a leader's disk stalls and the leadership transfer fails, the leader 
   assert.equal(server.core.view().role, "follower");
 });
 
-test("when a leader tries to transfer leadership because its disk stalled, it stays leader if the disk recovers and the transfer fails", () => {
+test("a leader keeps leading if its stalled disk recovers during a leadership transfer that then fails", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickWithAcks(server, TICKS.electionTicks);

@@ -55,7 +55,7 @@ test("InstallSnapshot: a chunk with a stale term is rejected and not stored (Fig
 });
 
 // Rules: 19
-test("CheckQuorum: a leader steps down if the only replies it gets are rejections of snapshot chunks from an earlier term (Diss. §6.2)", () => {
+test("CheckQuorum: replies that reject snapshot chunks from an earlier term do not count as contact with a follower (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const { currentTerm: term } = server.core.view();
   // Sent when n1 led term 4, and long on its way.
@@ -520,7 +520,7 @@ test("Leader: sends no snapshot to a removed server", () => {
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("after a follower installs a snapshot, the leader skips the probe state for that follower, unless emulating release 0.3", () => {
+test("after a follower installs a snapshot, the leader resumes replication without probing, except when emulating release 0.3", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
     loseFollowerLog(server);

@@ -117,7 +117,7 @@ test("Leader lease: sending TimeoutNow disables lease reads for the term, even i
   assert.equal(server.core.leaseReadIndex(), null);
 });
 
-test("Leader lease: an idle leader reconfirms its leadership on every heartbeat only if lease reads are enabled", () => {
+test("Leader lease: an idle leader's heartbeats reconfirm its leadership only if lease reads are enabled", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ config: { leaseReads } }).lead();
     const { round } = server.core.view();

@@ -394,7 +394,7 @@ test("Removed follower: keeps receiving entries until it learns of its removal, 
 });
 
 // Rules: 34
-test("a higher term from a removed server deposes the leader if it arrives in an AppendEntries request, but not in a reply (§6)", () => {
+test("a leader steps down for a higher term in a removed server's AppendEntries, but ignores a higher term in that server's replies (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2"] });
   server.persistAll();

@@ -67,7 +67,7 @@ test("a new leader can choose a new unique id for the cluster if the old leader'
 });
 
 // Rules: 38
-test("a restarted node infers that the cluster's unique id is committed if a membership change follows that id in the log", () => {
+test("a restarted node treats the log entry with the cluster's unique id as committed if a later entry changes the membership", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   all.settle();

@@ -59,7 +59,7 @@ test("Vote: is persisted before the reply, even if the term is already durable (
   );
 });
 
-test("when a voter's vote is already on disk, it answers a repeated RequestVote immediately, even while it is writing entries", () => {
+test("once a vote is on disk, the voter answers a repeated RequestVote without waiting for other disk writes", () => {
   const server = new ServerUnderTest({ log: [1], currentTerm: 2, votedFor: "n3" });
   server.receive("n3", { ...append(2, 2, 1), leaderId: "n3" });
   const { messages } = server.receive("n3", requestVote("n3", 2, [2, 2]));
@@ -155,7 +155,7 @@ test("the commit index is persisted together with the log entries, and never poi
   assert.deepEqual(persist, batchOf([2, null, 3], [entry(3, 1)]));
 });
 
-test("when the commit index advances and there are no new entries to write, it is still persisted within an election timeout", () => {
+test("a new commit index is persisted within an election timeout, even if there are no entries to write", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const committed = { term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 };
   server.receive("n2", appendEntries(committed));

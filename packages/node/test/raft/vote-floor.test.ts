@@ -29,7 +29,7 @@ test("Damaged log: the server starts, with its commit index capped at the last i
 });
 
 // Rules: 58
-test("a server that lost entries to log damage refuses to vote for a candidate whose log is behind those entries (Raft §5.4.1)", () => {
+test("after log damage, a server refuses to vote for a candidate whose log is behind the server's original log (Raft §5.4.1)", () => {
   const server = damaged();
   for (const last of [
     [2, 1],

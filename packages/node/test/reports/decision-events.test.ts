@@ -128,7 +128,7 @@ test("events: in basic Raft election mode, each campaign reports why it started 
   ]);
 });
 
-test("events: a deposed leader does not wrongly report that it denied its successor a vote because of an outdated log", () => {
+test("events: a deposed leader emits no false 'vote denied' event that blames its successor's log", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));
@@ -156,7 +156,7 @@ test("events: a denied vote reports the reason for the denial (§5.2, §5.4.1)",
   ]);
 });
 
-test("events: when a leader steps down on its own and then sees a higher term, the higher term is not reported as the cause", () => {
+test("events: when a leader steps down on its own, the event reports the real cause, even if a higher term arrives afterwards", () => {
   const [silent, withdrawn] = [leader(), leader()];
   silent.timeOut();
   withdrawn.core.withdraw();

@@ -117,7 +117,7 @@ test("LogFile: when logging to a full pipe, only the first write waits, and late
   assert.deepEqual(linesIn(path), ["there"]);
 });
 
-test("LogFile: a log directory that cannot be created throws instead of retrying forever", () => {
+test("LogFile: the constructor throws instead of retrying forever if the log directory cannot be created", () => {
   assert.throws(() => new LogFile({ path: "/proc/quorate/logs/n1.log", maxBytes: null }), {
     syscall: "mkdir",
   });

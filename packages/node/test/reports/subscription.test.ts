@@ -108,7 +108,7 @@ test("Subscription: resumes after the requested event, unless the node has resta
   }
 });
 
-test("Subscription: a new subscriber first receives up to eventBacklogMax past events, and a resuming subscriber only those it missed", () => {
+test("Subscription: replays up to eventBacklogMax past events, skipping any that the subscriber has already received", () => {
   for (const [resume, eventBacklogMax, expected] of [
     [null, 2, [9, 10]],
     [null, 0, []],

@@ -73,7 +73,7 @@ test("access: if one change in a batch is refused, none of the batch is applied"
   );
 });
 
-test("access: a new permission replaces the old one on the same key range; a deleted role is revoked from all users", () => {
+test("access: a user loses write access when their role is made read-only or deleted", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["readwrite", "b"], ["read", "a"]);
   store.change(grant("ann", "read", "b"));
@@ -177,7 +177,7 @@ test("access: a non-admin user can list only their own account and roles, and pa
   assert.doesNotMatch(shown, /SECRET/u);
 });
 
-test("access: the maximum number of users and roles fits in one reply and one snapshot, and adding more is refused", () => {
+test("access: users and roles are capped so that they all fit in one reply and one snapshot", () => {
   const { users, roles, grants, permissions, permissionBytes, certificates, revoked } =
     ACCESS_LIMITS;
   const long = (at: number): string => `1${String(at).padStart(63, "0")}`;

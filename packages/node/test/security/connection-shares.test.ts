@@ -81,7 +81,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "a request counts against the memory limit while its permission check waits for a follower to catch up",
+    "a request counts against its user's memory limit while the follower catches up to check permissions",
     async () => {
       const { usage } = (await budgetOf(t, cluster, follower)).users;
       const client = await cluster.connect(ann, follower);

@@ -156,7 +156,7 @@ test("only a session's owner can use, renew or close the session, or get its cac
   assert.equal(store.apply(user("ann", "2"), put("a"), session).kind, "sessionExpired");
 });
 
-test("when authentication is enabled, anonymous sessions end, but sessions owned by a user continue (security rule 7)", () => {
+test("enabling authentication ends anonymous sessions, but not sessions owned by a user (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   store.change({ kind: "disableAuth" });

@@ -64,7 +64,7 @@ test("logins: pipelined requests wait for the login, and a failed login leaves t
   assert.equal(await finalReplyCode(admin, getOf("a")), "unauthenticated");
 });
 
-test("an unauthenticated connection is closed when its login deadline passes or it starts sending a large frame (security rule 11)", async (t) => {
+test("a client that has not logged in is disconnected at the login deadline, or as soon as it starts a large frame (security rule 11)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   await cluster.change({ kind: "addUser", user: "ann", password: "right" });
   // From the operator's own CA, so it is valid without being recorded.

@@ -93,7 +93,7 @@ test("a login as an unknown user computes a full hash and fails like a wrong pas
   assert.deepEqual(await check("wrong", "10.0.0.1:1", "nobody"), await check("wrong"));
 });
 
-test("after repeated failed logins, only the offending address is rate-limited, and its passwords are not hashed (security rule 11)", async () => {
+test("after repeated failed logins from one address, only that address is rate-limited, even with the right password (security rule 11)", async () => {
   const { time, codeOf } = setUp();
   const codes = await Promise.all(
     times(FAILURES_BURST + 5, (at) => codeOf("wrong", `10.0.0.1:${at}`)),

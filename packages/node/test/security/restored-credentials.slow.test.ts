@@ -137,7 +137,7 @@ test("restore: certificates issued after the backup work on the native and etcd 
 
 for (const isCompacted of [false, true]) {
   const source = isCompacted ? "snapshot" : "log";
-  test(`after quorum-loss recovery from a stale ${source}, certificates issued later still work, and revoked certificates stay revoked`, async (t) => {
+  test(`quorum-loss recovery from a stale ${source} neither invalidates newer certificates nor reinstates revoked ones`, async (t) => {
     const { folder, credentials, settings } = secureFolder(t);
     const ports = await freePorts(3);
     const members = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
@@ -200,7 +200,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: a certificate from release 0.2 that the backup does not list is valid only if issued between the backup and the restore", () => {
+test("restore: if the backup has no record of a release 0.2 certificate, the certificate is valid only if issued between backup and restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -220,7 +220,7 @@ test("restore: when a restore brings back a user, that user's open connection is
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
 });
 
-test("restore: a client whose certificate is newer than the backup gets a 'notReady' error until the leader applies an entry of its term", () => {
+test("restore: until the leader applies an entry of its term, it replies 'notReady' to clients with certificates newer than the backup", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });

@@ -58,7 +58,7 @@ async function changeThenPut(admin: RawClient, change: AccessChange, key: string
   assert.deepEqual(replies.map(replyCode), ["ChangeAccessReply", "PutReply"]);
 }
 
-test("revoking a permission cancels the watches that need it, before any later event is sent (security rule 5)", async (t) => {
+test("when a permission is revoked, watches that depend on it are cancelled and receive no later events (security rule 5)", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const admin = await cluster.connect(ADMIN);
   const witness = await watch(admin, "a/");

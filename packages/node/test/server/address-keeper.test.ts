@@ -58,7 +58,7 @@ test("addresses: the leader switches a member to its advertised address only if 
   assert.deepEqual(proposed, [MOVE]);
 });
 
-test("addresses: when a member's address is changed ahead of a move, the leader reverts the change only if the member restarts unmoved", async () => {
+test("addresses: when a member is assigned a new address, the leader reverts the change only if the member restarts at its old address", async () => {
   const { keeper, state, proposed, runForAMinute } = leaderWith(
     "future:1",
     (address) => address !== "future:1",

@@ -162,7 +162,7 @@ test("handshakes: a peer whose cluster history has diverged is refused, but not 
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: a node whose history has diverged from a peer's shuts down only if the node lacks a quorum and the peer has a leader", async () => {
+test("handshakes: when two nodes' histories have diverged, one shuts down only if it lacks a quorum and the other has a leader", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
@@ -210,7 +210,7 @@ test("handshakes: when a member on an older release is cloned, the clone is refu
   assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
 });
 
-test("handshakes: when a member on an older release is cloned and the clone is refused, the original can still restart and reconnect", async () => {
+test("handshakes: a member on an older release can restart and reconnect after its clone has been refused", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
   const { replyTo } = nodeThatKnowsN2({ inboundOf: () => inbound });

@@ -496,7 +496,7 @@ test("server: cancelling queued reads frees capacity for later requests", async 
   client.close();
 });
 
-test("server: storage does not keep the log entries that it loaded at startup in memory", async (t) => {
+test("server: after startup, storage releases its in-memory copy of the log entries", async (t) => {
   const [config] = await localConfigs(t, 1);
   const first = await startOne(t, config);
   await leaderOf([first]);

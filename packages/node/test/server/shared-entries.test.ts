@@ -48,7 +48,7 @@ for (const [name, failure] of [
   ["on one key", []],
   ["on a range", [RANGE]],
 ] as const) {
-  test(`a transaction ${name} does not overtake the batched puts that its connection sent before it`, async (t) => {
+  test(`a transaction ${name} does not overtake earlier batched puts from the same connection`, async (t) => {
     const [server] = await startServers(t, 1);
     const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
     const client = await RawClient.connect(server.listenAddress, hello);

@@ -80,7 +80,7 @@ test("ReadEntries detects that the caller's history has diverged, even if the lo
   }
 });
 
-test("ReadEntries: the node skips ReadIndex only if the caller's log position is valid and more than one full reply behind", () => {
+test("ReadEntries: the node skips ReadIndex only for a caller with a valid log position and more missing entries than fit in one reply", () => {
   assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
     assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));

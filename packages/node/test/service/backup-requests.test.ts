@@ -137,7 +137,7 @@ test("a backup stream that is not read for a minute is aborted, and the old revi
   assert.throws(() => node.read(handle), { message: /not read for 60 s/u });
 });
 
-test("a slowly read backup is aborted when the old revisions kept for it reach their size limit", () => {
+test("a backup is aborted if the client reads so slowly that too many old revisions must be kept", () => {
   const node = new Node({ historyBytes: 2048 * KIB });
   const handle = node.open();
   node.churn(60);

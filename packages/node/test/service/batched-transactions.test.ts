@@ -177,7 +177,7 @@ test("batched transactions: a batch is split across log entries to limit the num
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
 
-test("batched transactions: a transaction's writes show up both in the log entry's description and in the search for unapplied writes", () => {
+test("batched transactions: a transaction's writes are reported by both describeEntry and describeMissingWrite", () => {
   const leader = new Leader();
   leader.write([plainPut("a"), txn(create("b"))]);
   const data = leader.entries[0] ?? new Uint8Array(0);

@@ -89,7 +89,7 @@ test("ClusterClock: after the log's tail is overwritten, elapsed time is measure
 });
 
 // Rules: 49
-test("ClusterClock: when the lease clock is set back to give leases extra time, it goes at most 10 s behind the last applied timestamp", () => {
+test("ClusterClock: a new timestamp is at most 10 s behind the last applied timestamp", () => {
   const member = new Member();
   member.lead();
   member.store.clusterTimeMs = 90_000;
@@ -155,7 +155,7 @@ test("ClusterClock: the total grace time that leases get for outages stays cappe
   }
 });
 
-test("ClusterClock: leases cannot be extended forever by repeated leader stalls; eventually each stall counts as 750 ms", () => {
+test("ClusterClock: when a leader keeps stalling, each stall eventually advances the clock by 750 ms, so leases still expire", () => {
   const member = new Member();
   member.lead();
   const stamps = Array.from({ length: 5 }, () => {

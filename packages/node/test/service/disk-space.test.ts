@@ -64,7 +64,7 @@ test("DiskSpace: when another program fills the disk, the node releases its rese
   assert.equal(seen.isReserveHeld, false);
 });
 
-test("DiskSpace: a burst of writes is limited by the most recently measured free disk space", () => {
+test("DiskSpace: a burst of writes cannot use more disk space than was free at the last check", () => {
   const { space } = spaceOf(30);
   const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
   assert.equal(admitted.length, 11);

@@ -80,7 +80,7 @@ test("lease keep-alive: the reply is sent once, at commit, without waiting for a
   assert.deepEqual(leader.applyAll(), []);
 });
 
-test("lease keep-alive: the reply is delayed until the entry is applied if an earlier entry revokes or expires the lease", () => {
+test("lease keep-alive: if an earlier entry revokes or expires the lease, the leader replies only after applying the keep-alive", () => {
   const leader = new Leader();
   leader.append({ kind: "leaseRevoke", leaseId: "1" });
   leader.renew(["1", "2"]);
@@ -100,7 +100,7 @@ test("lease keep-alive: no reply is sent at commit time if another leader has ov
   assert.deepEqual(leader.commit(), []);
 });
 
-test("lease keep-alive: the reply is delayed until the entry is applied if earlier entries may revoke the sender's permission", () => {
+test("lease keep-alive: if an earlier entry may revoke the sender's permission, the leader replies only after applying the keep-alive", () => {
   const leader = new Leader();
   const change = (...changes: AccessChange[]): void =>
     leader.append({ kind: "changeAccess", changes });

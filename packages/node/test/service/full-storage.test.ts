@@ -83,7 +83,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   assert.equal(read?.type, "GetReply");
 });
 
-test("RequestRouter: a leader with a stalled disk refuses writes as 'overloaded'; a follower with a full disk still redirects them", () => {
+test("RequestRouter: a write fails as 'overloaded' on a leader with a stalled disk, but is redirected by a follower with a full disk", () => {
   const [stalled] = answersOf("leader", "stalled")(PUT);
   assert.ok(stalled?.type === "ErrorReply");
   assert.deepEqual([stalled.code, stalled.outcome], ["overloaded", "notApplied"]);

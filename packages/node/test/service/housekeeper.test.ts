@@ -24,7 +24,7 @@ test("Housekeeper: upgrades the store to the newest format that all members supp
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: after a format upgrade, the store gets the id used to detect diverged histories before any write is applied", () => {
+test("Housekeeper: after a format upgrade, the store is given a history id (for detecting divergence) before the next write", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -45,7 +45,7 @@ test("Housekeeper: upgrades the store one format version at a time, and each upg
   }
 });
 
-test("Housekeeper: an empty store gets format upgrades even while upgrades are paused, once the leader has applied its whole log", () => {
+test("Housekeeper: a leader that has applied its whole log upgrades an empty store's format, even while upgrades are paused", () => {
   const leader = new Leader();
   leader.hold.heldLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
@@ -98,7 +98,7 @@ function leaderForEtcd(anyServesEtcd: boolean): Leader {
   return leader;
 }
 
-test("Housekeeper: the store's 'serves the etcd API' flag changes only when the leader knows whether any member serves that API", () => {
+test("Housekeeper: the leader records whether any member serves the etcd API, and keeps the last value while the answer is unknown", () => {
   assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
   const leader = leaderForEtcd(false);
   const after = (anyServesEtcd: boolean | null): [number, boolean] => {

@@ -31,7 +31,7 @@ test("a put with ignoreValue or ignoreLease is refused if the same transaction d
   }
 });
 
-test("a transaction may put a key with ignoreValue if its delete comes later, covers other keys or is in the other branch", () => {
+test("a transaction may combine an ignoreValue put with a delete that comes later, covers other keys or is in the other branch", () => {
   for (const steps of [
     [keepValue, removeFrom("a")],
     [removeFrom("n"), keepValue],

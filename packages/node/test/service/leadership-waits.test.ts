@@ -27,7 +27,7 @@ test("LeadershipWaits: a wait ends when the node becomes leader, or immediately 
   ]);
 });
 
-test("LeadershipWaits: waiting for a deposed leader to lead again ends at the requested timeout, which is capped", () => {
+test("LeadershipWaits: a wait for a node to regain leadership ends at the requested timeout or the maximum, whichever is shorter", () => {
   const { clock, waits, told, add } = waiting();
   waits.observe(true);
   waits.observe(false);

@@ -146,7 +146,7 @@ test("writes: a failed condition reports the key's current revision, and changes
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
 
-test("client sessions: a write is refused as invalid if its sequence number is 0 or it acknowledges its own reply", () => {
+test("client sessions: a write is refused as invalid if its sequence number is 0 or is marked as already acknowledged", () => {
   const node = new Node();
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 0, ackedBelow: 0 })), "invalid");
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 1, ackedBelow: 2 })), "invalid");

@@ -194,7 +194,7 @@ test("retention: when a snapshot keeps too much compacted history in memory, wri
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: history older than the retention period may use at most a quarter of the quota, even if more revisions are configured", () => {
+test("retention: after the retention period, history is cut to a quarter of the quota, even if the revision count limit allows more", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);

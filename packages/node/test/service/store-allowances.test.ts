@@ -90,7 +90,7 @@ test("at the maximum number of leases, new grants are refused until a lease ends
   assert.equal(leader.grant("fffff"), null);
 });
 
-test("when the reply cache that deduplicates retries is full, each client session can still have a few writes in flight", () => {
+test("each client session can have a few writes in flight even when the cache for deduplicating retries is full", () => {
   const leader = new Leader();
   const full = Math.ceil(leaseAndReplyLimits(TINY).extraReplies / (WINDOW - GUARANTEED_REPLIES));
   const [first = 0, second = 0] = Array.from({ length: full }, () => {

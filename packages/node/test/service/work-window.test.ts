@@ -216,7 +216,7 @@ test("max-txn-ops: a refusal suggests raising the setting only if that would hel
   assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
 });
 
-test("max-txn-ops: when one leader refuses a transaction and a leader with a higher limit commits it, the reported outcome stays correct", () => {
+test("max-txn-ops: when leaders have different limits, a refused transaction is reported as 'notApplied' only if it never takes effect", () => {
   const strict = new Leader();
   const commitFromLenientLeader = (session: SessionOperation): void => {
     const { node } = strict;

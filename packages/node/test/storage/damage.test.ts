@@ -72,7 +72,7 @@ async function assertRepaired(
 }
 
 // Rules: 58
-test("openStorage: after truncating a corrupt log, the node still compares candidates' logs with its original last index and term", async (t) => {
+test("openStorage: when a corrupt log is truncated, the log's original last index and term are kept for voting decisions", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
   await assertRepaired(

@@ -55,7 +55,7 @@ test("lost files: idle storage detects deleted or replaced files, and acknowledg
   );
 });
 
-test("lost files: the entries of a deleted write-ahead log survive a crash", async (t) => {
+test("lost files: log entries survive if the write-ahead log file is deleted and the node then crashes", async (t) => {
   const { directory, storage } = await lose(t, "rm raft.db-wal");
   const reopened = await open(crashImage(t, directory));
   await Promise.all([storage.close(), reopened.close()]);
@@ -109,7 +109,7 @@ test("lost files: a snapshot file with only a changed timestamp is not reported 
   await storage.close();
 });
 
-test("lost files: to reclaim disk space, storage closes a deleted snapshot file, but keeps an intact snapshot file open", async (t) => {
+test("lost files: when reclaiming disk space, storage closes its snapshot file only if the file has been deleted", async (t) => {
   const { directory, storage, point } = await change(t, "true");
   const isOpen = (): boolean => {
     storage.volume.reclaim();

@@ -112,7 +112,7 @@ function openUnlessRefused(path: string): Opened | null {
 }
 
 // Rules: 58
-test("openStorage: a corrupt byte in a page header is either refused at startup or harmless (rule 58)", (t) => {
+test("openStorage: a database with a corrupt byte in a page header either fails to open or works normally (rule 58)", (t) => {
   const path = filled(t);
   const whole = fs.readFileSync(path);
   const outcomes = { refused: 0, sound: 0 };

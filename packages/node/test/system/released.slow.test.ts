@@ -126,7 +126,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
 
 // Rules: 38
 test(
-  "when the leader runs the first release, a current-version server with another cluster's data cannot be added",
+  "a leader on the first release cannot add a current-version server that holds another cluster's data",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);
@@ -150,7 +150,7 @@ test(
 );
 
 test(
-  "when the leader runs the current version, a first-release server with another cluster's data cannot be added",
+  "a leader on the current version refuses to add a first-release server that holds another cluster's data",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);

@@ -74,7 +74,7 @@ test("cluster identity: once a new node has joined a cluster, it refuses peers f
 });
 
 // Rules: 38
-test("a peer that omits the cluster's unique id is admitted only if it is a previously seen or initial member with its original data", () => {
+test("a peer that omits the cluster's unique id is admitted only if it is a known member and still has its original data", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n2")), null);
   assert.equal(codeOf(WITH_ORIGIN, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(WITH_ORIGIN, peer("n4"), true), null);

@@ -47,7 +47,7 @@ test("seeded bug: a voter that grants every vote is caught (§5.2)", async () =>
 });
 
 // Rules: 59
-test("seeded bug: a node that sends votes and acknowledgements before persisting them is caught (Figure 2)", async () => {
+test("seeded bug: the simulator catches a node that sends votes and acknowledgements before its state is on disk (Figure 2)", async () => {
   class HastyCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
@@ -97,7 +97,7 @@ test("seeded bug: a storage that forgets votes is caught (§5.2)", async () => {
   );
 });
 
-test("seeded bug: a follower that acknowledges entries despite a log mismatch is caught (§5.3)", async () => {
+test("seeded bug: the simulator catches a follower that acknowledges entries despite a log mismatch (§5.3)", async () => {
   const createCore = coreWithMessages((message) =>
     message.type === "AppendEntriesReply" && !message.success
       ? { ...message, success: true, matchIndex: message.prevLogIndex }
@@ -148,7 +148,7 @@ test("seeded bug: a leader that reads without asking a majority is caught (Diss.
   await assertCaughtAs({ createCore: (...given) => new HastyReader(...given) }, "Fresh Reads");
 });
 
-test("seeded bug: a node that applies an altered copy of a committed entry is caught (§5.4.3)", async () => {
+test("seeded bug: the simulator catches a node that applies an altered copy of a committed entry (§5.4.3)", async () => {
   class CorruptingCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
@@ -191,7 +191,7 @@ function coreWithCodec(
     new RaftCore(config, recovered, random, change(codec));
 }
 
-test("seeded bug: a node that uses the previous configuration instead of the latest is caught (§6)", async () => {
+test("seeded bug: the simulator catches a node that uses the previous configuration instead of the latest (§6)", async () => {
   const createCore = coreWithCodec((codec) => {
     const seen: { readonly text: string; readonly configuration: Configuration }[] = [];
     return {
@@ -244,7 +244,7 @@ test("seeded bug: servers that start an election against a live leader are caugh
   assertInvariantIn(disruption, ["No Disruption"]);
 });
 
-test("seeded bug: a node that compacts its log before the snapshot is on disk is caught (§7)", async () => {
+test("seeded bug: the simulator catches a node that compacts its log before the snapshot is on disk (§7)", async () => {
   class HastySnapshots extends SimSnapshotStore {
     readonly #later: (done: () => void) => void;
 

@@ -50,7 +50,7 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
   assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
 });
 
-test("seeded bug: a node that installs a partly written snapshot without verifying it is caught (§7)", async () => {
+test("seeded bug: the simulator catches a node that installs a partly written snapshot without verification (§7)", async () => {
   const failure = await firstFailure(
     { createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }) },
     ({ faults, snapshots, streams, membershipChangeGapMeanUs }) =>
@@ -88,7 +88,7 @@ test("seeded bug: a simulated disk that never loses writes is reported as a cove
   assert.ok(missing.includes("tornWrites"));
 });
 
-test("seeded bug: a server that comes back under its old name with an empty disk is caught (Diss. §3.8)", async () => {
+test("seeded bug: the simulator catches a wiped server that rejoins under its old name (Diss. §3.8)", async () => {
   const failure = await firstFailure(
     { admitsWiped: true },
     ({ faults, configuration }) => faults.has("wipe") && configuration.voters.length === 3,

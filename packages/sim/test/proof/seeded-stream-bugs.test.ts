@@ -57,7 +57,7 @@ test("seeded bug: a client that retries a write with a new serial number is caug
   assertInvariantIn(failure, ["Exactly Once", "Honest Outcomes"]);
 });
 
-test("seeded bug: a leader that acknowledges a write before committing it is caught (§5.3)", async (t) => {
+test("seeded bug: the simulator catches a leader that acknowledges an uncommitted write (§5.3)", async (t) => {
   answerAtAppend(t);
   const failure = await firstFailure({}, () => true, "streams");
   assertInvariantIn(failure, ["Acknowledged Writes Survive", "Exactly Once", "Fresh Reads"]);

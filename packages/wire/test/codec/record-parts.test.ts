@@ -5,7 +5,7 @@ import { decodeBody, encodeFrame } from "../../src/protocol/codec/index.ts";
 import { partsOf } from "./frame-parts.ts";
 
 for (const sizes of [[8192], [8193], [70_000, 0, 3], [0, 1_000_000]]) {
-  test(`encoding an AppendEntries message references large entries instead of copying them (entry sizes: ${sizes.join(", ")} bytes)`, () => {
+  test(`large entries are not copied when an AppendEntries message is encoded (entry sizes: ${sizes.join(", ")} bytes)`, () => {
     const entries = sizes.map((size, at) => ({
       index: at + 1,
       term: 2,

@@ -157,7 +157,7 @@ test("Connection: pauseReading holds back messages until resumeReading", async (
   assert.deepEqual(requestIds(await entry.recorder.waitForMessages(3)), [1, 2, 3]);
 });
 
-test("Connection: reading resumes only once resumeReading has been called and the send queue has drained", async (t) => {
+test("Connection: after resumeReading, reading stays paused until the send queue has drained", async (t) => {
   const server = await startHost(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   const other = await connectTo(t, server.address);
@@ -413,7 +413,7 @@ test("Connection: onDrain is called once when a backed-up send queue has emptied
   assert.equal(recorder.drainCount, 1);
 });
 
-test("Connection: when a send backlog has paused reading, reading resumes even if small messages keep being sent", async (t) => {
+test("Connection: reading resumes after a send backlog clears, even while small messages are still being sent", async (t) => {
   const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
   const { connection: sending, recorder } = server.first();
@@ -431,7 +431,7 @@ test("Connection: when a send backlog has paused reading, reading resumes even i
   isOver = true;
 });
 
-test("Connection: when writing a large frame triggers no 'drain' event, the connection still keeps reading", async (t) => {
+test("Connection: keeps reading after it sends a large frame, even if the socket emits no 'drain' event", async (t) => {
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const { connection: answering, recorder: asked } = server.first();

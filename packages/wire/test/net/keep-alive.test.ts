@@ -35,7 +35,7 @@ class KeepAliveFixture {
   }
 }
 
-test("KeepAlive: a peer that sends but never reads times out, but a slow reader does not", () => {
+test("KeepAlive: the timeout fires for a peer that sends without ever reading, but not for a slow reader", () => {
   const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   let heardCount = 0;
@@ -81,7 +81,7 @@ test("KeepAlive: a Pong delayed by an outage does not update the round-trip time
   assert.equal(scene.replyAfter(50), 50);
 });
 
-test("KeepAlive: a sudden jump in round-trip time is reported only once a second measurement confirms the jump", () => {
+test("KeepAlive: a sudden jump in round-trip time is not reported until the next measurement confirms the jump", () => {
   const scene = new KeepAliveFixture();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(500), 0);

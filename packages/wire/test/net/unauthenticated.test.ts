@@ -135,7 +135,7 @@ test("unauthenticated sockets: once a client logs in, it no longer counts toward
   assert.equal(user.connection.isOpen, true);
 });
 
-test("at the limit on unauthenticated sockets, a client that is logging in is evicted only as a last resort, to admit another host", () => {
+test("when there are too many unauthenticated sockets, those with a login in progress are evicted last, and only to admit another host", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },
@@ -200,7 +200,7 @@ function manualQueue(): {
   };
 }
 
-test("queued TLS handshakes start two per event loop iteration: cluster members go first, then other hosts take turns", () => {
+test("each event loop iteration starts two queued TLS handshakes, serving cluster members first and other hosts in turn", () => {
   const queue = manualQueue();
   queue.add("a", 100);
   queue.add("b", 1);

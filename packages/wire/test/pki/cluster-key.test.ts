@@ -113,7 +113,7 @@ test("certificates: a crafted name cannot inject a second identity into an issue
   await assert.rejects(pki.createClusterKey("prod/user"), RangeError);
 });
 
-test("secret files get mode 0600; creating one never overwrites a file, and replacing one follows a symlink", (t) => {
+test("writeSecretFile sets permissions to 0600, never overwrites in 'create' mode, and follows a symlink in 'replace' mode", (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-test-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const [file, link] = [join(folder, "file"), join(folder, "link")];

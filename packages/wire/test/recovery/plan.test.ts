@@ -124,7 +124,7 @@ test("recovery plan: the plan id depends on the surviving nodes, their logs and 
   assert.equal(new Set([id, ...others]).size, 5);
 });
 
-test("recovery plan: when some but not all surviving nodes are banned from the cluster, the banned nodes must be stopped first", () => {
+test("recovery plan: if only some surviving nodes are banned from the cluster, recovery is refused until those nodes are stopped", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
   const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], failures: new Map() });
   assert.ok(outcome instanceof RecoveryError);

@@ -40,7 +40,7 @@ test("VoteLedger: catches a second vote in a term, including a node's vote for i
 });
 
 // Rules: S13
-test("LogMatching: catches logs that share an index and term but differ before it (§5.3)", () => {
+test("LogMatching: catches two logs that have an entry with the same index and term but differ in earlier entries (§5.3)", () => {
   const logs = new LogMatching();
   const one = hashes([entryOf(1, 1, "a"), entryOf(2, 2, "b")]);
   const other = hashes([entryOf(1, 1, "x"), entryOf(2, 2, "b")]);

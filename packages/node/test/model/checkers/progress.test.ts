@@ -86,7 +86,7 @@ test("commit quorum: an entry stored on only a minority of nodes does not count 
   });
 });
 
-test("commit quorum: a joint configuration needs a majority of each half, not counting learners (§6)", () => {
+test("commit quorum: a joint configuration needs a majority of both the old and the new voters, not counting learners (§6)", () => {
   const configuration = configurationOf({
     voters: ["n1", "n2", "n3"],
     votersOutgoing: ["n3", "n4", "n5"],

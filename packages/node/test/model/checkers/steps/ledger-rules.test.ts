@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("reply checker: a single vote reply satisfies two identical expectations if one of the two is optional (Figure 2)", () => {
+test("reply checker: when a vote reply is expected twice, once as optional and once as required, a single reply is enough (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
@@ -60,7 +60,7 @@ test("reply checker: catches an unexpected, wrong or missing reply (Figure 2)", 
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("reply checker: the Raft core must output a vote reply together with the disk write for that vote, not in a later output", () => {
+test("reply checker: catches a vote reply that the Raft core emits later than the vote's disk write request", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
@@ -268,7 +268,7 @@ test("transfer checker: detects a removed leader that fails to send TimeoutNow t
   }
 });
 
-test("snapshot checker: detects a follower that stores an unexpected chunk or discards a log matching the snapshot (Figure 13)", () => {
+test("snapshot checker: catches a follower that stores an unexpected chunk, or discards a log that matches the snapshot (Figure 13)", () => {
   const pieces = new ExpectedChunks("n1");
   const snapshotChunks = [{ from: "n2", message: SNAPSHOT }];
   pieces.expect(SNAPSHOT);

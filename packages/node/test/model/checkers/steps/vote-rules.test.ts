@@ -132,7 +132,7 @@ test("vote checker: catches a pre-vote reply that is counted for the wrong term 
   });
 });
 
-test("vote checker: catches a voter that does not campaign at its timeout, even while being removed (§5.2)", () => {
+test("vote checker: a voter must campaign at its election timeout, even while it is being removed (§5.2)", () => {
   const campaigns = { role: "preCandidate", votesGranted: 1 } as const;
   const [voter, gone] = [
     configurationOf({ voters: ["n1"] }),
@@ -158,7 +158,7 @@ test("vote checker: catches a voter that does not campaign at its timeout, even 
   tick({ electionTicksLeft: 1 }, {}, [gone, gone]);
 });
 
-test("vote checker: a leader that no quorum voted for is caught (§5.2, §6)", () => {
+test("vote checker: catches a candidate that becomes leader without a quorum of votes (§5.2, §6)", () => {
   const votes = (...voters: string[]): StepWorld => ({
     ...WORLD,
     voteOf: (term, voter) => (term === 2 && voters.includes(voter) ? "n1" : null),
