@@ -22,7 +22,11 @@ import { MEMO_SLOTS_MAX } from "./search/memo.ts";
 import { OrderSearch, type SearchOutcome } from "./search/order-search.ts";
 import { partitionProblem, type PlacementProblem } from "./search/placement-problem.ts";
 
-/** The checking methods (tiers), cheapest first. */
+/**
+ * The checking methods (tiers), cheapest first. `witness` replays the recorded order, `zones`
+ * compares the lifetimes of values, `search` and `justInTime` search for a valid order, and `watch`
+ * checks the events of watches.
+ */
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];
 const KEYS_REPORTED_MAX = 100;
 

@@ -270,8 +270,8 @@ export class KeySpace {
   }
 
   /**
-   * Loads the instances of `service`, and follows them until it is closed. Their values are text, or
-   * parsed JSON with the option `json`.
+   * Loads the instances of `service`, and keeps the list current until the result is closed. Their
+   * values are text, or parsed JSON with the option `json`.
    */
   discover(
     service: string,
@@ -311,8 +311,8 @@ export class KeySpace {
   }
 
   /**
-   * A lock that up to `limit` contenders hold at once, in order of arrival. Sends no request.
-   *
+   * Creates a semaphore: a lock that up to `limit` contenders can hold at once, granted in order of
+   * arrival. Creating it sends no request.
    * @throws RequestError `invalid` or `tooLarge`.
    */
   semaphore(name: ByteSource, limit: number): Semaphore;

@@ -1,8 +1,9 @@
 /**
  * The client's entry point for the other packages of this repository. It is not bundled, so it
- * shares their `@quorate/wire` classes. When running from source, both `@quorate/client/lib` and
- * `@quorate/client/credentials` resolve to this file. package.json covers them with one export
- * pattern, because it must not name a file that the published package lacks.
+ * shares their `@quorate/wire` classes.
+ * It also re-exports credentials.ts, because `@quorate/client/credentials` resolves to this file
+ * too when running from source. package.json maps both paths with the wildcard export `./*`.
+ * Explicit exports would name files that the published package does not contain.
  */
 export * from "./credentials.ts";
 export * from "./index.ts";

@@ -93,8 +93,9 @@ const CAPABILITIES = [
 const FINISH_UPGRADE_OPTIONS = [...REQUEST_OPTIONS, "dryRun"];
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
 /**
- * Omits `user`: otherwise an application's own option `users` would be rejected as a misspelling of
- * it.
+ * Option names in these lists are used to detect typos: an unknown option that resembles one is
+ * rejected. `user` is left out, so that an application can pass a configuration object that has its
+ * own `users` property.
  */
 const SECURITY_OPTIONS = ["credentials", "tls", "password"];
 const CLIENT_OPTIONS = [
@@ -187,7 +188,10 @@ export class QuorateClient extends KeySpace {
     return this.#nodes.endpoints;
   }
 
-  /** A client for a typed application. It needs only the definition's type: `application<typeof ledger>()`. */
+  /**
+   * Returns a typed client for the application state machine that the members run beside the store.
+   * Pass the type of the application's definition: `application<typeof ledger>()`.
+   */
   application<
     Definition extends ApplicationTypes = ApplicationTypes,
   >(): ApplicationClient<Definition> {
@@ -200,10 +204,11 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Submits a command to the application state machine that the members run beside the store, and
-   * resolves with its result once the command is committed and applied on the leader. Like any write,
-   * it is retried through failovers and applied once. A retry gets the original reply, unless that is
-   * above 1 MiB or no longer remembered: then it fails with `invalid` and the outcome `unknown`.
+   * Submits a command to the application state machine that the members run beside the store.
+   * Resolves with the result once the command is committed and applied on the leader.
+   * Like any write, the command is retried through failovers and applied once. A retry gets the
+   * original reply. If that reply was larger than 1 MiB, or the cluster no longer has it, the call
+   * fails with `invalid` and the outcome `unknown`.
    */
   apply(command: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<Uint8Array> {
     return orRejected(() => this.#deps.writes.apply(command, options));
@@ -400,11 +405,13 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Closes the client. Pending requests, watches and ranges fail with a RequestError `closed`; its
-   * outcome is `unknown` for a write that a node may have received, and `notApplied` otherwise.
-   * Subscriptions end without calling a handler. Leases are no longer renewed, and expire after
-   * their TTL. Does not wait for the nodes to close their side of the connections. Candidates of
-   * {@link lead} are stopped first, and get up to a second to resign.
+   * Closes the client.
+   * - Campaigns started with {@link lead} are stopped first, and get up to a second to resign.
+   * - Pending requests, watches and ranges fail with a RequestError `closed`. Its outcome is
+   * `unknown` for a write that a node may have received, and `notApplied` otherwise.
+   * - Subscriptions end without calling a handler.
+   * - Leases are no longer renewed, and expire after their TTL.
+   * Does not wait for the nodes to close their side of the connections.
    */
   async close(): Promise<void> {
     const finishing = this.#calls.finishParts();

@@ -112,8 +112,8 @@ interface DaemonState {
 }
 
 /**
- * Starts the server. Starts it again whenever a recovery from quorum loss has sealed it (stopped it
- * from serving the old cluster).
+ * Starts the server. A recovery from quorum loss stops the server from serving the old cluster, and
+ * reports that through `onSealed`. This function then starts the server again.
  */
 async function serve(
   config: NodeConfig,
@@ -143,8 +143,9 @@ async function serve(
     });
     const server = await starting;
     daemonState.server = server;
-    // Keep all bytecode. The daemon is compiled eagerly, and V8 would otherwise discard code that
-    // rarely runs, such as the election code.
+    // Keep all bytecode. The daemon's functions are compiled at startup, so that rarely used code,
+    // such as an election, runs without delay. Without this flag, V8 would discard the bytecode of
+    // such functions again.
     setFlagsFromString("--no-flush-bytecode");
     signals.setServer(server);
     const { listenAddress: address, bootId } = server;

@@ -1,11 +1,14 @@
 /**
- * The deterministic simulator: whole clusters of the real driver, core, codec and state machine
- * in simulated time, on simulated networks and disks, with every invariant checked after every
- * event. Equal seeds give equal runs.
- *
- * `machine`, `network` and `disk` are the simulated world, `clients` use it, `campaign` plans the runs
- * and their faults, `calm` has the fault-free checks that end a run, `checkers` verify the invariants,
- * and `broken` parts prove that the checkers work.
+ * The deterministic simulator: whole clusters of the real driver, core, codec and state machine in
+ * simulated time, on simulated networks and disks, with every invariant checked after every event.
+ * Equal seeds give equal runs.
+ * The main folders:
+ * - `machine`, `network` and `disk`: the simulated environment.
+ * - `clients`: the simulated clients.
+ * - `campaign`: plans the runs and their faults.
+ * - `calm`: the checks at the end of a run, after the faults have stopped.
+ * - `checkers`: verify the invariants.
+ * - `broken`: components with deliberate bugs (canaries), which the checkers must catch.
  */
 export { addKeys } from "./disk/add-keys.ts";
 export type { FailedSeed, FailureOrigin, SeedOutcome } from "./campaign/campaign.ts";

@@ -1,5 +1,6 @@
-// Isolates the test from the user's environment. Every test with real nodes imports this module, so
-// this also covers a file that is run without `npm test`.
+// Importing private-environment.ts isolates a test from the user's environment. It is imported here
+// because every test with real nodes needs free ports. Such a test is thus isolated even when it is
+// run without `npm test`.
 import "./private-environment.ts";
 import { once } from "node:events";
 import type { Server } from "node:net";
@@ -53,8 +54,8 @@ export async function freePorts<Count extends number>(count: Count): Promise<Tup
   while (ports.length < count) {
     if (nextPort === blockEnd) {
       const { first } = await claimPorts(FIRST_PORT, END_PORT, BLOCK_PORTS);
-      // This may overwrite a block that a concurrent call just claimed, which only wastes that
-      // block's remaining ports.
+      // A concurrent call may have claimed another block during the `await`. Switching to our block
+      // is harmless: the rest of the other block just goes unused.
       nextPort = first;
       blockEnd = first + BLOCK_PORTS - 1;
     }

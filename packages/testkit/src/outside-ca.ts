@@ -21,13 +21,14 @@ export interface CertificateOptions {
   readonly issuer?: CertificateAndKey;
   readonly isCa?: boolean;
   /**
-   * What the certificate has instead of the basicConstraints extension, to imitate some older root
-   * CAs.
+   * Omits the basicConstraints extension, as some older root CAs do. The value says what the
+   * certificate has instead: nothing, a key usage, Netscape's CA extension, or the X.509 version 1
+   * format.
    */
   readonly instead?: "nothing" | "keyCertSign" | "digitalSignature" | "netscapeCa" | "version1";
   /** In hexadecimal. Default: random. */
   readonly serial?: string;
-  /** Its private key in PEM. Default: a new one. */
+  /** The certificate's private key in PEM. Default: a newly generated key. */
   readonly key?: string;
   readonly uris?: readonly string[];
   readonly usages?: readonly ("serverAuth" | "clientAuth")[];

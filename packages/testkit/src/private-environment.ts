@@ -31,8 +31,8 @@ const ALLOWED_VARIABLES: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * This variable is set once the environment is isolated, so that child processes keep the variables
- * that a test gives them.
+ * Set in the environment once it is isolated. A child process that inherits it skips the isolation,
+ * and so keeps any variables that a test has passed to it.
  */
 const ISOLATED_MARKER_VARIABLE = "QUORATE_PRIVATE_ENVIRONMENT";
 
@@ -50,8 +50,9 @@ function restartWithoutNodeOptions(): void {
 function createHome(): string {
   const home = mkdtempSync(join(realpathSync(tmpdir()), "quorate-home-"));
   process.on("exit", () => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
-  // Mark the checkout as safe for git: in a container it often belongs to another user. This adds
-  // no risk, since its code is already running.
+  // Mark the checkout as a safe directory for git, which otherwise refuses a checkout that another
+  // user owns, as is common in a container. This adds no risk, since the checkout's code is already
+  // running.
   const checkout = JSON.stringify(join(import.meta.dirname, "../../.."));
   writeFileSync(join(home, ".gitconfig"), `[safe]\n\tdirectory = ${checkout}\n`);
   writeFileSync(join(home, ".npmrc"), "update-notifier=false\n");

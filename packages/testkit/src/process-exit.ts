@@ -16,8 +16,9 @@ export function onProcessExit(cleanUp: () => void): () => void {
 }
 
 /**
- * Kills `child` if this process exits first. A test runner aborts a file by signalling only its
- * process, so neither `after` hooks nor the timeout of `spawn` would end the child.
+ * Kills `child` if this process exits first. When the test runner aborts a test file, it signals
+ * only that file's process. The process then dies without running its `after` hooks or the timeout
+ * of `spawn`, which would leave the child running.
  */
 export function killOnExit<Child extends ChildProcess>(child: Child): Child {
   const cancel = onProcessExit(() => child.kill("SIGKILL"));

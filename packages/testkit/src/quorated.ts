@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 
 /**
- * If this variable is set, tests run the daemon's TypeScript sources instead of its build, so that
- * a deliberate bug can be injected as they load.
+ * If this variable is set, tests run the daemon's TypeScript sources instead of its build. Mutation
+ * tests need this, because they inject a deliberate bug while the sources are loaded.
  */
 const FROM_SOURCES_VARIABLE = "QUORATE_FROM_SOURCES";
 

@@ -47,11 +47,11 @@ export interface ReleasedPrograms {
 }
 
 /**
- * The programs of a release, or the reason why they are unavailable, to pass as a test's `skip`.
- *
- * They are extracted from git and built in two seconds, once per checkout. Later calls, also from
- * other processes, find them in `.quorate/released`. They use the dependencies that are installed
- * for the current sources.
+ * Returns the programs of a release. If they are unavailable, returns the reason, which can be
+ * passed as a test's `skip` option.
+ * The first call in a checkout extracts them from git and builds them, which takes two seconds.
+ * Later calls, also from other processes, find them in `.quorate/released`. They use the
+ * dependencies that are installed for the current sources.
  */
 export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms | string {
   const commit = COMMITS[release];

@@ -7,8 +7,9 @@ export function scaled(short: number, long: number): number {
 }
 
 /**
- * True in a plain `npm test`, where randomized tests try only a sample of their inputs. They then
- * skip assertions that every rare case was reached; CI runs those with all inputs.
+ * True in a plain `npm test`, where randomized tests try only a sample of their inputs. A sample
+ * may miss rare cases, so the tests then do not assert that every case was reached. CI tries all
+ * inputs, and makes those assertions.
  */
 export const IS_SAMPLE: boolean = process.env["QUORATE_SAMPLE_TESTS"] === "1";
 

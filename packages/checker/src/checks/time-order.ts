@@ -7,8 +7,8 @@ import type { PositionOf } from "./witness.ts";
 import { logPosition, orderByPosition } from "./witness.ts";
 
 /**
- * Checks log positions against real time, across all keys: an operation must not be positioned
- * after one that began only after it had ended. Returns null if none is.
+ * Checks log positions against real time, across all keys. If operation A ended before B began, A
+ * must not come after B in the log. Returns the first violation, or null.
  */
 export function checkPositionOrder(compiled: CompiledHistory): Violation | null {
   const opIds: number[] = [];
@@ -25,8 +25,8 @@ export function checkPositionOrder(compiled: CompiledHistory): Violation | null 
 }
 
 /**
- * Checks the revisions of writes against real time: a write must not have a higher revision than
- * one that began only after it had ended. Returns null if none has.
+ * Checks the revisions of writes against real time. If write A ended before write B began, A must
+ * not have a higher revision than B. Returns the first violation, or null.
  */
 export function checkRevisionOrder(compiled: CompiledHistory): Violation | null {
   const opIds: number[] = [];
@@ -46,6 +46,10 @@ export function checkRevisionOrder(compiled: CompiledHistory): Violation | null 
 interface OrderCheck {
   readonly positionOf: PositionOf;
   readonly problem: ViolationProblem;
+  /**
+   * The checking method that a violation is attributed to. `witness` is the method that uses the
+   * order reported by the cluster.
+   */
   readonly tier: Tier;
   readonly positionLabel: string;
 }

@@ -13,7 +13,11 @@ import {
 import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
 import { findFailedWriter } from "./void-history.ts";
 
-/** Builds a violation from the operations involved, given by their IDs in the operation table. */
+/**
+ * Builds a violation from the operations involved, given by their IDs in the operation table.
+ * `tier` is the checking algorithm that found it, and `culprit` the operation that cannot be
+ * ordered, if there is one.
+ */
 export function createViolation(
   compiled: CompiledHistory,
   details: {
@@ -155,7 +159,10 @@ function describeFinalState(
   return descriptions.join(", ");
 }
 
-/** Describes a value, using an operation that wrote it. */
+/**
+ * Describes the value with the numeric ID `value`. The table holds only such IDs, so the bytes are
+ * taken from an operation that wrote the value.
+ */
 function describeValue(
   { table, operations }: CompiledHistory,
   { firstOpId, endOpId }: Partition,

@@ -4,7 +4,10 @@ import type { Operation } from "../format/operation.ts";
 import { NO_REVISION, ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
 import type { Void, VoidReason } from "../format/verdict.ts";
 
-/** Returns why a history is unusable, or null if it can be checked. */
+/**
+ * Returns a `void` verdict (neither pass nor fail) if the history is unusable, or null if it can be
+ * checked.
+ */
 export function checkUsable(compiled: CompiledHistory, usePositions: boolean): Void | null {
   const { counts, operations } = compiled;
   if (counts.completed === 0) {
@@ -83,8 +86,8 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
 }
 
 /**
- * The operation of the earliest phantom read (a read of a value that was never written), or -1. A
- * search would also detect this, but only after trying every order.
+ * The operation ID of the earliest phantom read (a read of a value that was never written), or -1.
+ * The linearizability search would also reject such a read, but only after trying every order.
  */
 export function findPhantom(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;
@@ -122,8 +125,9 @@ function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Ar
 }
 
 /**
- * Checks whether a phantom read preceded every completed write to its key. If so, the store was not
- * empty at the start and the history does not declare its contents. Returns null otherwise.
+ * Detects a store that started with contents that the history does not declare. The sign is a
+ * phantom read that began before any write to its key had completed. Returns a `void` verdict in
+ * that case, and otherwise null.
  */
 export function findDirtyStart(
   compiled: CompiledHistory,

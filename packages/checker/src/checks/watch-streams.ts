@@ -145,7 +145,10 @@ function writtenKey(key: HistoryBytes, value: HistoryBytes | null | undefined): 
   return `${name.length} ${name}${text}`;
 }
 
-/** Every change that may have been made, with the earliest call that requested it. */
+/**
+ * Maps each put or delete that may have taken effect (see `writtenKey`) to the earliest time at
+ * which a client requested it.
+ */
 function writtenValues({ header, operations }: History): ReadonlyMap<string, number> {
   const written = new Map<string, number>();
   const add = (key: HistoryBytes, value: HistoryBytes | null, call: number): void => {

@@ -8,8 +8,10 @@ import { NO_REVISION } from "../model/operation-table.ts";
 export type PositionOf = (opId: number) => number;
 
 /**
- * - `order`: a valid order was found, which proves the partition linearizable.
- * - `none`: the recorded order failed at the operation `suspect`, which does not prove a violation.
+ * The result of testing whether the order that the store recorded is a witness: an order that
+ * proves the operations on a group of keys linearizable.
+ * - `order`: it is.
+ * - `none`: the recorded order failed at the operation `suspect`. Another order may still be valid.
  * - `untold`: no result, because too few operations have a recorded position.
  */
 export type WitnessOutcome =

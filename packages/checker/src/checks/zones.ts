@@ -30,11 +30,13 @@ const INITIAL_WRITER = -2;
 const NO_OP_ID = -1;
 
 /**
- * Decides a key that has only reads and unconditional puts of unique values (Gibbons & Korach,
- * "Testing shared memories", 1997). Each value has a zone: the interval between the earliest end
- * time and the latest call time of its operations. The zone is forward if the earliest end comes
- * first, and otherwise backward. The history is linearizable if and only if no read ends before its
- * write begins, no two forward zones overlap, and no backward zone lies within a forward one.
+ * Decides whether one key's history is linearizable, if it has only reads and unconditional puts of
+ * unique values (Gibbons & Korach, "Testing shared memories", 1997).
+ * Each value has a zone: the interval between the earliest end time and the latest call time of its
+ * write and reads. If the earliest end comes first, the zone is "forward", and the key must hold
+ * the value throughout. Otherwise the zone is "backward", and one instant in it is enough.
+ * The history is linearizable if and only if no read ends before its write begins, no two forward
+ * zones overlap, and no backward zone lies within a forward one.
  */
 export function checkZones(compiled: CompiledHistory, partition: Partition): ZonesOutcome {
   const zones = buildZones(compiled, partition);
@@ -73,7 +75,10 @@ function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   return null;
 }
 
-/** The last forward zone that starts before `time`: the only one that can contain it. */
+/**
+ * The last forward zone that starts before `time`. Forward zones do not overlap here, so no other
+ * zone in `forward` can contain `time`.
+ */
 function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
   return forward[countWhile(forward, (zone) => zone.firstEnd < time) - 1];
 }
@@ -115,8 +120,8 @@ function extend(zone: Zone, table: OperationTable, opId: number): boolean {
   }
   const end = table.endTime[opId] ?? 0;
   const call = table.callTime[opId] ?? 0;
-  // On a tie, prefer the read. A write with an unknown outcome has no end time of its own: it was
-  // given the end time of the read that observed it.
+  // If a read and the write end at the same time, record the read. A write with an unknown outcome
+  // only borrows the end time of the read that observed it, so the read is the real evidence.
   if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[opId] === 1)) {
     zone.firstEnd = end;
     zone.firstEndOpId = opId;

@@ -59,8 +59,8 @@ export class FieldReader {
   }
 
   /**
-   * Rejects fields that are not in `known`, so that a misspelled condition is never silently
-   * ignored.
+   * Rejects fields that are not in `known`, so that a misspelled field, such as a write's
+   * precondition, is never silently ignored.
    */
   allowOnly(fields: Fields, known: readonly string[], path: string): void {
     for (const name of Object.keys(fields)) {

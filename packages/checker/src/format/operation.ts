@@ -145,8 +145,9 @@ export interface WatchAnswer {
   /** In the order of delivery. */
   readonly events: readonly WatchEvent[];
   /**
-   * The stream claims to have delivered everything up to this revision, so its end is also checked
-   * for gaps. If omitted, it is checked only up to its last event.
+   * The revision up to which the stream claims to have delivered everything. The checker then also
+   * looks for missing events between the last event and this revision. If omitted, the check ends
+   * at the last event.
    */
   readonly throughRevision?: number;
 }
@@ -178,8 +179,8 @@ interface OkOperation<Body extends HistoryOperationBody> extends OperationBase<B
   /**
    * For a write, the log position at which it took effect. For a read, the log position of the
    * state that it read. With positions, the checker can replay the log order in linear time instead
-   * of searching. Recording a later position that the log reached during the call slows the check
-   * but does not change the verdict.
+   * of searching. You may also record a later position, if the log reached it during the call. That
+   * slows the check, but does not change the verdict.
    */
   readonly index?: number;
 }

@@ -14,7 +14,11 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const OPERATION_FIELDS = ["client", "call", "return", "op", "outcome", "result", "index"];
 
-/** Validates one line's object as an operation. Throws HistoryError. */
+/**
+ * Validates the JSON object from one line of a history file, and returns it as an operation. As in
+ * Jepsen, the outcome `info` means that it is unknown whether the operation took effect. Throws
+ * HistoryError.
+ */
 export function readOperation(reader: FieldReader, fields: Fields): Operation {
   reader.allowOnly(fields, OPERATION_FIELDS, "");
   const client = reader.text(fields["client"], "client");

@@ -1,11 +1,13 @@
 import type { HistoryBytes, Operation } from "./operation.ts";
 
 /**
- * The method that reached a verdict, cheapest first.
- * - `witness` replays the operations in log order.
- * - `zones` compares the lifetimes of values (Gibbons & Korach).
- * - `search` searches depth-first for an order (Wing & Gong, Lowe).
- * - `justInTime` searches in the order of returns (Lowe).
+ * The checking algorithm that reached a verdict. From cheapest to most expensive:
+ * - `witness` replays the operations in the order of their recorded log positions.
+ * - `zones` compares the time spans during which a key must have held each value (Gibbons &
+ * Korach).
+ * - `search` searches depth-first for a valid order (Wing & Gong, Lowe).
+ * - `justInTime` also searches, but takes the operations in the order in which they returned
+ * (Lowe).
  * - `watch` checks watch streams against the revisions.
  */
 export type Tier = "witness" | "zones" | "search" | "justInTime" | "watch";
@@ -58,8 +60,9 @@ export interface Violation {
   /** The keys involved. */
   readonly keys: readonly HistoryBytes[];
   /**
-   * The smallest set of contradicting operations that was found, sorted by call time. None of them
-   * can be left out, whatever the keys held before the first of them.
+   * The smallest set of contradicting operations that was found, sorted by call time. They
+   * contradict each other whatever values the keys had beforehand, and each operation is needed for
+   * the contradiction.
    */
   readonly window: readonly Operation[];
   /** Operations outside the window that wrote values read inside it. */
@@ -89,10 +92,12 @@ export interface Unknown {
 }
 
 /**
+ * Why a history cannot be checked.
  * - `empty`: no operation completed.
  * - `overlap`: a client had two operations in flight, so the recording is unreliable.
  * - `duplicate`: two writes have the same log position, and no revisions distinguish them.
- * - `dirtyStart`: a key was read before any write to it, with a value that is not in the header.
+ * - `dirtyStart`: a read found a value before any write to that key, and the history's header does
+ * not list it as an initial value.
  */
 export type VoidReason = "empty" | "overlap" | "duplicate" | "dirtyStart";
 

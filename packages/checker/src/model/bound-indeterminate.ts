@@ -9,8 +9,8 @@ interface ValueUsage {
   /** For each value, the earliest end time of a completed operation that observed it, or Infinity. */
   readonly firstReadEnd: Float64Array;
   /**
-   * For each key, whether any write to the key could explain some result. That is so if a result
-   * requires only that the key exists, or that it does not have a given value.
+   * For each key, whether a write could explain some result even though nobody read its value. That
+   * is so if a result requires only that the key exists, or that it does not have a given value.
    */
   readonly anyWriteMatters: Uint8Array;
   /** For each key, whether a completed operation saw that the key is absent. */
@@ -18,12 +18,12 @@ interface ValueUsage {
 }
 
 /**
- * Gives indeterminate writes (those with an unknown outcome) an end time, or drops them, where that
- * cannot change the verdict. Otherwise they make the search explode, because each can take effect
- * at any later time or never.
- * If a completed operation observed a value that only this write wrote, the write took effect
- * before that operation returned. If its value was never observed and it can explain no other
- * observation, it is dropped.
+ * Simplifies indeterminate writes (those with an unknown outcome) before the linearizability
+ * search. Each could take effect at any later time or never, which makes the search explode. Two
+ * simplifications cannot change the verdict:
+ * - A completed operation observed a value that only this write wrote. The write then took effect
+ * before that operation returned, so it gets that end time and is marked `required`.
+ * - Its value was never observed, and it can explain no other result. The write is then dropped.
  */
 export function boundIndeterminate(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
@@ -114,8 +114,9 @@ function recordAccess(
     case ACCESS_MATCH:
       if (value === PRESENT) use.anyWriteMatters[keyIndex] = 1;
       if (value === ABSENT) use.isReadAsAbsent[keyIndex] = 1;
-      // An indeterminate operation may or may not have observed this value. So it gives the value's
-      // writer no end time, but writes to the key must be kept.
+      // This operation's own outcome is unknown, so it may or may not have observed the value. It
+      // therefore proves nothing about when the value was written. But it may depend on a write to
+      // this key, so no such write may be dropped.
       if (value >= 0 && table.required[opId] === 0) use.anyWriteMatters[keyIndex] = 1;
       if (value >= 0 && table.required[opId] === 1) {
         use.firstReadEnd[at] = Math.min(

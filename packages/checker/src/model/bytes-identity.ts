@@ -6,8 +6,8 @@ const MAP_ENTRIES_MAX: number = 2 ** 23;
 
 /**
  * Converts bytes to a string that can serve as a map key: equal bytes give equal strings. Valid
- * UTF-8 becomes its text. Other bytes become base64 after a lone surrogate, which no valid text
- * contains.
+ * UTF-8 becomes its text. Other bytes become base64, prefixed with a lone surrogate. Valid text
+ * never contains that character, so the two forms cannot collide.
  */
 export function bytesIdentity(bytes: HistoryBytes): string {
   if (typeof bytes === "string") return bytes;

@@ -8,8 +8,8 @@ import { ABSENT, aboveRevision, OperationTable } from "./operation-table.ts";
 import type { HistoryCounts } from "../format/verdict.ts";
 
 /**
- * Whether the operation must be considered for the linearization order. Watches are checked against
- * revisions instead.
+ * Whether the operation needs a place in the linearization order. Failed operations and unanswered
+ * reads have no effect, so they need none. Watches are checked against revisions instead.
  */
 function needsOrdering(operation: Operation): boolean {
   const { op, outcome } = operation;
@@ -17,6 +17,10 @@ function needsOrdering(operation: Operation): boolean {
   return outcome === "ok" || (op.kind !== "get" && op.kind !== "range");
 }
 
+/**
+ * Converts a history into the numeric tables that the linearizability search uses. It is split into
+ * partitions: groups of keys that no operation connects, so each can be checked alone.
+ */
 export function compileHistory({ header, operations }: History): CompiledHistory {
   const indexesByCallTime = orderByCall(operations);
   const groups = new KeyGroups();

@@ -16,7 +16,10 @@ export interface Partition {
   readonly endValue: number;
 }
 
-/** A history in the form that the searches use. */
+/**
+ * A history with its keys, values and revisions replaced by integers, for the linearizability
+ * search.
+ */
 export interface CompiledHistory {
   readonly operations: readonly Operation[];
   readonly table: OperationTable;

@@ -6,8 +6,9 @@ interface Range {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
   /**
-   * The ID of the first key that the range read returned, or -1 if it returned none. A faulty store
-   * may return a key outside the range.
+   * The ID of the first key that the range read returned, or -1 if it returned none. It is used to
+   * put the returned keys in the range's group, even if a faulty store returned keys outside the
+   * range.
    */
   readonly firstKeyId: number;
 }
@@ -18,8 +19,9 @@ interface Range {
  */
 export class KeyGroups {
   /**
-   * Maps a key's ID to its index in the model's state. A group's indexes are contiguous. If the
-   * history has range reads, they are also sorted bytewise by key.
+   * Maps a key's ID to its index in the model's state. IDs follow the order in which keys were
+   * added, whereas indexes put the keys of a group next to each other. If the history has range
+   * reads, the keys of each group are also in byte order.
    */
   keyIndexById: Int32Array = new Int32Array(0);
   /** All keys, by key index. */

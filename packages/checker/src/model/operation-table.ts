@@ -1,7 +1,7 @@
 /**
- * The searches represent each operation as a list of accesses. An access is a condition on one key,
- * or a write to it. An operation's accesses are ordered by kind: {@link ACCESS_MATCH},
- * {@link ACCESS_MISMATCH}, {@link ACCESS_WRITE}.
+ * The linearizability search represents each operation as a list of accesses. An access is a
+ * condition on one key, or a write to it. An operation's accesses are ordered by kind:
+ * {@link ACCESS_MATCH}, {@link ACCESS_MISMATCH}, {@link ACCESS_WRITE}.
  */
 
 /** A guard (a read or a precondition): the key must have the access's value and revision. */
@@ -11,7 +11,10 @@ export const ACCESS_MISMATCH = 1;
 /** The key is set to this value. */
 export const ACCESS_WRITE = 2;
 
-/** As a value: the key does not exist. Values of the history are numbered from 0. */
+/**
+ * A special value: the key does not exist. Special values are negative, because the real values in
+ * the history are represented by ids from 0 up.
+ */
 export const ABSENT = -1;
 /** As a guard's value: the key exists, with any value. */
 export const PRESENT = -2;
@@ -25,8 +28,8 @@ export const NO_REVISION = -1;
 
 /**
  * Encodes a revision that is only known to be greater than `bound`. The result is negative, which
- * distinguishes it from an exact revision. An absent key always has such a lower bound, taken from
- * its earlier revisions.
+ * distinguishes it from an exact revision. An absent key's revision always has this form: if the
+ * key is created again, its revision must exceed all that it had before.
  */
 export function aboveRevision(bound: number): number {
   return -1 - bound;
@@ -57,7 +60,7 @@ export class OperationTable {
   position: Float64Array = new Float64Array(1024);
   /**
    * The revision that a write produced or a read observed, or -1 if there is none. If the history's
-   * revisions exceed 32 bits, their ranks are stored instead.
+   * revisions exceed 32 bits, they are replaced by small numbers in the same order.
    */
   revision: Int32Array = new Int32Array(1024);
   /** The index of the operation's first access. Its accesses end where the next operation's begin. */
@@ -121,9 +124,10 @@ export class OperationTable {
   }
 
   /**
-   * Applies an operation to a state that starts at `firstKeyIndex`. Keys with unknown values take
-   * the values that the operation observed. Returns false if the state does not allow the
-   * operation, in which case the state is left invalid.
+   * Applies an operation to the state in `values` and `revisions`, whose element 0 belongs to the
+   * key `firstKeyIndex`. Keys with unknown values take the values that the operation observed.
+   * Returns false if the state does not allow the operation. The arrays may then be partly updated,
+   * and must not be used.
    */
   apply(opId: number, values: Int32Array, revisions: Int32Array, firstKeyIndex: number): boolean {
     const end = this.firstAccess[opId + 1] ?? 0;

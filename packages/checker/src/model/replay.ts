@@ -3,7 +3,10 @@ import type { OperationTable } from "./operation-table.ts";
 import { ACCESS_WRITE, ACCESS_MATCH, ACCESS_MISMATCH } from "./operation-table.ts";
 
 export interface ReplayOperations {
-  /** The operations that have a recorded log position or revision, sorted by that position. */
+  /**
+   * The ids of the operations whose position in the order is known, from a recorded log index or
+   * revision. Sorted by that position.
+   */
   readonly positioned: readonly number[];
   /** Reads without a position, sorted by call time. */
   readonly unpositionedReads: readonly number[];
@@ -11,7 +14,10 @@ export interface ReplayOperations {
   readonly unpositionedWrites: readonly number[];
 }
 
-/** At most this many writes without a position are inserted in a chain to make one operation valid. */
+/**
+ * An inserted write may itself be valid only after another write is inserted. This limits the depth
+ * of that recursive search.
+ */
 const CHAIN_MAX = 3;
 /**
  * Limits on the search for writes to insert before an operation. Up to `TRIES_MAX` candidates are
@@ -25,7 +31,12 @@ interface StoreState {
   readonly revisions: Int32Array;
 }
 
-/** Replays an order, fitting in the operations that have no recorded position. */
+/**
+ * Tries to linearize a history by replaying its operations against a model of the store, in the
+ * order of their recorded log positions or revisions. Some operations have no such position, for
+ * example a write that timed out. A read without one is placed where its result matches the state.
+ * A write without one is inserted just before an operation that needs its effect.
+ */
 export class Replay {
   /** The operation at which the replay failed. */
   failedOpId = -1;
@@ -161,8 +172,8 @@ export class Replay {
   }
 
   /**
-   * Writes without a position that may precede the remaining operations and affect a key that
-   * `opId` reads.
+   * The unplaced writes that could be inserted before `opId`, most promising first. Each writes a
+   * key that `opId` reads, and was called before any of the remaining positioned operations ended.
    */
   #candidatesFor(opId: number, at: number): number[] {
     const table = this.#table;

@@ -23,19 +23,27 @@ import {
   ACCESS_MISMATCH,
 } from "./operation-table.ts";
 
-/** A condition on a key: a value, ABSENT or PRESENT, and optionally a revision. */
+/**
+ * A condition on a key. `value` is the number of an interned value, or ABSENT, or PRESENT for any
+ * value. `revision` is NO_REVISION if any revision matches.
+ */
 interface Match {
   readonly value: number;
   readonly revision: number;
 }
 
 /**
- * Adds a history's operations to the operation table. Each becomes a list of accesses: conditions
- * on a key, or writes to it.
+ * Adds a history's operations to the table that the linearizability search works on. Each operation
+ * becomes a list of accesses: conditions on a key, or writes to it. A result that no state could
+ * explain becomes the condition IMPOSSIBLE, which never matches.
  */
 export class TableBuilder {
   readonly #table: OperationTable;
   readonly #groups: KeyGroups;
+  /**
+   * Maps a revision to its rank: the 32-bit number that stands for it in the table, in the same
+   * order.
+   */
   readonly #rankOf: (revision: number) => number;
   /** Values are numbered per key, so a value's number also identifies its key. */
   readonly #values = new StringInterner();
@@ -274,6 +282,10 @@ export class TableBuilder {
   }
 }
 
+/**
+ * What a transaction's branch requires of the state before it (`guards`), and its last write to
+ * each key (`effects`).
+ */
 interface BranchAccesses {
   readonly guards: AccessList;
   readonly effects: Map<number, readonly [value: number, revision: number]>;

@@ -4,6 +4,7 @@ import type { Operation } from "../format/operation.ts";
 
 const KEYS_SHOWN = 5;
 
+/** Display names of the checker's methods (tiers) for reaching a verdict. */
 const TIER_NAMES: Readonly<Record<Tier, string>> = {
   witness: "the log order",
   zones: "value lifetimes",

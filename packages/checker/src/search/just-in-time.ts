@@ -19,9 +19,12 @@ interface Candidate {
 }
 
 /**
- * Lowe's just-in-time linearization: visits the returns in order, keeping every way to place the
- * operations that have returned. Its memory depends on the number of concurrent operations, not on
- * the total. The search is resumable.
+ * Searches for a linearization with Lowe's just-in-time algorithm. It walks through the history's
+ * calls and returns in time order. To "place" an operation is to append it to a partial
+ * linearization. At each return, the search keeps every partial linearization in which that
+ * operation can be placed.
+ * Memory use depends on the number of concurrent operations, not on the total. The search is
+ * resumable.
  */
 export class JustInTimeSearch {
   readonly problem: PlacementProblem;
@@ -37,11 +40,9 @@ export class JustInTimeSearch {
    */
   readonly #openOpByBit: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
   readonly #bitByOp: Int32Array;
-  /**
-   * For each value, how many of the operations not yet called must read it, and how many may write
-   * it.
-   */
+  /** For each value, how many of the operations that are not yet called must read it. */
   readonly #futureReaders: Int32Array;
+  /** For each value, how many of the operations that are not yet called may write it. */
   readonly #futureWriters: Int32Array;
   /** For each value, the total number of operations that write it. */
   readonly #writers: Int32Array;
@@ -66,6 +67,10 @@ export class JustInTimeSearch {
     this.#writers = this.#futureWriters.slice();
   }
 
+  /**
+   * Searches for about `stepsMax` more steps. Returns `order` if a linearization exists, `none` if
+   * none does, `more` if the steps ran out, and `noRoom` at a memory limit.
+   */
   run(stepsMax: number): SearchOutcome {
     const stepLimit = this.steps + stepsMax;
     const { events } = this.problem;
@@ -133,7 +138,8 @@ export class JustInTimeSearch {
       if (state === NO_STATE) continue;
       const longer = withBit(candidate, bit, state);
       if (!this.#checkAndMarkVisited(longer)) pending.push(longer);
-      // A read that is valid now is placed now, so no alternative needs exploring.
+      // This read is valid now and changes nothing, so placing it first rules out no order. Skip
+      // the alternatives.
       const { opIds, table } = this.problem;
       if (state === candidate.state && table.readOnly[opIds[opIndex] ?? 0] === 1) return true;
       if (this.#visited.size > CANDIDATES_MAX) return false;
@@ -147,7 +153,7 @@ export class JustInTimeSearch {
     const state = this.states.step(candidate.state, opId);
     if (state === POOL_FULL || state === NO_STATE) return state;
     if (!this.#keepsNeededValues(candidate.state, opId)) return NO_STATE;
-    // An optional operation that changes nothing can be left out.
+    // An operation that is not required to take effect can be left out if it changes nothing.
     return state === candidate.state && this.problem.required[opIndex] === 0 ? NO_STATE : state;
   }
 

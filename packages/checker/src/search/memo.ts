@@ -2,7 +2,7 @@
 export const MEMO_SLOTS_MAX: number = 2 ** 24;
 
 /**
- * Remembers the configurations that a search has already tried. A configuration is a set of
+ * Remembers the positions that a linearizability search has already tried. A position is a set of
  * linearized operations and the resulting state. It is stored as a 53-bit hash (Zobrist hashing:
  * one random word per operation). A collision makes the search skip valid orders, so a failed
  * search must be confirmed with {@link ExactMemo}.
@@ -21,7 +21,10 @@ export class HashMemo {
     return this.#entries * 2 >= this.#slotsMax;
   }
 
-  /** Adds an entry. Returns false if it was already present. */
+  /**
+   * Adds an entry, or returns false if it was already present. `high` and `low` are the two 32-bit
+   * halves of the operation set's hash.
+   */
   add(state: number, high: number, low: number): boolean {
     const mixed = Math.imul(state + 1, 0x9e3779b1);
     const upper = (high ^ Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b)) >>> 11;

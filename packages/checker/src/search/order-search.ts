@@ -18,9 +18,11 @@ interface OrderSearchOptions {
 }
 
 /**
- * Searches for an order of all required operations (those known to have taken effect) that respects
- * real time and is valid for the state machine: Wing & Gong's algorithm with Lowe's memoization.
- * The search is resumable.
+ * Searches for a linearization: an order of operations that respects real time and is valid for the
+ * state machine. It uses Wing & Gong's backtracking algorithm with Lowe's memoization, and is
+ * resumable.
+ * To "place" an operation is to append it to the order. Required operations are known to have taken
+ * effect, and must all be placed. Optional ones may be left out.
  */
 export class OrderSearch {
   readonly problem: PlacementProblem;
@@ -34,7 +36,12 @@ export class OrderSearch {
   readonly #looksAhead: boolean;
   readonly #exactMemo: ExactMemo | null;
   readonly #hashMemo: HashMemo;
+  /** For each value, how many unplaced operations must read it, and how many may write it. */
   readonly #demand: ValueDemand;
+  /**
+   * Two random words per operation. XORing those of the placed operations gives a hash of that set
+   * (Zobrist hashing).
+   */
   readonly #zobristHigh: Int32Array;
   readonly #zobristLow: Int32Array;
   /** A doubly linked list of the remaining events. Its sentinel head has the index `events.length`. */
@@ -45,6 +52,10 @@ export class OrderSearch {
   readonly #callAt: Int32Array;
   readonly #returnAt: Int32Array;
   readonly #isPlaced: Uint8Array;
+  /**
+   * The backtracking stack, as parallel arrays: each placed operation, the state before it, and
+   * whether it was "forced", which means that no alternative needs trying.
+   */
   readonly #stackOpIndex: Int32Array;
   readonly #stackState: Int32Array;
   readonly #stackForced: Uint8Array;
@@ -62,9 +73,10 @@ export class OrderSearch {
   #longestOrderEvent = -1;
 
   /**
-   * `memo` is `exact`, or the number of hash slots (a power of two). With `looksAhead`, an order is
-   * abandoned as soon as it overwrites a value that a later operation reads, rather than at that
-   * read.
+   * `memo` selects how visited search states are remembered: `exact` stores them in full, and a
+   * number stores their hashes in that many slots (a power of two).
+   * With `looksAhead`, an order is abandoned as soon as it overwrites a value that a later
+   * operation must read. Otherwise it fails only when the search reaches that read.
    */
   constructor(
     problem: PlacementProblem,
@@ -165,8 +177,9 @@ export class OrderSearch {
   }
 
   /**
-   * Whether the operation would only replace one value that nobody reads with another, while the
-   * key's revision is unknown. Such a write cannot make any other operation valid.
+   * Whether no other operation could observe this write. That is so if nobody reads the key's
+   * current value or the new one, and the key's revision is already unknown. Placing such a write
+   * cannot make another operation valid.
    */
   #isRedundantOverwrite(opIndex: number): boolean {
     const { opIds, table, partition, writesUnreadValue, isValueRead } = this.problem;
@@ -246,7 +259,8 @@ export class OrderSearch {
 
   /**
    * Builds a memo key for the set of placed operations: the greatest placed index, followed by the
-   * lower indexes that are not placed. There are few of those, so the key is short.
+   * lower indexes that are not placed. For example, {0, 1, 2, 4} becomes "4,3". Such gaps are few,
+   * so the key is short.
    */
   #placedOpsKey(opIndex: number): string {
     const { events } = this.problem;

@@ -10,7 +10,10 @@ import {
   ACCESS_MATCH,
 } from "../model/operation-table.ts";
 
-/** The input of a search: the operations to linearize, and the state that the order starts from. */
+/**
+ * The input of a search for a linearization: the operations to put in order, and the initial state.
+ * To place an operation is to append it to the order that the search is building.
+ */
 export interface PlacementProblem {
   readonly compiled: CompiledHistory;
   readonly table: OperationTable;
@@ -23,11 +26,15 @@ export interface PlacementProblem {
   /** 1 if the operation must take effect before its end time; 0 if it may be left out of the order. */
   readonly required: Uint8Array;
   /**
-   * For one branch of a transaction with an unknown outcome, the index of the other branch, or -1.
-   * At most one of the two can be in the order.
+   * A transaction with an unknown outcome is listed as two operations, one per branch, and at most
+   * one of them can be in the order. For each of the two, this holds the other's index. It is -1
+   * for all other operations.
    */
   readonly otherBranch: Int32Array;
-  /** The index of an equivalent write that must be ordered before this operation, or -1. */
+  /**
+   * The index of an interchangeable write that must be ordered before this operation, or -1. See
+   * `chainEquivalentWrites`.
+   */
   readonly predecessorOf: Int32Array;
   /**
    * 1 if the operation is an optional write whose value is never read. Its only possible use is to
@@ -195,9 +202,9 @@ function buildEvents(table: OperationTable, opIds: Int32Array, required: Uint8Ar
 }
 
 /**
- * Counts, for each value of a partition, the unplaced operations that must observe it and those
- * that may write it. A value must not be overwritten if it is still to be observed and cannot be
- * written again.
+ * Counts, for each value of a partition, how many operations not yet placed must read it, and how
+ * many may write it. The search uses this to avoid dead ends: it does not overwrite a value that
+ * must still be read, unless a remaining operation can write that value again.
  */
 export class ValueDemand {
   readonly #table: OperationTable;
@@ -225,8 +232,8 @@ export class ValueDemand {
   }
 
   /**
-   * Whether the value may be overwritten: no remaining operation needs it, or one can write it
-   * again.
+   * Whether the value may be overwritten: either no remaining operation must read it, or some
+   * remaining operation can write it again.
    */
   mayOverwrite(value: number): boolean {
     if (value < 0) return true;

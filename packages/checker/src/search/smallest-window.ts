@@ -14,18 +14,20 @@ export interface Window {
   readonly culprit: number;
   /** The longest valid order found, which leads up to the contradiction. */
   readonly longestOrder: readonly number[];
-  /** Whether the contradiction holds whatever the keys held at the start of the window. */
+  /** Whether the operations contradict each other regardless of the keys' initial values. */
   readonly isInitialStateUnknown: boolean;
 }
 
-/** Step limits for one search, and for all of them together. */
+/** The default step limit of one search. */
 const STEPS_PER_SEARCH = 100_000;
 const STEPS_FIRST_SEARCH = 5_000_000;
+/** The step limit of all searches together. */
 const STEPS_TOTAL = 15_000_000;
 const SEARCHES_MAX = 2_000;
 /**
- * A suspect is the operation at which replaying the recorded order failed. At most this many
- * operations before it are searched for a contradiction.
+ * How many operations before a suspect are searched for a contradiction. The checker first replays
+ * the operations in the order that the cluster reported. The suspect is the operation at which that
+ * replay failed.
  */
 const SUSPECT_OPS_MAX = 4_096;
 const STEPS_PER_SUSPECT = 20_000;
@@ -43,10 +45,11 @@ export type WindowHint =
 
 /**
  * Shrinks a set of operations that has no valid order to a small subset (a window) that also has
- * none. It uses only the exact search, which has no hash collisions. Each reduction only relaxes
- * the problem: operations that ended before the window are replaced by an arbitrary start state,
- * reads are dropped, and writes become optional. So a window without an order proves that the whole
- * history has none. Returns null if the search finds an order or runs out of steps.
+ * none. Returns null if the search finds an order or runs out of steps.
+ * Each reduction can only make an order easier to find: operations that ended before the window are
+ * replaced by an arbitrary start state, reads are dropped, and writes become optional. The search
+ * also compares visited states exactly, so no hash collision can hide an order. A window without an
+ * order therefore proves that the whole history has none.
  */
 export function smallestWindow(
   compiled: CompiledHistory,
@@ -249,7 +252,8 @@ class Shrinker {
   }
 
   #finish(ops: readonly ChosenOperation[]): Window | null {
-    // Without look-ahead, the search stops at the operation that exposes the contradiction.
+    // Turn off look-ahead, which abandons a dead end early. The search then gets as far as the
+    // operation that exposes the contradiction.
     const search = this.#search(ops, this.#isInitialStateUnknown, false);
     if (search.run(STEPS_FIRST_SEARCH) !== "none") return null;
     const required = requiredOps(ops);
@@ -268,7 +272,7 @@ function requiredOps(ops: readonly ChosenOperation[]): number[] {
   return ops.filter(({ required }) => required).map(({ opId }) => opId);
 }
 
-/** What the operations of a problem depend on. */
+/** What a set of operations reads, which decides the writes that they may depend on. */
 interface ReadDependencies {
   readonly readValues: ReadonlySet<number>;
   /**
@@ -280,8 +284,9 @@ interface ReadDependencies {
 }
 
 /**
- * Drops the optional writes that no other operation could need: their value is never observed, and
- * no operation depends on the key's presence or on its not having some value.
+ * Drops the optional writes that no other operation could need. A write is kept if an operation
+ * reads its value, requires its key to exist, or has a failed condition on its key. A delete is
+ * also kept if an operation reads the key as absent.
  */
 function relevantOps(
   { table }: CompiledHistory,

@@ -91,8 +91,9 @@ export function recordedCertificates({ certificates }: UserInfo): UserCertificat
 }
 
 /**
- * The periods between a backup and its restore. The records of certificates issued in such a period
- * were lost, so the cluster accepts those certificates without a record.
+ * The periods for which the user's certificate records were lost, each from a backup until its
+ * restore. The cluster accepts a certificate issued in such a period although it has no record of
+ * it.
  */
 export function unrecordedPeriods({ certificates }: UserInfo): IssuePeriod[] {
   return certificates.flatMap((record) => periodOfRecord(record) ?? []);

@@ -19,7 +19,10 @@ const DAY_MS = 86_400_000;
 /** A newly issued certificate. The cluster accepts it only once `record` has been added to the user. */
 export interface NewCredentials {
   readonly record: UserCertificate;
-  /** Writes the file. Call it after the record is committed: a running program may read the file at once. */
+  /**
+   * Writes the credentials file. Call it only after `record` is committed: a running program may
+   * reload the file at once, and the cluster would reject the certificate until then.
+   */
   write(): void;
 }
 
@@ -35,7 +38,11 @@ export function requireClusterKey({ clusterKey }: Target): ClusterKey {
   });
 }
 
-/** Checks everything that can be checked before the cluster changes, and issues a certificate. */
+/**
+ * Issues a certificate for `user`, without registering it in the cluster or writing its file yet.
+ * It first checks the cluster key and the output path, so that a mistake fails before anything has
+ * changed.
+ */
 export async function prepareCredentials(
   context: CommandContext,
   user: string,
@@ -99,7 +106,8 @@ function writeFile(path: string, text: string, mode: "create" | "replace", user:
 /** The statuses of the members that reply promptly. */
 function memberStatuses(context: CommandContext, target: Target): Promise<NodeStatus[]> {
   return sendRequestTo(context, target, { isWrite: false }, async (client) => {
-    // Fails with the usual explanation if the cluster is unavailable, and discovers its members.
+    // The result is not needed. This request makes the client discover all members' endpoints, and
+    // fails with the CLI's standard error if the cluster is unavailable.
     await client.auth.info();
     const replies = await Promise.allSettled(
       client.endpoints.map((endpoint) => client.status(endpoint, { timeoutMs: 1000 })),

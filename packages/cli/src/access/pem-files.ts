@@ -13,7 +13,10 @@ import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
-/** Writes the command's credentials into `folder`, and prints etcdctl's variables for them. */
+/**
+ * Writes the credentials that the CLI was given into `folder` as PEM files. Prints the `export
+ * ETCDCTL_...` lines that point etcdctl at these files.
+ */
 export function writePemFiles(context: CommandContext, folder: string): void {
   const { ca, certificate, key } = userCredentials(context);
   const root = resolve(withHome(folder));

@@ -19,12 +19,12 @@ const CHUNK_BYTES = 1024 * 1024;
 const PARTIAL_PREFIX = ".quorate-partial-";
 
 /**
- * A partial file that is unchanged for this long is deleted as the leftover of a crash. If it is
- * still being written, that write fails.
+ * A partial file that is unchanged for this long is deleted as the leftover of a crash. Should a
+ * stalled writer still be using that file, its write fails.
  */
 const LEFTOVER_AGE_MS = 10 * 60_000;
 
-/** Keeps each object in a file that only its owner can read. */
+/** Archive storage in a directory. Each archive object is a file that only its owner can read. */
 export class DirectoryTarget implements ArchiveTarget {
   readonly location: string;
   readonly #root: string;
@@ -148,6 +148,10 @@ export class DirectoryTarget implements ArchiveTarget {
     }
   }
 
+  /**
+   * Whether the error means that an object or folder does not exist. If the root directory itself
+   * has vanished after a write, that is a storage failure instead.
+   */
   #isMissing(error: unknown): boolean {
     return isPathMissing(error) && (!this.#hasWritten || existsSync(this.#root));
   }

@@ -15,14 +15,15 @@ export interface HttpReply {
 }
 
 /**
- * A request body is written in pieces of this size, because TLS reports no progress within one
- * write.
+ * A request body is written in pieces of this size, and each finished write restarts the idle
+ * timer. One large write would look stalled, because a TLS socket reports nothing until the whole
+ * write is done.
  */
 const PIECE_BYTES = 64 * 1024;
 /**
- * Written bytes may still be in the buffers of the kernel or of a proxy, where their progress
- * cannot be seen. So the idle timeout is extended by the time needed to send them at this rate (128
- * kbit/s).
+ * The slowest upload rate that is allowed for (128 kbit/s). Bytes that were written may still sit
+ * in a kernel or proxy buffer, where their progress cannot be seen. So the idle timeout is extended
+ * by the time needed to send them at this rate.
  */
 const BUFFERED_BYTES_PER_MS = 16;
 

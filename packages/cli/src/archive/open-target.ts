@@ -14,13 +14,16 @@ export interface TargetOptions extends Pick<S3Options, "failsFast"> {
   readonly signal?: AbortSignal;
 }
 
-/** Whether the text names a target by a URL such as `s3://bucket/prefix`, and not by a path. */
+/**
+ * Whether `text` gives the location of a backup archive (the target) as a URL such as
+ * `s3://bucket/prefix`, rather than as a path.
+ */
 export function isTargetUrl(text: string): boolean {
   return /^[a-z][a-z\d+.-]*:\/\//iu.test(text);
 }
 
 const ADDRESS_PATTERNS = [
-  // s3:/bucket, host:9000/bucket and user@host:path, but not a name with a time of day.
+  // s3:/bucket, host:9000/bucket and user@host:path, but not a folder name such as backup-12:30.
   /^(?![^/:]*[T_ -]\d\d:\d\d(?!\d))[^/]*:/u,
   // s3//bucket and s3;//bucket
   /^\s*(?:s3a?|gs|https?)(?:;|\W?\/\/)/iu,
@@ -32,8 +35,9 @@ const ADDRESS_PATTERNS = [
 ];
 
 /**
- * Whether the folder contains archived backups. It may be the root of an archive, a cluster's
- * folder in it, or the folder of one lineage (a cluster's data between restores or recoveries).
+ * Whether the folder contains archived backups. An archive is laid out as
+ * ROOT/CLUSTER/GENERATION/full, with a new generation after each restore or recovery. `folder` may
+ * be at any of the first three levels.
  */
 function holdsArchive(folder: string): boolean {
   return globSync("{,*/,*/*/}full/*.snap", { cwd: folder }).length > 0;

@@ -11,11 +11,12 @@ export interface TargetEntry {
 }
 
 /**
- * Names are relative to the target, with `/` between their parts. No part is empty or starts with
- * a dot. Folders are implied by the objects in them, but a crash can leave an empty one.
- *
- * A write is atomic, and durable on return. After a failure it may still take effect. Every method
- * fails with a {@link TargetError}, or with the reason of the signal that the target was opened with.
+ * The storage that holds an archive: a directory or an S3 bucket. Object names are relative paths,
+ * with `/` between their parts. No part is empty or starts with a dot. A folder normally exists
+ * only through the objects in it, but a crash can leave an empty folder.
+ * A write is atomic, and durable on return. A write that reports a failure may still take effect.
+ * Every method fails with a {@link TargetError}. If the `AbortSignal` that the target was opened
+ * with aborts, methods fail with its reason instead.
  */
 export interface ArchiveTarget {
   /** The target as the user would type it, without a final slash. */

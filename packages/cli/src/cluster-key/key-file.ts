@@ -37,9 +37,10 @@ export function namedKeyFile(file: string): KeyFile {
 }
 
 /**
- * Returns the key file at `keyPath`, or else the target cluster's key file, together with the
- * cluster that the key belongs to. The command's later connections use the key as admin
- * credentials. `target` is null if that cluster's endpoints are unknown.
+ * Finds a cluster key and the cluster that it belongs to. The key is read from `keyPath` if given,
+ * and otherwise is that of the cluster that the command targets. The command's later connections
+ * use the key as admin credentials. `target` is null if the endpoints of the key's cluster are
+ * unknown.
  */
 export function keyAndTarget(
   context: CommandContext,
@@ -74,8 +75,9 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
       try: [`quorate key status ${quoteForShell(path)}`],
     });
   }
-  // The CA file is written before the key, so that an interrupted command can be repeated. The CA
-  // file is overwritten in place to keep its permissions.
+  // Update the CA certificate file first, if there is one. If the command is interrupted in
+  // between, the key is still unchanged, so the command can be repeated. Overwriting the CA file in
+  // place keeps its permissions.
   const caPath = caPathOf(path);
   if (existsSync(caPath)) {
     withFileErrors(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));

@@ -78,7 +78,10 @@ export function memberFields({ id, security, problem }: MemberSecurity): Record<
   return { id, mode, signer, trusted, problem };
 }
 
-/** Whether a member signs with, and trusts, exactly the CAs of `key`. */
+/**
+ * Whether a member has loaded `key`: its certificate is signed by the key's current CA, and it
+ * trusts exactly the CAs in the key.
+ */
 export function usesKey({ security }: MemberSecurity, { signer, previous }: ClusterKey): boolean {
   const trusted = previous === null ? [signer.id] : [signer.id, previous.id];
   return (
@@ -92,7 +95,10 @@ export function usesKey({ security }: MemberSecurity, { signer, previous }: Clus
 export interface AffectedUsers extends Record<string, JsonValue> {
   /** Users with certificates from the previous CA, and none from the new CA. */
   readonly onlyOld: readonly string[];
-  /** Users with certificates from both CAs. The cluster cannot know which their programs use. */
+  /**
+   * Users with certificates from both CAs. The cluster cannot know which certificate their programs
+   * use.
+   */
   readonly alsoOld: readonly string[];
   /**
    * Users with a password. Their programs verify the nodes with a copy of the CA certificate, which
@@ -108,7 +114,9 @@ export function affectedUsers(
 ): AffectedUsers {
   const hasCertificateFrom = ({ certificates }: UserInfo, id: string | undefined): boolean =>
     certificates.some(({ issuer, expiresAtMs }) => issuer === id && expiresAtMs > nowMs);
-  // If a restore lost a certificate's record, its CA is unknown, so assume the previous CA.
+  // A restore loses the records of certificates that were issued after the backup.
+  // `unrecordedPeriods` lists those time spans. The CA of such a certificate is unknown, so assume
+  // that it is the previous CA.
   const hasOld = (user: UserInfo): boolean =>
     hasCertificateFrom(user, previous?.id) ||
     (!user.hasPassword && unrecordedPeriods(user).length > 0);
@@ -121,7 +129,7 @@ export function affectedUsers(
   };
 }
 
-/** One sentence for each group that has users. */
+/** Describes the affected users, with one sentence for each non-empty list. */
 export function describeUsers({ onlyOld, alsoOld, withPassword }: AffectedUsers): string[] {
   const groups = [
     [onlyOld, "Users who have only old certificates"],

@@ -22,17 +22,20 @@ export interface Target {
    * credentials.
    */
   readonly credentialsSource?: string;
-  /** The `initial-cluster` of `--config`, sorted by name. */
+  /** The hosts in the `initial-cluster` setting of the `--config` file, sorted by name. */
   readonly members?: readonly ConfiguredMember[];
-  /** Whether the nodes of `--config` have `auto-join`, so that each of `members` joins by itself. */
+  /**
+   * Whether the `--config` file enables `auto-join`, with which each of `members` joins the cluster
+   * by itself.
+   */
   readonly isAutoJoin?: boolean;
 }
 
 /** A host in a daemon's configuration. */
 export interface ConfiguredMember {
   /**
-   * The host's name. It is also the node's id, unless the node joined automatically: see
-   * `nameOfMember`.
+   * The host's name, such as `n1`. It is also the node's id, except that a node that joined
+   * automatically appends a suffix, as in `n1.3fa9c2` (see `nameOfMember`).
    */
   readonly name: string;
   readonly address: string;

@@ -5,8 +5,9 @@ export function commandNamed(parent: Command, name = ""): Command | undefined {
 }
 
 /**
- * The commands whose name `word` abbreviates or extends: `dash` matches the command `dashboard`,
- * and `partition` matches the command `part`. Commander's own suggestions cover only typos.
+ * Suggests commands for an unknown `word`. A command matches if `word` abbreviates its name (`part`
+ * suggests `partition`), or starts with its name (`dashboard` suggests `dash`). The Commander
+ * library's own suggestions cover only typos.
  */
 export function similarCommands(parent: Command, word: string): string[] {
   const typed = word.toLowerCase();

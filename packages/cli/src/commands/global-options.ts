@@ -136,9 +136,11 @@ export function readGlobalOptions(program: Command, environment: Environment): G
 }
 
 /**
- * Parses `--credentials` or `--config`, and rejects two mistakes. An empty value, as from an unset
- * shell variable, must not silently select other credentials. A file's contents in place of its
- * path would leak the secret, because suggested commands repeat the flag.
+ * Parses the path given to `--credentials` or `--config`. It rejects two mistakes:
+ * - An empty value, as from an unset shell variable. The CLI would otherwise silently use other
+ * credentials.
+ * - The file's contents in place of its path. The CLI repeats these flags in the commands that it
+ * suggests, so it would print the secret.
  */
 function fileArgument(text: string): string {
   if (text.trim() !== "" && !/^\s*\{|-----BEGIN /u.test(text)) return text;

@@ -200,13 +200,17 @@ export function addCommandsFor(line: CommandLine, args: readonly string[]): Prom
 
 interface ReadAhead {
   /**
-   * Empty if no command is named or the arguments are invalid. The real parse reports the error.
+   * The command's name. Empty if there is none or the arguments are invalid, in which case the full
+   * parse reports the error later.
    */
   readonly name: string;
   readonly wantsVersion: boolean;
 }
 
-/** Finds the command as the real parse will. Global options and their values may precede it. */
+/**
+ * Parses just enough of `args` to find the command's name, before any command is loaded. It must
+ * know the global options, because they and their values may precede the name.
+ */
 function readAhead(program: Command, args: readonly string[]): ReadAhead {
   const reader = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
   for (const option of program.options) reader.addOption(option);

@@ -103,7 +103,7 @@ function toCommandError(error: unknown, program: Command): CommandError {
   return new CommandError("failed", message, { cause: error });
 }
 
-/** Global flags whose value may be the name of a command. */
+/** Global flags whose value could be mistaken for a command, as in `--name record`. */
 const FLAGS_TAKING_A_NAME = ["--name", "--user", "--credentials", "--config"];
 
 /**

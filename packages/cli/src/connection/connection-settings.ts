@@ -56,8 +56,9 @@ export function connectionSettings(): ConnectionSettings {
 }
 
 /**
- * Records that the command's cluster runs in slow mode (`quorate up --slow`), as shown by its local
- * settings or by a node's handshake.
+ * Records that the command's cluster runs in slow mode (`quorate up --slow`), which slows Raft down
+ * so that a person can watch it. The command learns this from the local cluster's settings or from
+ * a node's handshake.
  */
 export function markClusterSlow(): void {
   (commandStorage.getStore() ?? latestState).isSlow = true;

@@ -6,9 +6,9 @@ import { ConnectionError } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The prefix of suggested commands that must be run as the admin. The CLI normally inserts the
- * caller's own credentials into each suggested command. It leaves these unchanged, because they
- * already have a flag before the command name.
+ * The prefix of suggested commands that must be run as the admin. When the CLI prints a suggested
+ * command, it normally adds the current user's credentials. It skips commands that have a flag
+ * directly after `quorate`, as this prefix does.
  */
 const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
 export const NEW_CREDENTIALS_COMMAND: string = `${AS_ADMIN} user credentials USER --out FILE`;

@@ -5,7 +5,10 @@
 import { leaderStatus, statusOf, relayEndpoint } from "../cluster/health/node-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
 
-/** The addresses at which members reply directly. */
+/**
+ * The addresses of the members that reply to the dashboard directly, without another node relaying
+ * for them.
+ */
 export function workingEndpoints({ report }: ClusterState): string[] {
   return report.nodes
     .filter((node) => statusOf(node)?.retired === false && relayEndpoint(node) === null)
@@ -14,9 +17,9 @@ export function workingEndpoints({ report }: ClusterState): string[] {
 }
 
 /**
- * The addresses to unsubscribe from: they neither reply nor belong to a member or a local node any
- * more, and another cluster may reuse them. An endpoint that the user gave is kept, because it may
- * be a load balancer.
+ * The addresses that the dashboard should unsubscribe from, because another cluster may reuse them.
+ * An address qualifies if it does not reply and no longer belongs to a member or a local node. For
+ * a remote cluster, the endpoints that the user gave are kept, because they may be load balancers.
  */
 export function abandonedAddresses(
   state: ClusterState,

@@ -25,7 +25,8 @@ export function balancerLink({ links, local }: ClusterState): NodeLink | null {
 
 /**
  * Adjusts a connection failure to what it actually proves about the node. Behind a balancer, a
- * failure never proves that the node is down.
+ * failure never proves that the node is down. The verdict `turnedAway` stays as it is, because it
+ * means that a node responded and rejected the connection.
  */
 export function adjustProblemForBalancer(
   state: ClusterState,

@@ -17,8 +17,9 @@ export interface ClusterState {
   readonly local: readonly LocalNode[];
   /** When those processes were last polled. */
   readonly localAtMs: number;
-  /** When the clock last advanced. */
+  /** The time of the dashboard's last clock tick. */
   readonly clockMs: number;
+  /** The lines of the event list. */
   readonly feed: readonly FeedLine[];
   readonly samples: readonly TrafficSample[];
   readonly entries: RecentEntries;
@@ -30,8 +31,8 @@ export interface ClusterState {
   /** When a leader was last seen; initially the dashboard's start time. */
   readonly leaderSeenMs: number;
   /**
-   * When the current election began: since then, a quorum of nodes has been replying and none of
-   * them has known a leader. Null if no such election is under way.
+   * When the current election began, or null if there is none. An election counts as under way
+   * while a quorum of nodes replies and none of them knows a leader.
    */
   readonly electingSinceMs: number | null;
   /** The nodes that have been on a minority side at any time during the current partition. */

@@ -103,16 +103,17 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
   if (isCut === isPartitioned(before)) return { ...state, cutOff };
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
-  // When a partition heals, the resulting node events arrive before the status that shows the
-  // healing. Mark this line as the cause of those events, so that the feed puts it first.
+  // When a partition heals, the events of the rejoining nodes arrive before the status that shows
+  // the healing. `establishes` marks this line as the cause of those events, so that the feed puts
+  // it before them.
   const establishes = before.cutOff.map(OBSERVED_FACTS.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
 }
 
 /**
- * Whether any link is cut. While the dashboard reconnects to a load balancer, it uses the last
- * status, so that the partition does not appear to end.
+ * Whether any link is cut. A dashboard behind a load balancer has an empty report while it
+ * reconnects. The last status received is then used, so that the partition does not appear to end.
  */
 function isPartitioned(state: ClusterState): boolean {
   const { members, cuts } = state.report;
@@ -163,8 +164,9 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
 }
 
 /**
- * Estimates how long ago a restart restored the quorum, as the shortest uptime of any node. Null
- * unless a node that has just begun to reply was started after the leader was lost.
+ * Estimates how long ago a restart restored the quorum, as the shortest uptime of any node. Null if
+ * no restart explains the quorum's return. A restart explains it if a node that was not replying
+ * now replies, and its process started after the leader was last seen.
  */
 function restartedAgoMs(
   { report, clockMs, leaderSeenMs }: ClusterState,

@@ -31,8 +31,9 @@ export interface FeedLine extends FeedNote {
   /** Increases with each new line, and does not change when the line moves. */
   readonly number: number;
   /**
-   * The time shown: when the dashboard received the event, or one of its effects if that arrived
-   * first. For events from before the dashboard connected, the node's timestamp.
+   * The time shown, which is normally when the dashboard received the event. If an effect of the
+   * event arrived first, the effect's time is used, so that the cause does not appear later. Events
+   * from before the dashboard connected use the node's timestamp.
    */
   readonly atMs: number;
   /** When the dashboard received the event. */
@@ -43,6 +44,10 @@ export interface FeedLine extends FeedNote {
   readonly committed: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
   readonly kind: EventName | null;
+  /**
+   * The node on which the event happened, and its links to causes and effects. Used to order the
+   * lines.
+   */
   readonly origin: EventOrigin | null;
 }
 
@@ -218,13 +223,17 @@ function findRecent(
   return -1;
 }
 
-/** The number of the line that was added last, wherever it stands; 0 for an empty feed. */
+/**
+ * The `number` of the most recently added line, which need not be last in the feed. 0 for an empty
+ * feed.
+ */
 export function newestNumber(feed: readonly FeedLine[]): number {
   return feed.reduce((highest, { number }) => Math.max(highest, number), 0);
 }
 
 /**
- * Index of the line numbered `wanted`, or else of the last one before it. For null, the last index.
+ * The index of the line whose `number` is `wanted`. If that line is gone, the index of the last
+ * line with a lower number. If `wanted` is null, the last index.
  */
 export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): number {
   const position = feed.findIndex(({ number }) => number === wanted);

@@ -13,11 +13,15 @@ export interface LocalNode {
   readonly state: LocalProcessState;
   /** Null while it is stopped. */
   readonly pid: number | null;
-  /** Progress in loading its data, until it listens. Absent if it has reported none. */
+  /**
+   * How far a starting node has got in loading its data, before it accepts connections. Absent if
+   * it has reported no progress.
+   */
   readonly starting?: StartProgress;
   /**
-   * The most recently started process, used to check that a reply comes from this node. If absent
-   * or null, a reply from any process at the node's address is accepted.
+   * Identifies the node's most recently started process, so that the dashboard can check that a
+   * reply comes from that process. If absent or null, a reply from any process at the node's
+   * address is accepted.
    */
   readonly run?: KnownProcess["run"];
   /** When a command or a dashboard ended its last process with SIGKILL, if one did. */
@@ -32,9 +36,9 @@ export type LocalActionResult =
   | { readonly kind: "refused"; readonly why: string; readonly remedy: string | null };
 
 /**
- * Kills, pauses and starts the nodes on this machine, for the dashboard's keys. Every call verifies
- * the process id and its start time before it signals, so a reused process id is never signalled.
- * {@link list} omits nodes that were not started here.
+ * Kills, pauses and starts the nodes on this machine, for the dashboard's keyboard shortcuts. Every
+ * call verifies the process id and its start time before it signals, so a reused process id is
+ * never signalled. {@link list} omits nodes that were not started here.
  */
 export interface LocalActions {
   /** The nodes of this cluster that were started here, running or not. */

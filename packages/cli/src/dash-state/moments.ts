@@ -11,8 +11,8 @@ export interface ClusterMoment {
 }
 
 /**
- * If nothing changes except that the nodes' logs grow, at most one moment is stored per this
- * interval.
+ * The minimum time between two stored moments when the only change is that the nodes' logs have
+ * grown.
  */
 const GROWTH_INTERVAL_MS = 1000;
 

@@ -13,7 +13,10 @@ export type LinkState = "connecting" | "live" | "silent" | "refused" | "unreacha
 
 /** Why a link ended or never came up. */
 export interface LinkProblem {
-  /** The link's resulting state. The field's name is stored in recordings. */
+  /**
+   * The state that the problem puts the link in. Do not rename the field: saved dashboard
+   * recordings contain it.
+   */
   readonly verdict: Exclude<LinkState, "live">;
   /** Human-readable, such as "connection refused". */
   readonly text: string;
@@ -28,6 +31,7 @@ export interface NodeLink {
   readonly status: NodeStatus | null;
   /** Set if `address` is not directly reachable: the endpoint through which `status` was fetched. */
   readonly via?: string | undefined;
+  /** The link's current state. */
   readonly verdict: LinkState;
   /** When the link entered its current state. */
   readonly sinceMs: number;
@@ -36,6 +40,9 @@ export interface NodeLink {
   readonly retryAtMs: number | null;
   /** When contact was lost; null while in contact. */
   readonly lostAtMs: number | null;
-  /** Highest event sequence number received from the process `status.bootId`. */
+  /**
+   * Highest event sequence number received from the node's process, which `status.bootId`
+   * identifies. A restarted node numbers its events from the beginning.
+   */
   readonly lastSequence: number;
 }

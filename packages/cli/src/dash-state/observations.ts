@@ -3,7 +3,10 @@ import { type KnownProcess, observeNode } from "../cluster/observation/node-answ
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** The part of the cluster state from which observations are derived. */
+/**
+ * What the dashboard knows about the nodes: its connections to them by address (`links`), and the
+ * processes of a local cluster (`local`).
+ */
 export interface ObservedState {
   readonly links: ReadonlyMap<string, NodeLink>;
   readonly local: readonly LocalNode[];
@@ -39,7 +42,10 @@ export function observationsOf(state: ObservedState): NodeObservation[] {
   ];
 }
 
-/** The links, except those to former members that neither reply nor have a local process. */
+/**
+ * The node connections that the dashboard shows. A former member is left out, unless it still
+ * replies or its local process has not stopped.
+ */
 export function shownLinks({ links, local }: ObservedState): NodeLink[] {
   const allLinks = [...links.values()];
   return allLinks.filter(

@@ -15,7 +15,10 @@ import { recentRate, type TrafficSample } from "./traffic.ts";
 /** The cluster's health. `connecting`: the nodes have not had time to reply yet. */
 export type Health = ClusterHealth | "connecting";
 
-/** A node's role, or the way in which it is unavailable. */
+/**
+ * A node's role, or the way in which it is unavailable. `staging`: a learner that becomes a voter
+ * once it has caught up. `cutOff`: in a minority partition. `lost`: unreachable from the dashboard.
+ */
 export type NodeCondition =
   | "leader"
   | "staleLeader"
@@ -51,7 +54,7 @@ export interface NodeRow {
   readonly lag: number | null;
   /** Measured by the leader. */
   readonly roundTripMs: number | null;
-  /** The leader's replication progress for this node, for the wide screen. */
+  /** The leader's replication progress for this node. Shown only in a wide terminal. */
   readonly progress: { readonly matchIndex: number; readonly nextIndex: number } | null;
   /** What the connection or the other nodes reveal about an unavailable node. */
   readonly note: string | null;
@@ -144,8 +147,8 @@ function healthOf(state: ClusterState): Health {
 }
 
 /**
- * How long the dashboard may need to switch to another node behind a load balancer, when its
- * current node is isolated, and to query the members through the new one.
+ * Behind a load balancer, the dashboard queries all members through one node. If that node becomes
+ * isolated, the dashboard may need this long to switch to another node and query them again.
  */
 const NODE_SWITCH_GRACE_MS = 5000;
 
@@ -315,8 +318,9 @@ function computeLogScale(state: ClusterState, leader: NodeStatus | null): LogSca
 
 /**
  * Advances a leader's last index and commit index to what its followers report. Statuses are
- * sampled at different times, so a follower can appear ahead of its leader. Only the leader creates
- * and commits entries of its term, so it must have got at least as far.
+ * sampled at different times, so a follower can appear ahead of its leader. But only the leader
+ * creates and commits entries of its term, so the leader has reached at least the follower's
+ * indexes.
  */
 function withInferredProgress(status: NodeStatus, allStatuses: readonly NodeStatus[]): NodeStatus {
   const { role, clusterId, currentTerm: term } = status;

@@ -20,7 +20,10 @@ import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
 import type { NodeUpdate } from "../cluster/observation/cluster-subscriber.ts";
 
-/** A live link without any message for this long is silent: three missed ticks of 500 ms. */
+/**
+ * A link (the dashboard's connection to one node) is marked `silent` after this long without a
+ * message. A node sends a tick every 500 ms, so three have then been missed.
+ */
 const SILENT_AFTER_MS = 1_500;
 
 /**
@@ -30,8 +33,8 @@ const SILENT_AFTER_MS = 1_500;
 const STALLED_AFTER_MS = 750;
 
 /**
- * An update received on a link (the dashboard's connection to one node), or the end of that
- * connection.
+ * An update received on a link, or the end of its connection. These reports drive the link's
+ * `verdict`, which is its connection state.
  */
 export type LinkReport =
   | NodeUpdate
@@ -184,7 +187,10 @@ function recordContact(
   return reportReconnect(withLink(state, next), before, next, atMs);
 }
 
-/** Notes that a node is back, if contact with it had been lost. */
+/**
+ * Adds a line to the feed (the dashboard's event list) saying that a node is back, if contact with
+ * it had been lost.
+ */
 function reportReconnect(
   updated: ClusterState,
   before: NodeLink,
@@ -196,8 +202,8 @@ function reportReconnect(
   if (before.status?.nodeId !== next.status?.nodeId) return updated;
   const restarted = before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
-  // After a restart, date the line from the process's start rather than from our reconnect, so that
-  // it precedes the new process's events.
+  // If the node has restarted, give the feed line the time at which its process started, not the
+  // time at which we reconnected. The line then precedes the new process's events.
   const { lostAtMs } = before;
   const startedMs = atMs - (next.status?.uptimeMs ?? 0);
   const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
@@ -241,8 +247,9 @@ function endLink(
   { problem, retryAtMs }: { readonly problem: LinkProblem; readonly retryAtMs: number },
   atMs: number,
 ): ClusterState {
-  // A dropped connection (`connecting`) is inconclusive, so an unavailable link keeps its state.
-  // The next attempt distinguishes a dead process from a network failure.
+  // The verdict `connecting` means only that the connection dropped, and not why. So if the link is
+  // already known to be unavailable, keep its more specific state. The next attempt will
+  // distinguish a dead process from a network failure.
   const keepsState = problem.verdict === "connecting" && isUnavailable(link.verdict);
   const linkState = keepsState ? link.verdict : problem.verdict;
   const changed = linkState !== link.verdict;
@@ -257,8 +264,9 @@ function endLink(
   };
   const updated = withLink(state, next);
   if (!changed || link.nodeId === null || !isUnavailable(linkState)) return updated;
-  // Peers report a dead process before the dashboard has tried to reconnect. Mark this line as the
-  // cause of their events, so that the feed puts it first.
+  // When a process dies, its peers report that before the dashboard's own reconnect is refused.
+  // `origin` marks this line as the cause of the peers' events, so that the feed shows it before
+  // them.
   const origin =
     linkState === "refused"
       ? { ...reporterOf(link), establishes: [OBSERVED_FACTS.down(link.nodeId)] }
@@ -339,8 +347,9 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
  */
 function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
   const links = [...state.links.values()];
-  // Also compare with the nodes that are down: the new cluster may use other ports and, if it is
-  // local, the first node to reply may have a new name.
+  // Find a status from the old cluster to compare with. Besides this link, try those whose
+  // connections are refused, because the new cluster may use other ports. For a local cluster the
+  // node names may differ too, so any status with another cluster id will do.
   const isLocal = state.local.some(({ address }) => address === link.address);
   const previousStatus = [
     link,
@@ -396,8 +405,8 @@ function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: num
   const votersWithNewData = new Set(
     statuses.map(({ nodeId }) => nodeId).filter((id) => votersBeforeRebuild.has(id)),
   );
-  // A leader with a new data directory also proves the rebuild, because the new cluster may be
-  // smaller than the old one.
+  // The new cluster may be smaller, so a majority of the old voters may never appear. It is
+  // therefore also proof enough if an old voter leads with a new data directory.
   const hasLeader = statuses.some(
     ({ role, nodeId }) => role === "leader" && (votersBeforeRebuild.get(nodeId) ?? null) !== null,
   );

@@ -10,7 +10,10 @@ import { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts"
 const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 2_000;
 
-/** A node that does not complete the handshake in this time counts as silent or lost. */
+/**
+ * A node that does not complete the handshake in this time is shown as not responding or
+ * unreachable.
+ */
 const CONNECT_TIMEOUT_MS = 1_000;
 
 /** Status updates requested per second, to match the frame rate. */
@@ -77,7 +80,10 @@ const BROKEN_STREAM_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set([
 
 const NO_ROUTE_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
 
-/** Classifies the error that ended a stream. */
+/**
+ * Classifies the error that ended a stream. `refused` means that no process listens on the port,
+ * whereas `turnedAway` means that the node responded and rejected the connection.
+ */
 function classifyStreamError(error: Error): LinkProblem {
   const kind = error instanceof ConnectionError ? error.kind : null;
   const answer = classifyFailure(error);

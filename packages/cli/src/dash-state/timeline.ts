@@ -3,7 +3,10 @@ import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { leaderStatus } from "../cluster/health/node-health.ts";
 import type { FeedLine } from "./event-feed.ts";
 
-/** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */
+/**
+ * A period, starting at `atMs`, in which a node had one role. If the node did not report a role,
+ * `role` holds its health instead, such as "unreachable".
+ */
 export interface RolePeriod {
   readonly atMs: number;
   readonly id: NodeId;
@@ -68,8 +71,9 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
 ]);
 
 /**
- * Backdates each node's first role period, which began before the dashboard opened, using the
- * node's past events if there are any.
+ * Moves the start of each node's first role period back to when the node took that role. Until
+ * then, the period starts when the dashboard first saw the node. The true time comes from the
+ * node's past events in `feed`, if there are any.
  */
 export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
   const rolePeriods = timeline.rolePeriods.map((period, _, periods) => {

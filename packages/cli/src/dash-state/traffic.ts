@@ -35,7 +35,10 @@ export interface TrafficSample {
   readonly roundTripsMs: ReadonlyMap<NodeId, number | null>;
   /** Last index of the longest log; 0 if unknown. */
   readonly lastIndex: LogIndex;
-  /** By `bootId`, so that a restart is not read as a negative rate. */
+  /**
+   * Each node's counters, by `bootId` (unique to one run of a process). A restart resets the
+   * counters, and would look like a negative rate if they were kept by node id.
+   */
   readonly counters: ReadonlyMap<string, ProcessCounters>;
 }
 

@@ -23,7 +23,8 @@ export type { DashOptions } from "./options.ts";
  */
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
   const why = options.once ? null : whyPlain(options);
-  // Plain output is written as events arrive, so past events would appear out of order.
+  // Load past events only for the full-screen dashboard. Plain output prints events as they arrive,
+  // so past events would appear out of order.
   const runtime = new DashRuntime(options, why === null);
   try {
     if (options.once) return await runOnce(runtime, options);
@@ -171,7 +172,7 @@ const FAULT = 70;
 interface SignalListener extends Disposable {
   /** Resolves with the exit code for the first signal, or with {@link FAULT}. */
   readonly code: Promise<number>;
-  /** An uncaught error from outside the components. */
+  /** The uncaught error, if one was thrown outside the React components. */
   readonly fault: unknown;
 }
 

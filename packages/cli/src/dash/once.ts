@@ -83,8 +83,9 @@ function sampledMs(samples: readonly TrafficSample[]): number {
 }
 
 /**
- * Shortens the graphs' time axis to the sampled period. Uses an even number of seconds, so that the
- * midpoint is a whole number.
+ * Shortens the graphs' time axis to the sampled period, so that the data fills them. The length is
+ * rounded down to an even number of seconds, so that the label in the middle of the axis is a whole
+ * number.
  */
 function withFilledGraphs(model: ScreenModel): ScreenModel {
   const { view } = model;
@@ -151,8 +152,8 @@ function trimmed(lines: readonly string[]): string[] {
 }
 
 /**
- * Whether every live node has sent its past events. Every node has at least one, which reports its
- * own start.
+ * Whether every directly connected node has sent its past events. One received event shows that,
+ * and every node has at least the event for its own start.
  */
 function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(

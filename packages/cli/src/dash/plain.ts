@@ -7,14 +7,16 @@ import { type ClusterView, selectView } from "../dash-state/select.ts";
 import { toAscii } from "./text/ascii.ts";
 
 export interface PlainLogOptions {
+  /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly hint: (text: string) => string;
   readonly ascii: boolean;
   readonly write: (line: string) => void;
 }
 
 /**
- * How long a line is held back before printing, so that its causes can be printed first and its
- * repeats merged into it.
+ * How long an event's line is held back before it is printed. Events from different nodes arrive
+ * out of order, so an event that caused this one may still come, and must be printed first. Repeats
+ * that arrive in this time are merged into the line.
  */
 const HOLD_MS = 1_000;
 /**
@@ -29,7 +31,10 @@ const HOLD_MAX_MS = 5_000;
  */
 export class PlainLog {
   readonly #options: PlainLogOptions;
-  /** The numbers of the printed lines that are still in the feed. */
+  /**
+   * The numbers of the lines already printed. Only lines that are still in `feed`, the list of
+   * recent events, are remembered.
+   */
   #printedLineNumbers: ReadonlySet<number> = new Set();
   #lastSummaryKey = "";
   /** Summaries that are held back until the events that led to them have been printed. */

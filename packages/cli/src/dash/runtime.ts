@@ -47,7 +47,10 @@ export class DashRuntime {
   #client: QuorateClient | null = null;
   #streams: ClusterSubscriber | null = null;
   #load: DemoLoad | null = null;
-  /** The last lookup: whether it is in flight, what it asked for, and when it may be repeated. */
+  /**
+   * The latest lookup (a fetch of the data for the current page): whether it is in flight, what it
+   * asked for, and when it may be repeated.
+   */
   #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };
 
   /**
@@ -103,8 +106,8 @@ export class DashRuntime {
       this.#includesPastEvents,
     );
     dashboard.onChange(() => void this.#lookUp());
-    // Collect elections for replay only in the interactive dashboard, where the user can request
-    // one.
+    // Collect elections only in the interactive dashboard, because only there can the user ask to
+    // replay an election.
     if (this.#includesPastEvents && !this.#options.once) {
       dashboard.onChange(() => this.#episodes.onClusterChange());
     }
@@ -140,8 +143,9 @@ export class DashRuntime {
   }
 
   /**
-   * Writes a key. On a cluster in slow mode (`up --slow`) it uses no client session, whose extra
-   * log entries would delay the write and push it off the screen.
+   * Writes a key. If the cluster is in slow mode (`up --slow`), the dashboard polls its traces to
+   * animate the write, and no client session is used. A session's extra log entries would delay the
+   * write and push its entry off the screen.
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
     if (!this.#traces.isPolling) {
@@ -182,8 +186,9 @@ export class DashRuntime {
   }
 
   /**
-   * Fetches the current page's data, immediately after a key press. Between refreshes it pauses ten
-   * times as long as the last fetch took.
+   * Fetches the data for the current page. If the user has changed the page or the selection, it
+   * fetches at once. Otherwise, to limit the load, a successful fetch is followed by a pause of at
+   * least ten times its duration.
    */
   async #lookUp(): Promise<void> {
     const { ui, cluster } = this.dashboard;
@@ -201,8 +206,8 @@ export class DashRuntime {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
-    // History is read from the newest state, so it must not use the lookup client. A client never
-    // reads an older revision than it has seen, and the lookup client must stay able to read from a
+    // A client never reads a revision older than one that it has seen. The history page reads the
+    // newest revision. If it used the lookup client, that client could no longer read from a
     // lagging node.
     const client =
       ui.page === "history" ? this.#clusterClient.get() : this.#lookupClient.clientFor(selected);

@@ -91,7 +91,10 @@ WantedBy=multi-user.target
   mustBeCurrent: false,
 };
 
-/** A service of the Compose file. It needs the volume `archiver`. */
+/**
+ * The archiver's service definition for the Compose file. That file must also declare the volume
+ * `archiver`.
+ */
 export const ARCHIVER_SERVICE: string = `  # The continuous backup. It starts only by name: docker compose up -d --build archiver
   archiver:
     <<: *container
@@ -108,8 +111,8 @@ export const ARCHIVER_SERVICE: string = `  # The continuous backup. It starts on
 `;
 
 /**
- * The archiver's Kubernetes manifests. Its labels differ from the nodes', so that their Services,
- * disruption budget and rollout do not select it.
+ * The archiver's Kubernetes manifests. The archiver's pod has different labels from the nodes'
+ * pods, so that the nodes' Services, disruption budget and rollout do not select it.
  */
 export function archiverManifests(
   clusterId: string,

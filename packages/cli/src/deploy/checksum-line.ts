@@ -22,7 +22,10 @@ export function computeChecksum(text: string): string {
     .slice(0, 16);
 }
 
-/** The checksum of the generated text that a file started from, whether or not it was edited since. */
+/**
+ * Reads the checksum from a file's checksum line, or returns null if there is no such line. It is
+ * the checksum of the text as generated, even if the file has been edited since.
+ */
 export function recordedChecksum(text: string): string | null {
   return LINE.exec(text)?.[1] ?? null;
 }

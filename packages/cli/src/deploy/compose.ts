@@ -30,9 +30,10 @@ export function memoryWarnings(variables: string): string[] {
 }
 
 /**
- * The Compose file. The containers run as `owner` (`UID:GID`), who owns the cluster key, because
- * mounted files keep their owner and mode, even as Compose secrets. The whole folder is mounted,
- * because a single mounted file would keep its old contents after a key rotation replaced it.
+ * Generates the Compose file. `owner` is the `UID:GID` that owns the cluster key file. The
+ * containers must run as that user to read the key, because mounted files keep their owner and
+ * mode, even as Compose secrets. The whole folder is mounted, because a single mounted file would
+ * keep its old contents after a key rotation replaced it.
  */
 export function composeFile({ clusterId, nodes }: Deployment, owner: string): GeneratedFile {
   const services = nodes.map(

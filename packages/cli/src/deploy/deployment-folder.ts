@@ -124,8 +124,10 @@ export class DeploymentFolder {
   }
 
   /**
-   * Whether the user's edits conflict with the newly generated `file`: they are based on a
-   * different generated text, or they override a command-line flag.
+   * Whether the user has edited the existing file in a way that conflicts with the newly generated
+   * `file`. That is so if the generated text has changed since the user's copy was written, or if
+   * an edit overrides a command-line flag. To detect this, each file has a line with the checksum
+   * of the text that was originally generated.
    */
   conflictsWith(file: GeneratedFile): boolean {
     const existingText = this.read(file.path);
@@ -165,6 +167,10 @@ export class DeploymentFolder {
     return this.#replace(path, withChecksum(file));
   }
 
+  /**
+   * Whether the user has edited a generated file. Release 0.2.0 recorded no checksum, so a file
+   * without one is compared with what that release generated.
+   */
   #isEdited(path: string, text: string): boolean {
     const checksum = recordedChecksum(text);
     if (checksum !== null) return checksum !== computeChecksum(text);

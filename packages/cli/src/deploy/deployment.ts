@@ -29,8 +29,8 @@ export interface Deployment {
    */
   readonly etcdPort: number | null;
   /**
-   * The nodes whose systemd unit has the node's name in it, as is needed on a shared host. They
-   * keep that unit even if they no longer share a host.
+   * The nodes whose systemd unit name includes the node's name, which keeps the units apart when
+   * nodes share a host. Such a node keeps its unit name even if it later has the host to itself.
    */
   readonly nodesWithNamedUnits?: ReadonlySet<NodeId>;
 }
@@ -46,11 +46,15 @@ export interface GeneratedFile {
    */
   readonly mustBeCurrent: boolean;
   /**
-   * Whether the user's edits to the file override a flag passed to `quorate new`. That is a
-   * conflict even if the generated `text` has not changed.
+   * Given the file as the user has edited it, returns whether it contradicts a flag passed to
+   * `quorate new`, for example by listing a different number of nodes. If so, the edit is reported
+   * as a conflict even if the generated `text` has not changed.
    */
   readonly overridesFlags?: (edited: string) => boolean;
-  /** Written once for the user to edit: it has no checksum line, and is never replaced or reported. */
+  /**
+   * True if the file is written only once, for the user to edit. It lacks the checksum line by
+   * which edits to other generated files are detected, and is never replaced or reported as edited.
+   */
   readonly belongsToUser?: boolean;
 }
 

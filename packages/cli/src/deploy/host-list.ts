@@ -10,8 +10,9 @@ const HOST_NAME = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
 const HOST_EXAMPLES = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
 
 /**
- * Parses `[NODE=]HOST[:PORT]` arguments. If an argument has no name, it takes the name of the node
- * with the same address in `existingNodes`, or else the next of n1, n2, …
+ * Parses `[NODE=]HOST[:PORT]` arguments. An argument without `NODE=` gets the name of the node in
+ * `existingNodes` that has the same address. If there is none, it gets the next free name of the
+ * form n1, n2, …
  * @throws CommandError `usage`.
  */
 export function parseHosts(
@@ -44,7 +45,7 @@ export function hostOf({ address }: PlannedNode): string {
   return parseAddress(address)?.host ?? address;
 }
 
-/** Identifies a node's machine. All loopback addresses are the same one. */
+/** Identifies a node's machine. All loopback addresses count as the same machine. */
 export function machineOf(node: PlannedNode): string {
   return isLoopback(node) ? "localhost" : hostOf(node);
 }
@@ -53,6 +54,10 @@ export function isLoopback(node: PlannedNode): boolean {
   return /^(?:127\.[\d.]+|::1|localhost)$/u.test(hostOf(node));
 }
 
+/**
+ * Parses one `[NODE=]HOST[:PORT]`. The name must leave room for a suffix such as `.abcdef`, which
+ * marks the id of a node that joined later.
+ */
 function parseHost(word: string): { name: string | null; address: string } {
   const equalsIndex = word.indexOf("=");
   const name = equalsIndex === -1 ? null : word.slice(0, equalsIndex);

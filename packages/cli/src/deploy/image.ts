@@ -25,8 +25,8 @@ export const IMAGE_FOLDER = "image";
 export const TARBALL: string = `${IMAGE_FOLDER}/quorate.tgz`;
 
 /**
- * A subdirectory of the volume, because the volume's root may belong to another user or hold
- * lost+found.
+ * The node's data directory inside a container. It is a subdirectory of the mounted volume, because
+ * the volume's root may belong to another user or contain `lost+found`.
  */
 export const CONTAINER_DATA_DIRECTORY: string = `${STATE_FOLDER}/data`;
 
@@ -54,9 +54,9 @@ ENTRYPOINT ["quorated"]
 };
 
 /**
- * Packs the npm package that this command runs from. The image then has the same version, and
- * building it needs no npm registry. If a different tarball already exists, it is kept as
- * `FILE.old`, because a rollback needs it.
+ * Runs `npm pack` on the installed Quorate package, and writes the tarball for the Docker image.
+ * The image then has the same version as this CLI, and building it needs no npm registry. If a
+ * different tarball already exists, it is kept as `quorate.tgz.old`, because a rollback needs it.
  * @throws CommandError `failed`.
  */
 export async function packThisPackage(folder: string): Promise<void> {

@@ -4,16 +4,16 @@ import { ROLLOUT_FILE } from "./kubernetes.ts";
 export const GUARD_FILE = "guard.yaml";
 
 /**
- * The annotation with which the admission policy lets the StatefulSet scale down once. Its value
- * must equal the StatefulSet's current generation, so a leftover annotation cannot allow a later
- * scale-down.
+ * The annotation that permits one scale-down of the StatefulSet, which the admission policy
+ * otherwise rejects. Its value must equal the StatefulSet's current generation, so a leftover
+ * annotation cannot allow a later scale-down.
  */
 export const SHRINK_ANNOTATION = "quorate/members-removed-at";
 
 /**
- * Admission policies that reject scaling down, and warn when the pod template changes. They are
- * cluster-scoped, so they are kept out of the Kustomize base, which must need no permissions
- * outside its namespace.
+ * Generates admission policies that reject scaling down, and warn when the pod template changes.
+ * The policies are cluster-scoped resources. They are kept out of the Kustomize base, so that
+ * applying the base needs permissions only within its namespace.
  */
 export function guardFile(clusterId: string, namespace: string): GeneratedFile {
   const policy = (purpose: string, resources: string, action: string, rule: string): string => {

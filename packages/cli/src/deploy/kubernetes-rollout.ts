@@ -159,9 +159,9 @@ interface RolloutTarget extends KubernetesTarget {
 }
 
 /**
- * Shell commands that start the pods, or that update those in `running`. The nodes of pods that
- * will be removed must already have left the cluster. Lines that start with `#` are instructions
- * for the user to follow before running any command.
+ * Shell commands that start the pods, or that update them if `running` lists existing nodes. If the
+ * update removes a pod, its node must already have left the cluster. Lines that start with `#` are
+ * instructions for the user to follow before running any command.
  */
 export function podCommands(
   { clusterId, nodes }: Deployment,

@@ -24,7 +24,10 @@ const POD_DEFAULTS = { memory: "1Gi", storage: "10Gi" } as const;
 
 const CLIENT_SUFFIX = "-client";
 
-/** At most 52 characters: Kubernetes appends 11 to a StatefulSet's name in a label, which holds 63. */
+/**
+ * At most 52 characters. Kubernetes builds a label from a StatefulSet's name plus 11 characters,
+ * and a label is limited to 63.
+ */
 const STATEFUL_SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
 const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
 
@@ -284,8 +287,9 @@ function containers(image: string, etcdPort: number | null, names: readonly unkn
 }
 
 /**
- * The text of the item called `name` in the block list `key`, or of its first item if none has that name.
- * Empty without such a list. Users add containers and claims of their own, with the same keys as ours.
+ * Returns the text of the item called `name` in the YAML list under `key`. Falls back to the first
+ * item, or to "" if there is no such list. Callers search within one item because users may add
+ * their own containers and volume claims, which also have fields such as `image`.
  */
 function findListItem(yaml: string, key: string, name: string): string {
   const code = yaml.replaceAll(/ *#.*/gu, "").replaceAll(/^ *\n/gmu, "");

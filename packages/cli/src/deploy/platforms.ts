@@ -72,8 +72,8 @@ export interface Platform {
   readonly deployment: Deployment;
   readonly dataDirectory: string;
   /**
-   * The platform's files to generate, besides the cluster key and the configuration file, whose
-   * text is `configuration`.
+   * The platform-specific files to generate. They exclude the cluster key and the configuration
+   * file. `configuration` is the text of that configuration file.
    */
   readonly files: (configuration: string) => GeneratedFile[];
   /**
@@ -95,9 +95,9 @@ export interface Platform {
   /** The shell command prefix that runs `quorate` with admin credentials. */
   readonly adminCommand: string;
   /**
-   * The commands that wait for a healthy cluster during an update. Platforms set this if
-   * `adminCommand` might run the CLI of release 0.2.0, which waits forever while the store is
-   * nearly full.
+   * Overrides the commands that wait for a healthy cluster during an update. This is needed where
+   * `adminCommand` runs the CLI inside a node's container, which may still have release 0.2.0. That
+   * CLI waits forever while the store is nearly full.
    */
   readonly healthWaitCommands?: readonly string[];
   /** What the user should know about this folder, once it is written. */
@@ -157,8 +157,9 @@ function hosts(request: DeploymentRequest, folder: DeploymentFolder, program: st
       const { immediateRestarts, rollingRestarts, added } = hostChanges(running, deployment.nodes);
       return [
         ...hostCommands(target, immediateRestarts, "restart"),
-        // Also start the moved nodes that will restart one at a time: if one were stopped, the
-        // waits for a healthy cluster would block. For a running node this is a no-op.
+        // Also start the moved nodes, although they are restarted later, one at a time. Those
+        // restarts wait for a healthy cluster, so a stopped node would block them. Starting a
+        // running node is a no-op.
         ...hostCommands(target, [...rollingRestarts, ...added], "enable --now"),
       ];
     },
@@ -206,7 +207,7 @@ function compose(request: DeploymentRequest, folder: DeploymentFolder): Platform
       const orphans = running.length > nodes.length ? " --remove-orphans" : "";
       return [`${docker} build quorate`, `${docker} up -d --build --no-recreate${orphans}`];
     },
-    // `restartCommands` would keep the container's old image and limits.
+    // Recreate the container, because `docker compose restart` would keep its old image and limits.
     restartCommands: ({ name }) => [`${docker} up -d --build --force-recreate --no-deps ${name}`],
     warnings: () => memoryWarnings(folder.read(VARIABLES_FILE) ?? ""),
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
@@ -224,8 +225,8 @@ function kubernetes(request: DeploymentRequest, folder: DeploymentFolder): Platf
   const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
   const nodes = planPods(clusterId, namespace, nodeCount(request, folder));
   const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
-  // `hasNewImage` follows the flag, not the manifest: an earlier run may have put the new image
-  // there already.
+  // `hasNewImage` is true whenever `--image` is given. Comparing with the manifest would be wrong:
+  // an earlier run may have written the new image there, without the pods running it yet.
   const target = {
     namespace,
     image,
@@ -255,7 +256,7 @@ function kubernetes(request: DeploymentRequest, folder: DeploymentFolder): Platf
       ...overrideWarnings(folder.read(OVERLAY_FILE) ?? "", request),
     ],
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
-    // kubectl prefers a pod that is ready.
+    // Given a service, `kubectl exec` picks one of its pods, and prefers a ready one.
     adminCommand: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,
     // The rollout script already ends by waiting for a healthy cluster.
     healthWaitCommands: [],
@@ -339,8 +340,8 @@ interface HostChanges {
   /** Moved nodes that may still be serving. They restart one at a time. */
   readonly rollingRestarts: readonly PlannedNode[];
   /**
-   * Moved nodes that restart without waiting, because the cluster cannot be seen as healthy until
-   * they have.
+   * Moved nodes that restart without first waiting for a healthy cluster. The health check cannot
+   * pass until they listen at their new addresses.
    */
   readonly immediateRestarts: readonly PlannedNode[];
 }

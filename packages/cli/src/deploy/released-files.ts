@@ -15,7 +15,10 @@ interface GeneratorInputs {
   readonly keyOwner: string;
 }
 
-/** Checksums of the files that 0.2.0 generated, with `@` for each part that depends on the cluster. */
+/**
+ * Checksums of the deployment files that release 0.2.0 generated. They were computed after
+ * replacing each cluster-specific part of the file with `@`.
+ */
 const CHECKSUMS: Readonly<Record<string, string>> = {
   "compose.yaml": "a3e2025529f25ba0",
   "image/Dockerfile": "46d4ed424df44195",
@@ -27,9 +30,10 @@ const CHECKSUMS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Whether `text` is exactly what release 0.2.0 generated for this folder. That release wrote no
- * checksum line, so this masks the cluster-specific values and compares against {@link CHECKSUMS}.
- * Only the expected values are masked, so a changed port or owner counts as an edit.
+ * Whether `text` is exactly what release 0.2.0 generated for this folder. Later releases put a
+ * checksum line in each file to detect edits, but 0.2.0 did not. So this masks the cluster-specific
+ * values, and compares the result with {@link CHECKSUMS}. Only the expected values are masked, so a
+ * changed port or owner counts as an edit.
  */
 export function isUneditedReleasedFile(
   path: string,
@@ -53,7 +57,8 @@ function variableParts(path: string, text: string, inputs: GeneratorInputs): str
 
 function unitParts(unit: string, text: string, { deployment }: GeneratorInputs): string[] {
   const unitNode = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
-  // Any etcd API port is accepted as unedited, because an update preserves the unit's port.
+  // A changed etcd API port does not count as an edit, because regenerating the systemd unit keeps
+  // that port.
   const etcd = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
   const flags =
     unitNode === undefined ? "" : ` --name ${unitNode.name} --data-dir /var/lib/${unit}${etcd}`;
@@ -115,8 +120,9 @@ function manifestParts(text: string, { deployment, settings }: GeneratorInputs):
 }
 
 /**
- * Whether the configuration file has every setting of the ConfigMap. Any other setting is a user's
- * edit, which regenerating the ConfigMap would lose.
+ * Whether every setting in the ConfigMap has the same value in `settings`, the deployment's
+ * configuration file. If not, the user has edited the ConfigMap, and regenerating it would lose the
+ * edit.
  */
 function isSubsetOfSettings(configMapJson: string, settings: GeneratorInputs["settings"]): boolean {
   try {

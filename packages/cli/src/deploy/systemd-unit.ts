@@ -1,23 +1,25 @@
 import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
 
 /**
- * An `ExecStartPre` line that prepares the data directory. It is used instead of `StateDirectory`,
- * with which systemd renames the directory to or from `/var/lib/private`. That rename fails on a
- * mount point, and the next start can then get an empty directory. The owner is copied from the
- * runtime directory, because a minimal host cannot resolve a dynamic user's name.
+ * An `ExecStartPre` line that prepares the data directory. The unit avoids `StateDirectory`,
+ * because systemd would then rename the directory to or from `/var/lib/private`. That rename fails
+ * on a mount point, and the next start can then get an empty directory.
+ * `chown` copies the owner from the unit's runtime directory instead of naming the user, because a
+ * minimal host cannot resolve the name of a `DynamicUser`.
  */
 function prepareData(unit: string): string {
   const legacyDirectory = `private/${unit}`;
   const steps = [
     "cd /var/lib",
-    // A dangling symlink may point to a disk that is not mounted. Only the symlink that systemd
-    // created is safe to remove.
+    // A dangling symlink may point to a disk that is not mounted, so fail on it. The exception is
+    // the link into `private/` that `StateDirectory` leaves behind, which is safe to remove.
     `for path in private ${legacyDirectory} ${unit}`,
     "do if [ -e $$path ] || [ ! -L $$path ]; then continue; fi",
     `if [ "$$(readlink $$path)" = ${legacyDirectory} ]; then rm $$path; continue; fi`,
     'echo "error: /var/lib/$$path is a link to a missing directory: mount its disk"; exit 1; done',
-    // systemd keeps retrying the start while the operator moves the data, so fail until the last
-    // file has left the old directory.
+    // Data that is still under `private/` must be moved by the operator. systemd keeps retrying the
+    // start during that move, so fail until the last file has left, or the node would start on
+    // partial data.
     `if [ ! ${legacyDirectory} -ef ${unit} ] && ls -A ${legacyDirectory} 2>/dev/null | grep -qvx lost+found`,
     `then echo "error: the data is still in /var/lib/${legacyDirectory}: move all its files to /var/lib/${unit}, or elsewhere if they are outdated or already copied"; exit 1; fi`,
     `mkdir -p ${unit}`,

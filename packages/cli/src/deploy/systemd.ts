@@ -16,9 +16,9 @@ export function portOf({ address }: PlannedNode): number {
 }
 
 /**
- * The name of a node's systemd unit. A node that is alone on its host can use the unit file that
- * all such hosts share, `quorate.service`, because it derives its node name from the host's
- * addresses.
+ * The name of a node's systemd unit. A node that is alone on its host normally uses the shared
+ * unit, `quorate.service`. That file is identical on all hosts, because the node derives its name
+ * from the host's addresses. Any other node has a named unit, `quorate-NAME.service`.
  */
 export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Deployment): string {
   const isAlone = nodes.every(
@@ -30,10 +30,12 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
 }
 
 /**
- * The nodes for which an earlier run generated a unit `quorate-NAME.service`. That includes a new
- * node that reuses such a name, because the next run could not tell the old unit file from a new
- * one. A file that release 0.2.0 wrote does not count for a node that is now alone on its host:
- * that release switched such a node to `quorate.service`.
+ * The nodes that keep a named unit, `quorate-NAME.service`, because an earlier run of the generator
+ * wrote one. A new node that reuses the name of a removed node inherits its unit, because later
+ * runs could not tell which of the two the file was written for.
+ * A file without a checksum comes from release 0.2.0, and is no evidence by itself: when a node
+ * became the only one on its host, that release switched it to `quorate.service` and left the old
+ * file behind.
  */
 export function findNodesWithNamedUnits(
   earlier: Deployment,
@@ -51,8 +53,8 @@ export function findNodesWithNamedUnits(
 }
 
 /**
- * Warns about unit files that 0.2.0 left in the folder, because the folder does not show whether a
- * host still runs them.
+ * Warns about named unit files that release 0.2.0 left in the output folder for nodes that should
+ * now use the shared unit. The generator cannot tell which of the two units the host really runs.
  */
 export function leftoverUnitWarnings(
   deployment: Deployment,
@@ -67,12 +69,13 @@ export function leftoverUnitWarnings(
 }
 
 /**
- * The port of a node's metrics and probes. For a node with its own unit, it is at the default
- * offset from the node's port, so that it stays the same when other nodes are added or removed.
+ * The HTTP port for a node's metrics and health probes. With a named unit, it is the node's own
+ * port plus a fixed offset, so that it stays the same when other nodes are added or removed.
  */
 export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
   const usesSharedUnit = (one: PlannedNode): boolean => unitName(one, deployment) === SHARED_UNIT;
-  // One port must suit all the hosts that have the shared unit.
+  // The shared unit file has a single HTTP port, which must be free on every host that uses the
+  // file.
   const neighbours = deployment.nodes.filter((other) =>
     usesSharedUnit(node) ? usesSharedUnit(other) : machineOf(other) === machineOf(node),
   );
@@ -162,7 +165,10 @@ function stopByHand({ name }: PlannedNode): string {
   return `echo 'Stop the process of ${name} from another terminal, then press Enter.' && read -r reply`;
 }
 
-/** Stops a removed node of `deployment` for good. Its host may be gone. */
+/**
+ * The shell command that permanently stops a removed node. It only warns if it fails, because the
+ * host may no longer exist.
+ */
 export function disableCommand(node: PlannedNode, deployment: Deployment): string {
   if (isLoopback(node)) return stopByHand(node);
   const disable = `systemctl disable --now ${unitName(node, deployment)}.service`;

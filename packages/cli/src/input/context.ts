@@ -27,8 +27,8 @@ export interface GlobalOptions {
   /** From `--timeout` or QUORATE_TIMEOUT; null: not given. */
   readonly givenTimeoutMs: number | null;
   /**
-   * `givenTimeoutMs`, or the default. The default grows once the cluster turns out to run in slow
-   * mode (`--slow`), so read this just before use.
+   * `givenTimeoutMs`, or the default. Read it just before use: the default grows once the command
+   * learns that the cluster was slowed down with `quorate up --slow`.
    */
   readonly timeoutMs: number;
   readonly output: OutputFormat;
@@ -38,7 +38,7 @@ export interface GlobalOptions {
   readonly verbose: boolean;
 }
 
-/** Ctrl-C and SIGTERM. Unless a command claims them, they exit the process at once. */
+/** Handles Ctrl-C and SIGTERM. They exit the process at once, unless the command has called `claim`. */
 export interface Interrupts {
   /** For a command that cleans up: the first interrupt aborts the signal, the second exits. */
   claim(): AbortSignal;
@@ -52,7 +52,10 @@ export interface ProcessContext {
   readonly stdout: TextSink;
   readonly stderr: TextSink;
   readonly environment: Environment;
-  /** How the user invokes this program: `quorate`, `npx quorate`, … Hints begin with it. */
+  /**
+   * How the user invokes this program: `quorate`, `npx quorate`, … Suggested commands begin with
+   * it.
+   */
   readonly commandPrefix: string;
   /** Path of the running script. */
   readonly script: string;
@@ -63,6 +66,7 @@ export interface ProcessContext {
 export interface CommandContext extends ProcessContext {
   readonly options: GlobalOptions;
   readonly printer: Printer;
+  /** The directory that holds the local clusters. */
   readonly stateRoot: string;
   /** The password of `--user`; null without that flag. */
   readonly password: (() => string) | null;

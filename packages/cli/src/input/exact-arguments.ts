@@ -18,12 +18,15 @@ const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
 export function exactArguments(args: readonly string[], environment: Environment): string[] {
   if (!args.some((argument) => argument.includes(REPLACEMENT))) return [...args];
   const ownArguments = readCommandLine("self", args);
-  // If an older Node re-launched this program, the parent process has the original arguments.
+  // When this program is started under an older Node.js, it may relaunch itself as a child process.
+  // The child gets arguments that were already decoded, so look for the original bytes in the
+  // parent.
   const original =
     ownArguments?.some(hasReplacement) === true
       ? (readCommandLine(process.ppid, args) ?? ownArguments)
       : ownArguments;
-  // npm overwrites its own command line, and passes on only decoded text.
+  // Under npm or a similar runner the original bytes are lost: npm passes on only decoded text, and
+  // overwrites its own command line in /proc.
   const hasOriginalBytes =
     original !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
   return args.map((argument, at) => {

@@ -1,6 +1,9 @@
 import { isUtf8 } from "node:buffer";
 
-/* Go string literals, which etcdctl reads in transactions and passes to watch commands. */
+/*
+ * Parses and formats Go string literals, for compatibility with etcdctl. It uses them in the input
+ * of `txn`, and in the keys and values that `watch` passes to a command.
+ */
 
 const ESCAPES: Readonly<Record<string, number>> = {
   a: 7,
@@ -24,7 +27,10 @@ const PART =
   /\\(?:(?<name>[abfnrtv\\'"])|x(?<hex>[\dA-Fa-f]{2})|(?<octal>[0-3][0-7]{2})|(?:u(?<short>[\dA-Fa-f]{4})|U(?<long>[\dA-Fa-f]{8})))|(?<plain>[^\\]+)/uy;
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
-/** Decodes the text between the quotes of `"t\xfcr"`. Returns null if an escape is invalid. */
+/**
+ * Decodes the contents of a Go string literal, given without its quotes. Returns null if an escape
+ * is invalid.
+ */
 export function decodeGoString(inner: string): Uint8Array | null {
   const parts: Uint8Array[] = [];
   PART.lastIndex = 0;

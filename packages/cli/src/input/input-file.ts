@@ -40,7 +40,10 @@ export function toFsPath(file: string): string | Buffer {
   return bytes === null ? path : Buffer.from(bytes);
 }
 
-/** Expands a `~` that the shell has left, as in `--dir=~/cluster`. */
+/**
+ * Expands a leading `~` to the home directory. The shell does not do so in an argument such as
+ * `--dir=~/cluster`.
+ */
 export function withHome(path: string): string {
   return expandHome(path, homedir, existsSync);
 }

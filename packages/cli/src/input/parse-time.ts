@@ -27,11 +27,11 @@ const ZONE = /(?<zone>z|utc|gmt|[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)/u.source;
 const TIME = new RegExp(`^(?:${DAY}(?:t| at | |$))?(?:${CLOCK} ?(?<half>[ap]m)? ?${ZONE}?)?$`, "u");
 
 /**
- * Parses a time in the past: `2026-03-01T14:05:00Z`, `2026-03-01 14:05`, `14:05:30`,
- * `yesterday 2pm` or `10m ago`. Without a zone, it is this machine's local time. Omitted fields are
- * zero, so `14:05` is before everything that happened in that minute.
- *
- * @throws CommandError `usage` if the text names no instant, two instants, or one in the future.
+ * Parses a time in the past: `2026-03-01T14:05:00Z`, `2026-03-01 14:05`, `14:05:30`, `yesterday
+ * 2pm` or `10m ago`. Without a zone, it is this machine's local time. Omitted fields are zero, so
+ * `14:05` means 14:05:00.000.
+ * @throws CommandError `usage` if the time is invalid, is in the future, or is skipped or repeated
+ * by a change of daylight saving time.
  */
 export function parseTime(text: string, nowMs: number = Date.now()): Date {
   rejectMonthUnit(text);
@@ -92,7 +92,10 @@ export function parseAge(text: string): number | null {
   return text !== "" && rest === "" && !Number.isNaN(ageMs) ? Math.round(ageMs) : null;
 }
 
-/** The instants at which a clock shows this text, oldest first. Null if it is not a time. */
+/**
+ * The instants that the text can mean, oldest first. There is usually one, but none or two around a
+ * change of daylight saving time. Null if the text is not a time.
+ */
 function parseInstants(text: string, nowMs: number): number[] | null {
   const fields = text === "" ? undefined : TIME.exec(text)?.groups;
   if (fields === undefined) return null;

@@ -34,8 +34,9 @@ type PasswordNames = Readonly<Record<"flag" | "variable", string>>;
 const DEFAULT_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWORD" };
 
 /**
- * The password for `--user`: after a colon as in etcdctl, from QUORATE_PASSWORD, or from a prompt.
- * It is wrapped in a function so that printing a context cannot show it.
+ * Gets the password for `--user`: from `--user name:password` as in etcdctl, from QUORATE_PASSWORD,
+ * or from a prompt. Returns a function instead of a string, so that logging the `CommandContext`
+ * that holds it cannot reveal the password.
  */
 export async function resolvePassword(
   userFlag: string | undefined,

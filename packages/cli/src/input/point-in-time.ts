@@ -12,7 +12,10 @@ export interface PointInTimeFlags {
   readonly to?: Date;
 }
 
-/** Adds `--to-rev` and `--to`. `action` begins their descriptions: "restore the state". */
+/**
+ * Adds the options `--to-rev` and `--to`. Their help texts begin with `action`, for example
+ * "restore the state".
+ */
 export function addPointInTimeOptions(command: Command, action: string): Command {
   return command
     .addOption(

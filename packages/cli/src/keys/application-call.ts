@@ -9,9 +9,9 @@ import { RecordText } from "./record-text.ts";
 export const ARGUMENT_HELP = "for a typed application: the argument, as JSON";
 
 /**
- * Joins the name of a command or query and its JSON argument. A typed application (a user's state
- * machine with named commands) accepts this text form, so the CLI need not know whether the
- * application is typed.
+ * Builds the text of a call to the user's state machine, such as `deposit {"amount":5}`. A "typed"
+ * application has named commands and queries, and parses this text. Any other application gets it
+ * as plain bytes, so the CLI need not know which kind is running.
  */
 export function joinCall(name: string, json: string | undefined): string {
   if (json === undefined) return name;
@@ -61,7 +61,8 @@ function toJson(result: unknown): string | undefined {
 }
 
 function replaceForJson(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // Read the original, because `JSON.stringify` has already called `toJSON` on a Buffer in `value`.
+  // `JSON.stringify` calls `toJSON` before this replacer, so a Buffer arrives in `value` as a plain
+  // object. `this[key]` is still the Buffer.
   const original = this[key];
   if (original instanceof Uint8Array) return jsonBytes(original);
   if (value instanceof Map) return Object.fromEntries(value);

@@ -1,8 +1,8 @@
 import type { Keys, QuorateClient } from "@quorate/client/lib";
 
 /**
- * The number of keys deleted per request. A cluster with a member of an older version limits how
- * many keys one request may delete, and this is half of that limit.
+ * The number of keys deleted per request. While any member runs an older version, the cluster
+ * limits how many keys one request may delete. This is half of that limit.
  */
 const BATCH_KEYS = 10_000;
 

@@ -42,7 +42,7 @@ export function parseKey(text: string, flags: KeyFlags): Uint8Array {
 }
 
 function decodeBase64(text: string): Uint8Array {
-  // The base64 program wraps its output.
+  // Ignore whitespace, because the `base64` command breaks long output into lines.
   const digits = text.replaceAll(/\s/gu, "");
   if (BASE64.test(digits)) return Buffer.from(digits, "base64");
   throw new CommandError("usage", `--key-base64: "${text}" is not base64`, {
@@ -51,10 +51,9 @@ function decodeBase64(text: string): Uint8Array {
 }
 
 /**
- * The exact bytes of an argument.
- *
- * @throws CommandError `usage` if an intermediate program replaced some of them, which would merge
- *   distinct keys or corrupt a value.
+ * The exact bytes of a command-line argument, even if they are not valid UTF-8.
+ * @throws CommandError `usage` if a launcher such as npx has already replaced the invalid bytes.
+ * Using such an argument could turn distinct keys into the same key, or corrupt a value.
  */
 export function exactBytes(text: string, what: "key" | "value" | "command" | "query"): Uint8Array {
   const bytes = bytesOfText(text);
@@ -85,8 +84,9 @@ export function describeKey(key: Uint8Array): string {
 /** Formats a key as arguments for a suggested command, with any flag that it needs. */
 export function formatKeyArguments(key: Uint8Array): string {
   const text = textOfBytes(key);
-  // An argument cannot contain NUL. A key that contains "quorate " is encoded too, so that the
-  // hint's formatter does not mistake it for a command.
+  // Use base64 if the key contains NUL, which no argument can hold. Also use it if the key contains
+  // "quorate ": the code that prints suggested commands would take that text for the start of a
+  // command.
   if (key.includes(0) || text.includes("quorate ")) {
     return `--key-base64 ${Buffer.from(key).toString("base64")}`;
   }

@@ -22,7 +22,10 @@ export function leaseTtlArgument(text: string): number {
   });
 }
 
-/** `--ttl` for commands that hold their own lease. */
+/**
+ * The `--ttl` option of commands such as `lock` and `elect`, which keep a lease alive while they
+ * run.
+ */
 export function holderTtlOption(): Option {
   return new Option("--ttl <seconds>", "lease TTL: how long the claim outlives this process")
     .default(null, "10")

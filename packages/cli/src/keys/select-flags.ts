@@ -22,7 +22,10 @@ const SORT_TARGETS = {
   modify: "mod",
 } as const;
 
-/** Adds the flags to `get`, both as a command and in a transaction. */
+/**
+ * Adds the {@link SelectFlags} to a command. Used for `quorate get`, and for a `get` inside a
+ * transaction.
+ */
 export function addSelectFlags(command: Command): Command {
   const count = (name: string) => wholeNumberArgument(name, 0, Number.MAX_SAFE_INTEGER);
   return command

@@ -13,9 +13,10 @@ import { scaleIfSlow } from "../connection/connection-settings.ts";
 const COMPACTION_WAIT_MS = 600;
 
 /**
- * Whether `revision`, which is needed to undo a write, is compacted right after that write. That
- * happens to free space for writes, to stay within the setting `history-bytes`, or because the
- * leader runs release 0.2.
+ * Waits briefly after a write, then tells whether `revision`, which holds the values before the
+ * write, has been compacted. If so, the write cannot be undone from the history. A leader compacts
+ * this early if it needs space for writes, if the history exceeds the setting `history-bytes`, or
+ * if it runs release 0.2.
  */
 export async function isSoonCompacted(
   context: CommandContext,

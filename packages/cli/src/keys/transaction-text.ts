@@ -82,8 +82,9 @@ export async function readTransaction(
   if (mustReachEnd) await reader.expectEnd();
   const transaction = { compare: conditions, success, failure };
   rejectNoEffect(transaction, separatorLine);
-  // An empty success part usually comes from an accidental empty line, so reject it. Accept it if
-  // the input ends with an empty line, as scripts written for etcdctl always do.
+  // Failure requests without any success requests usually mean that the user typed one empty line
+  // too many, so reject that. The exception is input that ends with an empty line: scripts written
+  // for etcdctl always do, and may leave the success part empty on purpose.
   if (success.length === 0 && failure.length > 0 && !endsWithEmptyLine) {
     throw extraEmptyLineError(separatorLine);
   }
@@ -137,7 +138,10 @@ class PartReader {
     }
   }
 
-  /** Without this check, an extra empty line would silently drop the requests after it. */
+  /**
+   * Throws if anything follows the third part. Otherwise one empty line too many would silently
+   * drop the requests after it.
+   */
   async expectEnd(): Promise<void> {
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
       if (line === "") continue;

@@ -31,10 +31,10 @@ export interface ClusterSetup {
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
   /**
-   * If set, pre-votes and real election timeouts stay enabled even when the story is animated. The
-   * value says whether the animation draws the pre-votes. Set it if the story is about pre-votes or
-   * needs a real timeout, for example to make an isolated leader step down or to time out a
-   * snapshot transfer.
+   * An animated story normally runs with `isBasicRaft`. Setting this option keeps pre-votes and
+   * real election timeouts instead, and the value says whether the animation draws the pre-votes.
+   * Set it if the story is about pre-votes or needs a real timeout, for example to make an isolated
+   * leader step down or to time out a snapshot transfer.
    */
   readonly preVotes?: "shown" | "hidden";
   /**
@@ -50,8 +50,9 @@ const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
 /**
- * The flags for elections without pre-votes. Each heartbeat resends any unanswered AppendEntries
- * probe, so the heartbeat interval is long enough for the reply to arrive first.
+ * The flags for elections without pre-votes. A heartbeat resends any unanswered AppendEntries
+ * probe. To avoid such duplicates, the heartbeat interval is long enough for the reply to arrive
+ * first.
  */
 const BASIC_RAFT_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
@@ -72,7 +73,10 @@ export class Daemons {
   /** The latest stderr output of any daemon, to explain a failed start. */
   lastError = "";
 
-  /** Reserves ports, so that no other lab takes a stopped node's port. */
+  /**
+   * Reserves the nodes' ports, so that another `quorate lab` process cannot take the port of a
+   * stopped node.
+   */
   static async reserve(): Promise<Daemons> {
     const claim = await claimPorts(NODES_MAX).catch((error: Error) => {
       throw new CommandError("localConflict", error.message);
@@ -86,8 +90,9 @@ export class Daemons {
   }
 
   /**
-   * Kills the nodes and deletes their data. It also runs on exit: closing the terminal ends this
-   * process without disposing, and a paused node cannot notice that its parent is gone.
+   * Kills the nodes and deletes their data. This also runs on exit, because closing the terminal
+   * ends this process without disposing of this object. A paused node cannot notice that its parent
+   * is gone, and would be left behind.
    */
   readonly #discard = (): void => {
     for (const id of this.runningIds) this.processOf(id).signal("SIGKILL");
@@ -123,7 +128,7 @@ export class Daemons {
     return daemon;
   }
 
-  /** Whether the node has recorded that a recovered cluster has superseded its own. */
+  /** Whether the node has recorded that `quorate recover` replaced its cluster with a new one. */
   isSuperseded(id: NodeId): boolean {
     return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
   }

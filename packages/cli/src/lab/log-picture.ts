@@ -19,7 +19,10 @@ export interface NodeLogView extends Pick<
  */
 const PREFILLED_PREFIX = "put log=";
 
-/** Patterns that can appear in a picture, and their explanations for a newcomer. */
+/**
+ * The legend of the text diagram that `logLines` draws. Each explanation is shown if its pattern
+ * occurs in the diagram.
+ */
 const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
   [
     /entry: +\d/u,
@@ -37,7 +40,10 @@ export function legendFor(picture: string): string[] {
   return LEGEND.filter(([sign]) => sign.test(picture)).map(([, meaning]) => meaning);
 }
 
-/** Reduces each log to the terms of its entries up to `lastIndex`, as the paper's figures do. */
+/**
+ * Cuts each log off after `lastIndex`, and marks the entries as prefilled so that only their terms
+ * are drawn, as in the Raft paper's figures.
+ */
 export function asTerms(nodes: readonly NodeLogView[], lastIndex: LogIndex): NodeLogView[] {
   return nodes.map((node) => ({
     ...node,

@@ -35,9 +35,10 @@ export function formatFurtherReading({ read }: Story): string {
 }
 
 /**
- * Runs a story on its cluster, and prints the narration. Logs, quotes and checks come from what the
- * nodes report. A story also has captions for the animated player, which only
- * `RecordingStoryRunner` uses.
+ * Runs a story on a cluster, and prints the narration as text. The logs that it draws, the events
+ * that it quotes and the facts that it checks all come from the running nodes.
+ * A story can also be played as an animation. The methods for that, such as `caption`, do nothing
+ * here, and are overridden by `RecordingStoryRunner`.
  */
 export class StoryRunner extends LabCluster {
   readonly #narration: NarrationSink;
@@ -81,7 +82,10 @@ export class StoryRunner extends LabCluster {
    */
   resetAfterRecovery(): void {}
 
-  /** Makes the animation draw a client's request to `id` that will not appear in any node's trace. */
+  /**
+   * Makes the animation draw a client's request to node `id`. It is needed for requests that no
+   * node records in its trace, because the animation is otherwise built from the traces.
+   */
   showRequest(_id: NodeId, _label: string): Promise<void> {
     return Promise.resolve();
   }

@@ -44,8 +44,8 @@ async function findUnrecorded(
   await client.close();
   const observed = status === null ? null : observeProcess(status.pid);
   if (status === null || observed === null) return null;
-  // Do not adopt a process that runs from another folder. This cluster's folder may be an
-  // undetected copy of that one, with the same ids.
+  // Do not adopt a process that was started in another folder. Matching ids are no proof: this
+  // cluster's folder may be an undetected copy of that process's folder.
   if (wasStartedIn(status.pid, dirname(node.dataDirectory)) === false) return null;
   return {
     pid: status.pid,

@@ -21,7 +21,8 @@ import { planPortOffsets, type RequestedPorts } from "./side-ports.ts";
 import type { PortOffsets } from "./folders/stored-cluster.ts";
 
 /**
- * The options given to `up`. Null means the cluster's existing value, or the default for a new one.
+ * The options given to `quorate up`. Null means that the option was omitted: an existing cluster
+ * keeps its value, and a new cluster gets the default.
  */
 export interface RequestedSettings extends RequestedPorts {
   readonly nodeCount: number | null;
@@ -44,7 +45,7 @@ const HANDSHAKE_TIMEOUT_MS = 300;
 /** The options of {@link checkPorts}. */
 export interface PortCheck {
   readonly stateRoot: string;
-  /** The cluster that has the nodes, or null if it is being created. */
+  /** The cluster whose ports are being checked, or null if it is being created. */
   readonly existing: LocalCluster | null;
   /** Ports that count as free, because their nodes are about to stop. */
   readonly freed?: readonly number[];
@@ -153,8 +154,9 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
 export interface ClusterPlan {
   readonly nodes: LocalNode[];
   readonly offsets: PortOffsets;
-  /** The cluster's folder in the state root, the directory of all local clusters. */
+  /** The cluster's own folder under `stateRoot`, which has one folder per local cluster. */
   readonly clusterFolder: string;
+  /** Where the nodes store their data. Defaults to `clusterFolder`. */
   readonly directory: string;
 }
 
@@ -243,9 +245,10 @@ function rebuildCluster(stateRoot: string, name: string, directory: string): Loc
 }
 
 /**
- * The cluster that `up` should restart, or null to create one. The caller must hold its lock.
- * @throws CommandError `localConflict` if it conflicts with the requested options, or if its folder
- * is a copy of another cluster's.
+ * Opens the cluster that `quorate up` should restart, or returns null if it has to be created. The
+ * caller must hold the cluster's lock.
+ * @throws CommandError `localConflict` if the cluster conflicts with the requested options, or if
+ * its folder is a copy of another cluster's.
  */
 export function openForUp(
   stateRoot: string,

@@ -14,8 +14,8 @@ export function etcdctlExport(file: ClusterFile): string | null {
 /** Like {@link etcdctlExport}, but also for a cluster that is not local. */
 export function exportCommand(endpoints: readonly string[], keyPath: string | null): string | null {
   if (endpoints.length === 0) return null;
-  // The cluster key is a PEM file with both the admin's certificate and private key, so it serves
-  // as both CERT and KEY.
+  // The cluster key file holds both the admin's certificate and its private key, so the same path
+  // is used for ETCDCTL_CERT and ETCDCTL_KEY.
   const files = keyPath === null ? {} : { CACERT: caPathOf(keyPath), CERT: keyPath, KEY: keyPath };
   const tls = Object.entries(files).map(([name, path]) => `ETCDCTL_${name}=${quoteForShell(path)}`);
   return [`export ETCDCTL_ENDPOINTS=${quoteForShell(endpoints.join(","))}`, ...tls].join(" ");

@@ -26,15 +26,18 @@ export interface LaunchOptions {
   readonly rollbackReason: string;
   /** Whether the nodes are new and have no data. If so, one failure kills all that were started. */
   readonly areNodesNew?: boolean;
-  /** Called once all processes are running. The rest is only waiting, and needs no lock. */
+  /**
+   * Called once all processes are running, so that the caller can release the cluster's lock while
+   * the nodes become ready. Not called if `cluster.json` must still be updated afterwards.
+   */
   readonly onSpawned?: () => void;
 }
 
 /**
  * Starts stopped nodes in parallel, and resolves when all of them reply. Keeps waiting as long as
- * they make progress. If one fails or `signal` aborts, the others keep running, unless they are
- * new. The caller must hold the cluster's lock until `onSpawned` is called.
- *
+ * they make progress. If a node fails or `signal` aborts, the other nodes keep running, unless
+ * `areNodesNew` is set. The caller must hold the cluster's lock until `onSpawned` is called or the
+ * launch ends.
  * @throws CommandError that also reports the state of the other nodes.
  */
 export async function launchNodes(

@@ -83,8 +83,9 @@ export class LocalCluster {
   }
 
   /**
-   * Call before starting or changing anything. Records the cluster's new location if it was moved,
-   * and restores missing `run.json` files. The caller must hold the cluster's lock.
+   * Updates the cluster's files before a node is started or anything is changed. Records the new
+   * location if the cluster's folder was moved, and restores any missing `run.json`, the file that
+   * identifies a node's process. The caller must hold the cluster's lock.
    * @throws CommandError `localConflict` if this folder is a copy: running it would create two
    * diverging clusters with the same id.
    */
@@ -101,7 +102,10 @@ export class LocalCluster {
     this.adopt(id, run);
   }
 
-  /** @throws CommandError `localConflict` for a copy, naming both folders. */
+  /**
+   * @throws CommandError `localConflict` if this folder is a copy of a cluster's folder. The error
+   * names both folders.
+   */
   rejectCopy(): void {
     if (this.#location.kind !== "own") throw copyError(this.#stateRoot, this.name, this.#location);
   }
@@ -133,10 +137,9 @@ export class LocalCluster {
   }
 
   /**
-   * Starts a stopped node with its existing data and port. Resolves when it completes a handshake,
-   * or when `waitOptions` allows leaving it to start in the background, in which case its `bootId` is
-   * still null.
-   *
+   * Starts a stopped node with its existing data and port, and waits until it completes a
+   * handshake. With `waitOptions.detachIfSlow`, the wait also ends when the node reports a slow
+   * start. The node then goes on starting in the background, and the result's `bootId` is null.
    * @throws UnfinishedStart if the process is running but does not become ready.
    * @throws CommandError `failed`, with the end of its log, if the process exits.
    */
@@ -155,7 +158,8 @@ export class LocalCluster {
     const hello = await awaitReady(starting, waitOptions).finally(ignoreExit);
     if (hello === null) return run;
     const readyRun = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
-    // Another command may have stopped it by now, and recorded the exit.
+    // Another command may have stopped the node meanwhile. Do not overwrite the exit that it
+    // recorded.
     if (readRunFile(directory)?.lastExit === null) writeRunFile(directory, readyRun);
     if (node.joining) this.#write({ nodes: this.#nodesWith({ ...node, joining: false }) });
     return readyRun;

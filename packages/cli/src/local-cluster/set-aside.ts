@@ -41,8 +41,8 @@ export function findSetAside(stateRoot: string, name: string): SetAsideCluster |
 
 /** Whether the cluster that replaces the set-aside one has finished its restore. */
 export function isSuperseded({ clusterFolder, file }: SetAsideCluster): boolean {
-  // Read only `cluster.json`: a description that is rebuilt from the nodes' logs would not show an
-  // unfinished restore.
+  // Read `cluster.json` directly. The usual lookup rebuilds a missing file from the nodes' logs,
+  // and the result would not show an unfinished restore.
   const current = readStoredCluster(clusterFolder, file.name);
   return (
     current !== null && current.clusterId !== file.clusterId && current.restoreFrom === undefined
@@ -77,7 +77,10 @@ export function undoSetAside(old: SetAsideCluster): void {
   for (const path of paths) removeIfEmpty(dirname(setAsidePath(path)));
 }
 
-/** Returns the paths that were kept, because they are not provably the cluster's. */
+/**
+ * Deletes the set-aside cluster. Returns the paths that were left in place because they might not
+ * belong to it.
+ */
 export function deleteSetAside(old: SetAsideCluster): string[] {
   const { clusterFolder, file, location } = old;
   const directory = setAsideFolder(old);
@@ -98,8 +101,8 @@ export function setAsideFolder({ file }: SetAsideCluster): string {
 }
 
 /**
- * Moving `nodes` one folder deeper has broken the relative symlinks that point outside it. Replaces
- * them with absolute links to their original targets.
+ * Repairs the relative symlinks that point out of the `nodes` folder, by making them absolute links
+ * to their original targets. They broke when `nodes` was moved into `before-restore`.
  */
 function repairLinks(directory: string, name: string): void {
   const path = join(directory, SET_ASIDE_FOLDER, name);

@@ -1,6 +1,7 @@
 /*
- * The side ports of local nodes: HTTP and etcd's API. Each is at a fixed offset from the node's
- * main port.
+ * Besides its main port, a local node can listen on two "side ports": one for metrics and probes
+ * over HTTP, and one for etcd's API. Each is stored as an offset from the main port, which is the
+ * same for all nodes.
  */
 import { CommandError } from "../shell/errors.ts";
 import type { LocalCluster } from "./local-cluster.ts";
@@ -62,7 +63,10 @@ function requestedOffsets(
   return { httpPortOffset, etcdPortOffset };
 }
 
-/** @throws CommandError `usage` if one of the ports does not exist, or is needed twice. */
+/**
+ * @throws CommandError `usage` if a side port is above 65535, or collides with another port of the
+ * nodes.
+ */
 function validateSidePorts(
   nodes: readonly LocalNode[],
   offsets: PortOffsets,
@@ -81,9 +85,10 @@ function validateSidePorts(
 }
 
 /**
- * @param name The existing cluster that has these nodes, or null if it is being created.
+ * Checks that the nodes' side ports are free.
+ * @param name The name of the nodes' cluster, or null if it is being created.
  * @param freedPorts Ports that count as free, because their nodes are about to stop.
- * @throws CommandError `localConflict` if another program has one of the nodes' side ports.
+ * @throws CommandError `localConflict` if another program has one of the ports.
  */
 export async function checkSidePorts(
   nodes: readonly LocalNode[],

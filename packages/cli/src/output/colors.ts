@@ -16,7 +16,7 @@ export const PALETTE = {
   darkGrey: 242,
 } as const;
 
-/** The SGR parameters for text in this colour. */
+/** The parameters of the ANSI escape sequence (SGR) that gives text this colour. */
 export function foreground(colour: keyof typeof PALETTE): string {
   return `38;5;${PALETTE[colour]}`;
 }
@@ -26,7 +26,10 @@ export function styled(code: string, text: string): string {
   return text === "" ? "" : `\u001B[${code}m${text}\u001B[0m`;
 }
 
-/** The meaning of a span of text. A word or symbol always conveys it too, never colour alone. */
+/**
+ * What a span of text signals, which determines its colour. The text must also say so with a word
+ * or symbol, so that it is clear without colours.
+ */
 export type Tone = "good" | "warning" | "bad" | "dim" | "strong";
 
 /** Colours text, if colours are enabled. */

@@ -46,7 +46,10 @@ interface LongList<Item> {
 
 const CHUNK_LENGTH: number = 64 * 1024;
 
-/** Streams the text of {@link jsonDocument} in chunks. `fields` holds `[]` in place of the list. */
+/**
+ * Streams the text of {@link jsonDocument} in chunks, for a document with one very long list. The
+ * caller sets `fields[name]` to `[]`, and the list's items are written between those brackets.
+ */
 export async function* jsonDocumentChunks<Item>(
   kind: string,
   fields: Readonly<Record<string, JsonValue>>,

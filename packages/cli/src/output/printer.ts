@@ -47,7 +47,8 @@ function terminalSafe(text: string, paint: Painter, escapeControls = visibleLine
 }
 
 /**
- * Writes results to stdout and diagnostics to stderr. In JSON format, one document is the result.
+ * Writes results to stdout and diagnostics to stderr. In JSON format, lines and tables are
+ * suppressed, and the result is printed as a single JSON document.
  */
 export class Printer {
   readonly format: OutputFormat;

@@ -11,7 +11,10 @@ export interface TableColumn {
   readonly align?: "left" | "right";
 }
 
-/** Emoji, and the blocks of Chinese, Japanese and Korean. */
+/**
+ * Matches characters that take two terminal columns: emoji, and the Unicode blocks for Chinese,
+ * Japanese and Korean.
+ */
 const WIDE =
   /\p{Emoji_Presentation}|\uFE0F|[\u1100-\u115F\u2E80-\uA4CF\uAC00-\uD7A3\uF900-\uFAFF\uFF01-\uFF60\u{20000}-\u{3FFFD}]/u;
 

@@ -30,8 +30,9 @@ interface MessageGroup {
 }
 
 /**
- * Merges the nodes' event lists so that every receipt follows its send. Clocks only order events
- * that do not depend on each other.
+ * Merges the nodes' event lists so that every receipt follows its send. Timestamps decide the order
+ * only between events that do not depend on each other. Also returns `shifts`, the milliseconds
+ * added to each node's clock.
  */
 export function causalOrder(
   eventsByNode: EventsByNode,
@@ -83,9 +84,10 @@ function wasSent(group: MessageGroup | undefined): boolean {
 }
 
 /**
- * Whether a receive event must wait because its sender has not yet reached the term or role in
- * which it sent the message. This orders messages whose send event was not retained.
- * `senderNextEvent` is the sender's first event that is not yet merged.
+ * Whether a receive event cannot be merged yet because, in the events merged so far, the sender has
+ * not reached the term or role in which it sent the message. This keeps the order causal even if
+ * the send event itself was not retained. `senderNextEvent` is the sender's first event that is not
+ * yet merged.
  */
 function awaitsSender(
   { fact }: TraceEvent<MessageFact>,

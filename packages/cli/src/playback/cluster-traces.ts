@@ -8,10 +8,12 @@ import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
 /**
- * Clock skews below this are ignored as measurement noise. Skew is estimated from the time at which
- * a trace page was read, and a recording has that time only to within a quarter of a second.
+ * Clock skews below this are ignored as measurement noise. Skew is estimated by comparing a trace
+ * page's last timestamp with the time at which the page was fetched. A recording stores that fetch
+ * time only to within a quarter of a second.
  */
 const SKEW_MIN_MS = 500;
+/** How many earlier spans are kept per node. A span is a part of a trace without gaps. */
 const SPANS_MAX = 64;
 /**
  * The most nodes whose traces are kept: several times the largest cluster, to allow for membership
@@ -19,7 +21,7 @@ const SPANS_MAX = 64;
  */
 const NODES_MAX = 64;
 
-/** Reads the pages of all nodes' traces, and retains a bounded part of them. */
+/** Reads each node's trace of Raft events, page by page, and retains a bounded number of the events. */
 export class ClusterTraces implements Traces {
   readonly problems: Map<NodeId, string> = new Map();
   readonly #nodes = new Map<NodeId, TracedNode>();
@@ -37,7 +39,10 @@ export class ClusterTraces implements Traces {
     return [...this.#nodes.values()].sort((one, other) => (one.nodeId < other.nodeId ? -1 : 1));
   }
 
-  /** Reads one `trace` line. Returns false, and ignores it, if it is not from the node `expectedNodeId`. */
+  /**
+   * Reads one `trace` line of a recording, which holds one page. If the line is not from the node
+   * `expectedNodeId`, ignores it and returns false.
+   */
   addLine(text: string, expectedNodeId?: NodeId): boolean {
     let line: TraceLine;
     try {
@@ -121,7 +126,10 @@ class TracedNode implements NodeRecord {
     if (toMs !== undefined) this.aheadMs = Math.max(this.aheadMs ?? -Infinity, toMs - nowMs);
   }
 
-  /** Returns false if the rows continue a page that could not be read. */
+  /**
+   * Reads one page. Returns false if the page is skipped: after an unreadable page, reading can
+   * resume only at a page with a checkpoint (a copy of the node's Raft state).
+   */
   read({ checkpoint, rows }: TraceLine): boolean {
     if (checkpoint !== undefined) {
       this.#reader = new TraceReader(

@@ -18,7 +18,10 @@ export interface DecisionContext {
   readonly peer: NodeId;
 }
 
-/** A transition in the election for `term`. */
+/**
+ * A step that a node takes in the election for `term`, such as becoming a candidate. `turn` is the
+ * kind of step, and `sentence` describes it to the user.
+ */
 export type TermTransition = Omit<TransitionFact, "kind"> & { readonly term: number };
 
 export function describeTransition(reason: Transition, context: DecisionContext): TermTransition {

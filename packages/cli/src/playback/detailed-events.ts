@@ -4,8 +4,9 @@ import { captureDetail } from "./node-detail.ts";
 import { isMessageEvent, type Message, type TraceEvent } from "./trace-event.ts";
 
 /**
- * One node's latest trace events, unfiltered. Each carries the node's whole state, so a consumer
- * can skip any of them.
+ * One node's latest trace events, unfiltered. The node's recorded inputs are replayed on a local
+ * Raft core, whose state is attached to each event as `detail`. Each event thus carries the node's
+ * whole state, so a consumer can skip any of them.
  */
 export class DetailedEvents {
   events: TraceEvent[] = [];
@@ -39,8 +40,8 @@ export class DetailedEvents {
         : captureDetail(event.nodeId, core, last?.detail, this.#clientReads);
     this.events.push({
       ...event,
-      // A tick's time is an estimate, and the next clock reading may be earlier, so keep times
-      // monotonic.
+      // Keep times monotonic. The time of a Raft tick is only estimated, so it may be later than
+      // the recorded time of the next event.
       atMs: Math.max(event.atMs, last?.atMs ?? 0),
       detail,
       detailBefore: isStart ? detail : last?.detail,

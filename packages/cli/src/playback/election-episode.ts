@@ -10,7 +10,10 @@ import { withFoldedPreVotes } from "./pre-vote-rounds.ts";
 import { isMessageEvent, isTransition, type TraceEvent, type Traces } from "./trace-event.ts";
 import { Coverage } from "./trace-gaps.ts";
 
-/** A node that learns of the result later than this did not take part in the election. */
+/**
+ * A node that learns the result more than this long after the election ended is not shown as taking
+ * part.
+ */
 const RESULT_WINDOW_MS = 1000;
 /** A pause of this length, with no message in flight, separates two attempts. */
 const QUIET_MS = 50;
@@ -49,8 +52,9 @@ export function findElections({ records }: Traces): Election[] {
 }
 
 /**
- * Builds the steps that replay an election. Null if no trace shows a campaign. The result's `atMs`
- * is on the nodes' clocks.
+ * Builds an episode: the steps in which the dashboard replays an election. Null if no trace shows a
+ * campaign. The result's `atMs` is on the nodes' clocks. In the events, a fact of kind `turn` is a
+ * transition of a node, such as becoming a candidate.
  */
 export function electionEpisode(
   traces: Traces,
@@ -101,10 +105,10 @@ function isCampaign({ fact }: TraceEvent): boolean {
 }
 
 /**
- * Whether to omit an AppendEntries, or a reply to one, whose receive event is in no trace. Each
- * node retains only a few of a new leader's messages, and not necessarily the same ones, so a
- * missing receive event does not prove a loss. The send gets a step only if no other message of its
- * type is shown on that link.
+ * Whether to omit the step for an AppendEntries, or a reply to one, that was sent but has no
+ * receive event. Such a message was not necessarily lost: only a few of a new leader's messages are
+ * retained from each node's trace, and the two ends may retain different ones. So the send is shown
+ * only if no other message of its type is shown on that link.
  */
 function isRedundantSend(
   { message, receipt, from, to }: Delivery,
@@ -146,7 +150,10 @@ function dropEarlierAttempts(order: readonly OrderedEvent[]): readonly OrderedEv
   return order.slice(attemptStarts.find((at) => at > lastFailed) ?? attemptStarts.at(-1));
 }
 
-/** Whether a node does this of its own accord, and not in reply to another node. */
+/**
+ * Whether the event can start an election attempt: the node acts on its own, and not in reply to
+ * another node.
+ */
 function startsAttempt(event: TraceEvent): boolean {
   const { fact, before } = event;
   if (isMessageEvent(event)) {

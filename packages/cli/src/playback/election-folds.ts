@@ -1,6 +1,7 @@
 /*
- * Decides which steps of an election can be folded (merged) into one, and builds the sentence for
- * the folded step.
+ * The playback of an election shows it as a series of steps. Similar steps can be folded (merged)
+ * into one, such as "n1 asks n2 and n3 for their votes". This file decides which steps can be
+ * folded, and builds the sentence for the result.
  */
 import type { OrderedEvent } from "./causal-order.ts";
 import { type FoldRule, foldByClause, formatNodeNames, type EventStep } from "./episode-steps.ts";

@@ -4,18 +4,24 @@ import type { OrderedEvent } from "./causal-order.ts";
 import type { NodeSnapshot, Step } from "./episode.ts";
 import { isMessageEvent } from "./trace-event.ts";
 
-/** The text and the message of a step. */
+/**
+ * The content of one step in the playback of an election or a write: a sentence for the viewer, and
+ * the Raft message to show.
+ */
 export type StepContent = Pick<Step, "sentence" | "message"> & Pick<EventStep, "alike">;
 
 /** A step, with the event that it describes. */
 export interface EventStep {
   readonly ordered: OrderedEvent;
   readonly step: Step;
-  /** The rule for merging this step with similar ones. Absent if it always stays a separate step. */
+  /**
+   * The rule for folding (merging) this step with the steps that are alike, such as the same action
+   * on other nodes. Absent if it always stays a separate step.
+   */
   readonly alike?: FoldRule | undefined;
   /**
-   * If set, this step is omitted when similar steps are folded (merged), and its state change
-   * appears in its node's previous step.
+   * If set, this step is omitted when similar steps are folded (merged). Its change to the node's
+   * state is then shown as part of the same node's previous step.
    */
   readonly isImplied?: boolean;
 }
@@ -27,11 +33,17 @@ export interface EventStep {
 export interface FoldRule {
   readonly kind: string;
   readonly nodeId: NodeId;
-  /** Builds the clause for two or more folded steps. The last step's rule is used. */
+  /**
+   * Builds the text that describes two or more folded steps together. Each step has its own rule,
+   * and only the last step's `clause` is called.
+   */
   readonly clause: (eventSteps: readonly EventStep[]) => string;
 }
 
-/** A rule that folds steps which have the same `clause`. */
+/**
+ * A rule that folds steps whose text is the same apart from the node's name. `clause` builds that
+ * text for a list of names, such as "n2 and n3".
+ */
 export function foldByClause(nodeId: NodeId, clause: (names: string) => string): FoldRule {
   return { kind: clause(""), nodeId, clause: (eventSteps) => clause(formatNodeNames(eventSteps)) };
 }
@@ -41,8 +53,9 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
 }
 
 /**
- * Builds one step for each event that `describe` has a sentence for. The other events only update
- * the node states that later steps show.
+ * Builds one step for each sentence that `describe` returns for an event. Events without a sentence
+ * only update the node states that later steps show. A node is shown as down once another node
+ * reports it as its lost leader, in a `turn` (election transition) event.
  */
 export function buildSteps(
   order: readonly OrderedEvent[],

@@ -53,7 +53,10 @@ interface StoredElection {
   readonly episode: Episode;
 }
 
-/** The episodes that were built so far. They outlive the events that they were built from. */
+/**
+ * Keeps the episodes that the dashboard can replay. They stay available after the trace events that
+ * they were built from have been discarded.
+ */
 export class EpisodeStore {
   readonly outages: Outages = new Outages();
   #elections: StoredElection[] = [];
@@ -68,7 +71,10 @@ export class EpisodeStore {
     return this.#elections.map(({ episode }) => this.outages.annotate(episode));
   }
 
-  /** Call whenever the cluster's state changes, because a trace does not record cuts or outages. */
+  /**
+   * Records cut links and node outages, which the nodes' traces do not contain. Call it whenever
+   * the cluster's state changes.
+   */
   note(cluster: ClusterState, nowMs: number): void {
     this.outages.note(cluster, nowMs);
     const { leader, cuts } = cluster.report;
@@ -89,13 +95,15 @@ export class EpisodeStore {
     this.#elections = this.#elections.filter(({ election }) => election.winner !== null);
     for (const found of elections) {
       const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#finalizedTerm) };
-      // One node that campaigns while the others follow a leader is no election.
+      // Skip a campaign without a winner if the cluster has a leader: that is just one node
+      // campaigning on its own.
       if (election.winner === null && (leaders.at(-1)?.id ?? null) !== null) continue;
       const cuts = this.#cutsByTerm.find(({ term }) => term === election.term)?.cuts;
       const episode = electionEpisode(traces, election, cuts);
       if (episode === null) continue;
       const atMs = electionStartMs(election, leaders, Math.min(episode.atMs, nowMs));
-      // The win is not later than the dashboard's first sight of the winner.
+      // The election cannot have been won later than when the dashboard first saw the new leader,
+      // so cap the traced time at that.
       const seenMs = leaders.find(({ term }) => term === election.term)?.atMs ?? nowMs;
       const wonAtMs = Math.max(atMs, Math.min(episode.atMs, seenMs));
       const won = election.winner === null ? {} : { wonAtMs };
@@ -142,8 +150,8 @@ export class EpisodeStore {
   #store(entry: StoredElection): void {
     const { term } = entry.election;
     const earlier = this.#elections.find(({ election }) => election.term === term);
-    // Keep the more complete version: nodes may since have been killed, or have overwritten part of
-    // their traces.
+    // An election's episode is rebuilt as traces arrive. Keep the earlier version if it is more
+    // complete: nodes may since have been killed, or have overwritten part of their traces.
     if ((earlier?.episode.steps.length ?? 0) > entry.episode.steps.length + 2) return;
     if ((earlier?.episode.gaps.length ?? Infinity) < entry.episode.gaps.length) return;
     this.#elections = [...this.#elections.filter((one) => one !== earlier), entry]
@@ -236,14 +244,14 @@ export class Outages {
     const unavailableNodes = new Map<NodeId, Unavailability>();
     for (const { id, fromMs, toMs, unavailability } of this.#outages.toReversed()) {
       const isLostLeader = episode.steps.some(({ down }) => down?.includes(id) === true);
-      // A node counts as having taken part only if its trace is available too. A leader that shuts
-      // down sends messages first, but its trace is lost when it exits, so it is shown as
-      // unavailable.
+      // Having sent a message is not enough to count as taking part: the node's trace must be
+      // available too. For example, a leader that shuts down sends some last messages, but should
+      // be shown as unavailable. Its trace is lost when it exits.
       const tookPart =
         episode.steps.some(({ message }) => message?.from === id) &&
         episode.steps.some(({ states }) => states.has(id));
-      // The old leader may have come back in time to take part, so its outage counts even if it
-      // ended during the election.
+      // An outage normally counts only if it lasted until the episode's end. The old leader's
+      // outage caused the election, so it counts even if that node came back during the election.
       const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLostLeader ? episode.atMs : atMs);
       if (overlaps && (isLostLeader || !tookPart)) unavailableNodes.set(id, unavailability);
     }

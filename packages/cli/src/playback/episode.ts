@@ -6,8 +6,8 @@ import type { NodeId, NodeStatus, Role } from "@quorate/wire";
  */
 export interface EpisodeSource {
   /**
-   * The latest episode at or before `atMs` (the dashboard's clock); otherwise a sentence that says
-   * why there is none.
+   * Finds the latest episode at or before `atMs`, on the dashboard's clock. If there is none,
+   * resolves to a sentence that tells the user why.
    */
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string>;
 }
@@ -18,7 +18,7 @@ export interface Episode {
   readonly title: string;
   /** When it happened, on the dashboard's clock. */
   readonly atMs: number;
-  /** When the election was won, on the same clock. It may have begun long before. */
+  /** When the election was won, on the dashboard's clock. The election may have begun long before. */
   readonly wonAtMs?: number;
   /** Every node that was a member or took part, with or without a trace. Sorted. */
   readonly nodes: readonly NodeId[];
@@ -29,14 +29,20 @@ export interface Episode {
    * step, and messages to dead nodes are omitted.
    */
   readonly foldedSteps?: readonly Step[];
-  /** If `steps` are the folded ones: the episode with all steps. */
+  /**
+   * The original episode, with all of its steps. Present only on a copy whose `steps` were replaced
+   * by `foldedSteps`.
+   */
   readonly unfolded?: Episode;
   readonly gaps: readonly Gap[];
   /** The nodes that the dashboard saw to be unavailable at the time. */
   readonly unavailableNodes?: ReadonlyMap<NodeId, Unavailability>;
 }
 
-/** Why a node was unavailable, and its last report. The figures are null if it never sent one. */
+/**
+ * Why a node was unavailable, with the term and indexes from its last status. Those are null if it
+ * never sent a status.
+ */
 export interface Unavailability {
   /** `killed`: a command or a dashboard on this machine has recorded that it sent SIGKILL. */
   readonly condition: "killed" | "down" | "paused" | "no reply" | "unreachable";
@@ -45,7 +51,7 @@ export interface Unavailability {
   readonly commitIndex: number | null;
 }
 
-/** A trace that is missing or incomplete, as a sentence. */
+/** A note for the user that a node's trace is missing or incomplete. */
 export interface Gap {
   readonly nodeId: NodeId;
   readonly text: string;
@@ -65,12 +71,15 @@ export interface Step {
   readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
   /** Only on the first step: the states before it. */
   readonly statesBefore?: ReadonlyMap<NodeId, NodeSnapshot>;
-  /** Leaders whose exit a node has noticed by this step, and that have done nothing since. */
+  /**
+   * Former leaders that are presumed dead at this step: another node has noticed their exit, and
+   * they have shown no activity since.
+   */
   readonly down?: readonly NodeId[];
 }
 
 export interface StepMessage {
-  /** Null: the client. */
+  /** The sender. Here and in `to`, null stands for the client. */
   readonly from: NodeId | null;
   readonly to: NodeId | null;
   readonly label: string;
@@ -86,7 +95,10 @@ export interface NodeSnapshot {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly isVoter: boolean;
-  /** The terms of its latest entries. Unknown if its trace cannot be replayed. */
+  /**
+   * The terms of the node's latest entries. Absent if the node's trace cannot be replayed to
+   * reconstruct its log.
+   */
   readonly logTail?: NodeStatus["logTail"];
 }
 

@@ -7,8 +7,8 @@ import type { EventStep } from "./episode-steps.ts";
 import type { Coverage } from "./trace-gaps.ts";
 
 /**
- * The default view of `episode`, with folded steps. It reports no trace gaps for nodes that were
- * down.
+ * Returns the default view of a recorded `episode`, such as an election, with its steps folded.
+ * Gaps in a node's trace are left out if that node was down.
  */
 export function foldEpisode(episode: Episode): Episode {
   const { foldedSteps: steps = [], unavailableNodes } = episode;
@@ -19,7 +19,10 @@ export function foldEpisode(episode: Episode): Episode {
   return { ...episode, steps, gaps, unfolded: episode };
 }
 
-/** Leaves out the messages to nodes that have no trace at the time, and do not reply. */
+/**
+ * Leaves out the steps that send a message to a node that is down. Also leaves out a request if the
+ * receiver's trace does not cover that moment, and no later message comes from the receiver.
+ */
 export function dropUnansweredSends(
   eventSteps: readonly EventStep[],
   coverage: Coverage,
@@ -66,8 +69,9 @@ export function foldSteps(
 }
 
 /**
- * A step joins the last group of its kind, unless that would move it before its cause, or reorder
- * its node's changes. So every node goes through its real states, in their real order.
+ * Puts each step into the latest group of the same kind. A step starts a new group instead if
+ * joining would show it before its cause, or reorder its node's state changes. So every node goes
+ * through its real states, in their real order.
  */
 function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventStep[]): Group[] {
   const stepsByEvent = Map.groupBy(eventSteps, ({ ordered }) => ordered);
@@ -92,7 +96,8 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
     senderGroupByEvent.set(ordered, position.lastActiveGroup);
     for (const eventStep of stepsByEvent.get(ordered) ?? []) {
       const isChange = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
-      // Without its sender's trace, any earlier step may be the cause of a message.
+      // A message is received after it was sent. If the send is missing from the trace, assume that
+      // it happened as late as possible, in the last group.
       const causeGroup =
         fact.kind === "receive"
           ? (senderGroupByEvent.get(ordered.partner) ?? groups.length - 1)

@@ -17,7 +17,10 @@ export interface Delivery {
   readonly receipt: TraceEvent<MessageFact> | null;
 }
 
-/** Null if the event is not a message. */
+/**
+ * Pairs a traced send or receive event with its `partner`, the matching event on the other node.
+ * Returns null if the event is not a message.
+ */
 export function toDelivery({ event, partner }: OrderedEvent): Delivery | null {
   if (!isMessageEvent(event)) return null;
   const partnerEvent = partner !== null && isMessageEvent(partner.event) ? partner.event : null;
@@ -161,7 +164,10 @@ export function describeRefusal({ send }: Delivery, reply: VoteReply, object: st
     : [`refuses${object} because ${reason}`, `refuse${object}, each because ${reason}`];
 }
 
-/** What a granted vote means to its recipient, as a relative clause. */
+/**
+ * Describes what a granted vote means to the candidate. For example: ", which now has 2 of the 3
+ * that it needs".
+ */
 export function tallyClause(receipt: TraceEvent | null, reply: VoteReply): string {
   if (receipt === null) return "";
   const { role, term, votes } = receipt.after;

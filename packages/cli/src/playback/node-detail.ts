@@ -13,9 +13,12 @@ export interface LoggedEntry extends EntryId {
 }
 
 export interface LogEnd {
-  /** The latest entries. The same array for as long as they do not change. */
+  /**
+   * The latest entries. The array is reused while they do not change, so it can be compared by
+   * reference.
+   */
   readonly log: readonly LoggedEntry[];
-  /** The last entry that the snapshot stands for. */
+  /** The last entry that the snapshot includes. */
   readonly snapshot: EntryId | null;
   readonly lastApplied: number;
 }
@@ -83,8 +86,8 @@ function pendingReadRound(core: RaftCore, clientReads: ReadonlySet<number>): Rea
     externalReadIds(roundInFlight.reads),
     externalReadIds(waitingReads),
   ];
-  // A read that arrived after this round began must wait for the next round, so it has no
-  // confirmations yet.
+  // No read from a client or follower is in the current round. Show the reads that wait for the
+  // next round instead, which have no confirmations yet.
   if (requestIds.length === 0) {
     return nextRoundIds.length === 0 ? null : { requestIds: nextRoundIds, confirmedBy: [] };
   }

@@ -20,9 +20,9 @@ export interface Decisions {
 }
 
 /**
- * The kinds of effects (outputs of the Raft core) that are compared with the recorded ones. They
- * are those that playback shows, or that confirm a decision. A `dice` effect records a random
- * number that the core drew.
+ * The kinds of effects (outputs of the Raft core) on which the replay must agree with the trace.
+ * These are the effects that playback shows, or that prove that the replayed core decided as the
+ * real node did. A `dice` effect records a random number that the core drew.
  */
 const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 
@@ -53,8 +53,9 @@ export class NodeReplay {
   readonly #onChecked: (stateIfDiverged: NodeSnapshot | null) => void;
 
   /**
-   * @param onChecked - called when the recorded effects confirm or refute the decisions since its
-   * last call
+   * @param onChecked - called whenever the replay so far has been checked against the trace. Its
+   * argument is null if they agree. Otherwise it is the state to fall back to, and the decisions
+   * returned since the previous call are unreliable.
    */
   constructor(
     id: NodeId,
@@ -123,8 +124,9 @@ export class NodeReplay {
   }
 
   /**
-   * Captures the core's state. A leader's commit index is held back until {@link markApplied}, so that
-   * it changes in the playback step that explains the commit.
+   * Captures the core's state, except that a leader keeps its previous commit index.
+   * {@link markApplied} advances that index later, so the viewer sees it change in the playback
+   * step that explains the commit.
    */
   #captureState(core: RaftCore): NodeSnapshot {
     return captureState(this.id, core, (core.role === "leader" ? this.state : core).commitIndex);
@@ -158,7 +160,8 @@ export class NodeReplay {
     }
     const name = state.role === "preCandidate" ? "pre-candidate" : state.role;
     const sentence = `${id} is now a ${name} in term ${state.term}.`;
-    // A pre-vote and a resignation belong to the election of the next term.
+    // Playback groups transitions by election. A pre-vote, or a leader stepping down, leaves the
+    // term unchanged, but leads up to the next term's election.
     const belongsToNextTerm =
       role === "preCandidate" || (term === before.term && before.role !== "candidate");
     const transition = {
@@ -168,6 +171,10 @@ export class NodeReplay {
     return { transitions: [{ ...transition, sentence, before }], refusal: null };
   }
 
+  /**
+   * Updates the state from a `store` row: `["store", sequence, changes as JSON, ...entries]`. Each
+   * entry takes three cells: index, term and content. Only a configuration's content is a string.
+   */
   #applyStoreEffect([, , changes, ...entries]: Row): void {
     const { hardState } = JSON.parse(String(changes ?? "{}")) as {
       readonly hardState?: { readonly votedFor: unknown } | null;

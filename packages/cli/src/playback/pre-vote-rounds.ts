@@ -12,6 +12,7 @@ interface Round {
   tries: number;
   /** The latest request to each node. */
   readonly requests: Map<NodeId, EventStep>;
+  /** Each node's reply, worded for the summary, such as "would vote for it". */
   readonly replies: Map<NodeId, VerbPhrase>;
   /** The step that decided the round, or its latest one. */
   last: EventStep;
@@ -54,7 +55,8 @@ export function withFoldedPreVotes(
     } else if (delivery?.message.type === "PreVote") {
       const { from, to, message } = delivery;
       let round = roundByEvent.get(ordered.partner) ?? roundByCandidate.get(from);
-      // Without the sender's trace, a round is known only by its term.
+      // If the sender's trace is missing, no event marks the start of its round. So a request with
+      // a different term starts a new round.
       if (round?.term !== message.term) {
         round = startRound(from, `${from} asks for pre-votes in term ${message.term}.`, eventStep);
       }
@@ -66,7 +68,10 @@ export function withFoldedPreVotes(
   return order.flatMap((ordered) => stepByEvent.get(ordered) ?? []);
 }
 
-/** Adds a reply or the end of a campaign to its round. False if `eventStep` stays a step of its own. */
+/**
+ * Merges a pre-vote reply, or the end of a campaign, into its round. Returns false if `eventStep`
+ * must still be shown as a separate step.
+ */
 function addToRound(roundByCandidate: ReadonlyMap<NodeId, Round>, eventStep: EventStep): boolean {
   const { nodeId, before, after } = eventStep.ordered.event;
   const delivery = toDelivery(eventStep.ordered);
@@ -94,6 +99,7 @@ function endsCampaign({ event: { before, after } }: OrderedEvent): boolean {
   return before.role === "preCandidate" && after.role === "follower";
 }
 
+/** The singular and plural forms, which are the same here. */
 const GRANT_PHRASE: VerbPhrase = ["would vote for it", "would vote for it"];
 
 function summarizeRound({ opening, tries, requests, replies, last }: Round): EventStep {

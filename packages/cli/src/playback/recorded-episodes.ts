@@ -4,11 +4,14 @@ import type { Episode, EpisodeSource } from "./episode.ts";
 import { EpisodeStore } from "./episode-store.ts";
 
 /**
- * How often to look for a new write episode. It matches the recorder, which reads every node's
- * trace four times a second.
+ * How often to look in the traces for a new write to replay. The recorder reads every node's trace
+ * at the same interval.
  */
 const WRITE_INTERVAL_MS = 250;
-/** This long after a change of leader, the recorder has read every node's trace of the election. */
+/**
+ * How long to wait after a change of leader, so that the recorder has read the election from every
+ * node's trace.
+ */
 const SETTLING_MS = 2000;
 
 /**
@@ -30,13 +33,16 @@ export class RecordedEpisodes implements EpisodeSource {
     return this.#store.elections;
   }
 
-  /** Reads a `trace` line. */
+  /** Adds a `trace` line of the recording, which holds part of a node's Raft trace. */
   addTraceLine(text: string): void {
     this.#traces.addLine(text);
     this.#hasNewLines = true;
   }
 
-  /** Notes the cluster's state after an `input` line. */
+  /**
+   * Notes the cluster's state after an `input` line of the recording, which holds an update for the
+   * dashboard.
+   */
   addClusterState(now: ClusterMoment): void {
     if (now.cluster.timeline.leaderPeriods !== this.#latestState?.cluster.timeline.leaderPeriods) {
       this.#electionsDueMs = Math.min(this.#electionsDueMs, now.atMs + SETTLING_MS);

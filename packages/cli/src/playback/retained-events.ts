@@ -9,8 +9,9 @@ import { type MessageFact, isMessageEvent, type Message, type TraceEvent } from 
  */
 const ELECTION_EVENTS_MAX = 1000;
 /**
- * The write events kept per node. Traces are read at different times, and this is enough for all
- * nodes of a busy cluster to still have events of the same write.
+ * The number of events about client writes that are kept per node. Replaying a write needs its
+ * events from all nodes, but their traces are read at different times. This many are enough for the
+ * kept events to overlap, even on a busy cluster.
  */
 export const WRITE_EVENTS_MAX = 4000;
 /**
@@ -27,8 +28,8 @@ export class RetainedEvents {
   electionEvents: TraceEvent[] = [];
   writeEvents: TraceEvent[] = [];
   /**
-   * Only a new leader's first few messages on each link are retained. This tracks the ones retained
-   * so far in `#term`.
+   * Only a new leader's first few messages on each link are retained. This records which ones have
+   * been retained in `#term`; see `#tryRetain`.
    */
   readonly #retainedByLink = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
@@ -51,8 +52,9 @@ export class RetainedEvents {
   }
 
   /**
-   * Confirms the latest replayed events. If the replay diverged, keeps only their messages, with
-   * the last confirmed state.
+   * Settles the unconfirmed election events. If `stateIfDiverged` is null, the replay matched the
+   * recorded outputs, and the events stay. Otherwise only the message events among them are kept,
+   * and they get `stateIfDiverged` as the node's state.
    */
   confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
     if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
@@ -92,8 +94,8 @@ export class RetainedEvents {
 
   /** The term of the election that a message belongs to; null if it is routine. */
   electionTermFor({ kind, peer, message }: MessageFact, node: NodeReplay): number | null {
-    // Once the replay has diverged, the node's term is updated only after a new leader's first
-    // message, so consider the message's term too.
+    // Use the message's term if it is higher. Once the replay has diverged, `node.state` comes from
+    // the trace alone, which records a new term only after the new leader's first message.
     const term = Math.max(node.state.term, message.type === "AppendEntries" ? message.term : 0);
     this.#enterTerm(term);
     switch (message.type) {
@@ -149,8 +151,8 @@ export class RetainedEvents {
   }
 
   /**
-   * Whether this is one of a new leader's first messages on the link. The sender and the receiver
-   * both apply this rule, so that they retain the same messages.
+   * Whether this is one of a new leader's first messages on the link. The same rule is applied to
+   * the sender's trace and to the receiver's, so that both ends of a message are retained.
    */
   #isFirstExchange(link: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
@@ -173,6 +175,10 @@ export class RetainedEvents {
     );
   }
 
+  /**
+   * Whether to retain a message. For each `kind` (a category of message on one link), at most `max`
+   * messages are retained per term, each with a different `variant`, such as its `prevLogIndex`.
+   */
   #tryRetain(kind: string, variant: number, max: number): boolean {
     const variants = this.#retainedByLink.get(kind) ?? new Set();
     if (variants.size >= max || variants.has(variant)) return false;

@@ -22,7 +22,10 @@ export interface MessageFact {
   readonly isPeerDown: boolean;
 }
 
-/** A change of role, or another transition in an election. */
+/**
+ * A change of role, or another transition in an election. `turn` says which transition it is, and
+ * `sentence` describes it to the user.
+ */
 export interface TransitionFact {
   readonly kind: "turn";
   readonly turn: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
@@ -31,6 +34,7 @@ export interface TransitionFact {
   readonly lost?: NodeId | undefined;
 }
 
+/** What happened in a {@link TraceEvent}. */
 export type Fact =
   | MessageFact
   | TransitionFact
@@ -64,15 +68,16 @@ export interface TraceEvent<F extends Fact = Fact> {
   readonly nodeId: NodeId;
   /** On that node's wall clock. */
   readonly atMs: number;
-  /** The term that it belongs to. For a pre-vote, that is the proposed term. */
+  /** The term that the event belongs to. For a pre-vote, that is the proposed term. */
   readonly term: number;
   readonly fact: F;
   readonly before: NodeSnapshot;
   readonly after: NodeSnapshot;
   readonly configuration: Configuration;
   /**
-   * More of the node's state. Set only in a {@link NodeRecord}'s `events`, and only while replaying
-   * the trace on a Raft core reproduces the recorded outputs.
+   * More of the node's state after the event, computed by replaying the trace on a Raft core. Only
+   * the events in {@link NodeRecord.events} have it. It is absent once the replay's outputs differ
+   * from the recorded ones.
    */
   readonly detail?: NodeDetail | undefined;
   readonly detailBefore?: NodeDetail | undefined;
@@ -100,7 +105,10 @@ export interface NodeRecord {
   readonly nodeId: NodeId;
   readonly electionEvents: readonly TraceEvent[];
   readonly writeEvents: readonly TraceEvent[];
-  /** All of its latest events, even heartbeats. Empty unless they were asked for. */
+  /**
+   * The node's latest events of every kind, even heartbeats. Empty unless the code that read the
+   * trace requested them.
+   */
   readonly events: readonly TraceEvent[];
   readonly spans: readonly Span[];
   /**
@@ -108,7 +116,10 @@ export interface NodeRecord {
    * difference is too small to measure reliably.
    */
   readonly skewMs: number;
-  /** The estimate behind {@link skewMs}, however small. Null if there is none. */
+  /**
+   * The raw estimate of the clock difference. Unlike {@link skewMs}, it is not replaced by 0 when
+   * it is small. Null if there is no estimate.
+   */
   readonly aheadMs: number | null;
 }
 

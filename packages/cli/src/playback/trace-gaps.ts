@@ -5,8 +5,8 @@ import { WRITE_EVENTS_MAX } from "./retained-events.ts";
 import type { NodeRecord, Span, Traces } from "./trace-event.ts";
 
 /**
- * A trace may start this much after an episode (an election or a write to replay) starts, or end
- * this much before it ends, and still count as covering it.
+ * The tolerance for deciding whether a node's trace covers an episode (an election or a write to
+ * replay). The trace may miss this much at either end.
  */
 const SLACK_MS = 15;
 
@@ -16,7 +16,7 @@ const SLACK_MS = 15;
  */
 const LOST_AFTER_MS = 100;
 
-/** Tells whose traces cover an episode. */
+/** Works out which nodes' traces cover the time of an episode, and describes the gaps. */
 export class Coverage {
   readonly #traces: Traces;
   readonly #kind: Episode["kind"];
@@ -36,8 +36,8 @@ export class Coverage {
   }
 
   /**
-   * Whether the trace of `id` is unbroken between two times on the common clock, which is corrected
-   * for each node's skew.
+   * Whether the trace of `id` is unbroken from `fromMs` to `toMs`. Both are times on the episode's
+   * shared timeline: a node's own time plus its entry in `#clockShifts`.
    */
   covers(id: NodeId, fromMs: number, toMs: number): boolean {
     const shift = this.#clockShifts.get(id) ?? 0;
@@ -122,7 +122,10 @@ export class Coverage {
   }
 }
 
-/** The state after a node's last event before `atMs`; null if it may have changed unnoticed. */
+/**
+ * A node's state after its last event before `atMs`. Null if the state may have changed since then
+ * without the trace showing it.
+ */
 function stateAt(
   { electionEvents, writeEvents, spans }: NodeRecord,
   atMs: number,

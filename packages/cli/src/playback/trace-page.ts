@@ -12,8 +12,8 @@ export interface TraceLine {
 }
 
 /**
- * The limit on a checkpoint's log. No real node reports a longer one, and a replay holds every
- * entry in memory.
+ * The most log entries accepted in a checkpoint (a node's saved Raft state), because a replay holds
+ * every entry in memory. No real node reports more.
  */
 const ENTRIES_MAX = 1_000_000;
 
@@ -41,8 +41,8 @@ export function parseRole(value: unknown): Role {
 }
 
 /**
- * Validates those values of a trace's checkpoint (a node's saved Raft state) that may be displayed.
- * The Raft core loads them without checks.
+ * Validates the values in a checkpoint that may end up on the screen. This must be done here,
+ * because the Raft core loads a checkpoint without checks.
  */
 export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;

@@ -22,12 +22,18 @@ import {
 } from "./trace-event.ts";
 import { checkedMessage, parseNodeId, parseTimestamp, parseUint } from "./trace-page.ts";
 
-/** Bounds the lists of pending replies, because a stalled disk can hold back any number of them. */
+/**
+ * Limits the length of `#refusals` and `#deferredSends`. Both can grow while the traced node's
+ * messages wait for a stalled disk.
+ */
 const WAITING_MAX = 256;
 
 const DEFAULT_TICK_MS = 10;
 
-/** Turns one unbroken part of a node's trace into events. */
+/**
+ * Replays a gapless part of a node's trace, and turns it into events for playback. The trace is a
+ * list of rows: each input to the Raft core is followed by its effects, such as sent messages.
+ */
 export class TraceReader {
   readonly span: Span;
   readonly #node: NodeReplay;
@@ -47,8 +53,8 @@ export class TraceReader {
    */
   #leaderContactTerm: number | null = null;
   /**
-   * The last term in which the node is known to have committed an entry. Only a leader's first
-   * commit in a term becomes an election event.
+   * The last term in which the node is known to have committed an entry. Used to detect a leader's
+   * first commit in its term, which is shown as part of its election.
    */
   #committedTerm: number;
 
@@ -245,8 +251,8 @@ export class TraceReader {
   #onPersisted(sequence: number, durableIndexBefore: number): void {
     const { core, state } = this.#node;
     // If the replay has diverged from the trace, there is no Raft core to ask for the durable
-    // index. Use the last log index instead, which then comes from the disk write that has just
-    // finished.
+    // index. In that case `state.lastIndex` was taken from the disk write that has just finished,
+    // so use that.
     const index = parseUint(core?.durableIndex ?? state.lastIndex);
     if (index > durableIndexBefore) this.#addWriteEvent({ kind: "persisted", index });
     const waiting = this.#deferredSends;
@@ -280,8 +286,8 @@ export class TraceReader {
   }
 
   /**
-   * Records a fact only among the live view's detailed events, because replays of elections and
-   * writes do not need it.
+   * Records an event for the live view only. It is not added to `#retainedEvents`, which keeps just
+   * what is needed to replay elections and writes.
    */
   #addDetailEvent(fact: Fact, after = this.#node.state): void {
     if (this.#detailedEvents !== null) this.#createEvent(fact, after.term, after);

@@ -16,8 +16,8 @@ import { Coverage } from "./trace-gaps.ts";
 import { carriesEntry, eventsForWrite, type Write } from "./write-events.ts";
 
 /**
- * Builds an episode (a list of steps to replay) that follows one command from its proposal until it
- * is applied. The result's `atMs` is on the nodes' clocks.
+ * Builds an episode (a list of steps to replay) that follows one write from its proposal until it
+ * is applied. The result's `atMs` is a time from the nodes' traces, not from this process's clock.
  */
 export function writeEpisode(traces: Traces, write: Write): Episode {
   const { order, shifts } = causalOrder(eventsForWrite(traces.records, write), traces.records);
@@ -67,8 +67,9 @@ function describeMessage({ from, to, message }: Delivery, { index }: Write): str
 }
 
 /**
- * The rule for merging this message's step with similar ones. A message that is not known to have
- * arrived is never merged.
+ * The rule for folding (merging) this message's step with similar steps, for a step's `alike`
+ * field. For example, two sends become "n1 sends entry 5 to n2 and n3". A message that is not known
+ * to have arrived is never folded.
  */
 function messageFoldRule(ordered: OrderedEvent, write: Write): FoldRule | undefined {
   const delivery = toDelivery(ordered);

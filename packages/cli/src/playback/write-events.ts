@@ -15,17 +15,22 @@ export interface Write {
   readonly term: number;
   readonly leaderId: NodeId;
   readonly atMs: number;
-  /** False if no trace tells whether it is a client's write or housekeeping. */
+  /**
+   * True if a trace shows that a client sent the command. False if that is unknown: it may be one
+   * of the cluster's internal commands.
+   */
   readonly isFromClient: boolean;
 }
 
 /**
- * Picks a recent write to replay. It prefers the write that the most nodes' traces show completely,
- * from arrival until it is applied, and the later one in a tie.
+ * Picks a recent write for the dashboard to replay. A node's trace covers a write if it shows the
+ * entry both arriving and being applied. The write that most traces cover is picked. In a tie, the
+ * later write is picked.
  */
 export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
-  // If a leader's trace flags which proposals are client writes, only those are candidates in its
-  // term.
+  // A leader's trace may flag each proposal as a client write or an internal command. Followers'
+  // traces cannot tell these apart. So in a term with such flags, take candidates only from the
+  // leader's proposals.
   const termsWithClientFlags = new Set(
     records
       .flatMap(({ writeEvents }) => writeEvents.filter(hasClientWriteFlag))
@@ -86,7 +91,10 @@ function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
     : [{ index, term, leaderId: fact.peer, atMs, isFromClient: false }];
 }
 
-/** The entries that a node's retained events show from their arrival to their application. */
+/**
+ * The range of log indexes for which a node's events show the entry both arriving and being
+ * applied.
+ */
 function appliedRange(writes: readonly TraceEvent[], term: number): [after: number, last: number] {
   const first = writes.find((event) => event.term === term);
   const last = writes.findLast((event) => event.term === term && event.fact.kind === "apply");

@@ -29,7 +29,8 @@ export interface ChildOptions {
   /** Runs the child in its own process group, so that a signal also reaches its descendants. */
   readonly isDetached: boolean;
   /**
-   * A `NAME=value` in `environment` that is unique to this command, and identifies its descendants.
+   * One variable of `environment`, as `NAME=value`, that is unique to this command. Its descendants
+   * inherit the variable, and can be found by it.
    */
   readonly marker?: string;
 }
@@ -129,7 +130,10 @@ function cannotStart(file: string, error: unknown): unknown {
   });
 }
 
-/** Forwards signals to a child command, so that this process outlives it. */
+/**
+ * Catches signals and forwards them to a child command. This process is not killed by them, and can
+ * wait for the command to exit.
+ */
 export class SignalRelay {
   readonly #listeners: readonly (readonly [NodeJS.Signals, () => void])[];
 
@@ -169,8 +173,8 @@ class ProcessTree {
   readonly #startTimeByPid: Map<number, string> = new Map();
 
   /**
-   * `marker` is a `NAME=value` unique to these processes' environment, used to find orphans on
-   * Linux.
+   * `marker` is an environment variable, as `NAME=value`, that only these processes have. On Linux,
+   * it is used to find descendants whose parent has exited.
    */
   constructor(pid: number, marker: string | null) {
     this.#pid = pid;
@@ -218,7 +222,8 @@ function listLinux(): RunningProcess[] {
     .filter(Number.isInteger);
   return pids.flatMap((pid) => {
     const text = readProcFile(pid, "stat");
-    // The program's name may contain spaces and parentheses, so count fields from its end.
+    // The program's name is in parentheses, and may itself contain spaces and parentheses. So count
+    // the fields from the last ")".
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     return parseIfRunning(pid, fields, fields[19] ?? "");
   });

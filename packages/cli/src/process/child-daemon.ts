@@ -5,7 +5,10 @@ import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process"
 export type DaemonExit = number | NodeJS.Signals;
 
 interface ChildOptions extends SpawnOptions {
-  /** Receives a piped stderr, and the reason why the process could not be started. */
+  /**
+   * Receives the process's stderr, if that is piped. Also receives the error message if the process
+   * cannot be started.
+   */
   readonly onError?: (text: string) => void;
   readonly onEnd?: (end: DaemonExit, isExpected: boolean) => void;
 }
@@ -14,7 +17,7 @@ interface ChildOptions extends SpawnOptions {
 export class ChildDaemon {
   readonly id: string;
   state: "running" | "paused" | "down" = "down";
-  /** Resolves once its latest process has exited; with null if there never was one. */
+  /** Resolves once the latest process has exited. The value is null if no process was ever started. */
   protected ended: Promise<DaemonExit | null> = Promise.resolve(null);
   #child: ChildProcess | null = null;
   #isExitExpected = true;
@@ -80,7 +83,7 @@ export class ChildDaemon {
     this.state = "running";
   }
 
-  /** Resolves once the process has exited; with null if it was not running. */
+  /** Terminates the process, and resolves with how it exited, or with null if it was not running. */
   async end(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonExit | null> {
     if (!this.isRunning) return null;
     this.allowExit();

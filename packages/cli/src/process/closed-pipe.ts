@@ -11,8 +11,8 @@ const WRITE_FILE = /^(?:export|snapshot save|user add|user credentials)$/u;
 const UNTIL_STOPPED = /^(?:archive|lock|elect|lease keep-alive)$/u;
 
 /**
- * A command that is not listed above runs to completion without its output, so that its exit code
- * still reports the outcome.
+ * Decides what `command` does when its output pipe closes. A command that is not listed above runs
+ * to completion without its output, so that its exit code still reports the outcome.
  */
 export function closedPipeActionOf(command: Command): ClosedPipeAction {
   const name = fullNameOf(command);

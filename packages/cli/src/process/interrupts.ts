@@ -32,9 +32,9 @@ export function installInterrupts(): Interrupts {
 }
 
 /**
- * Throws `interrupted` if `signal`, which ended a child process, is SIGINT. Ctrl-C reaches the
- * child and this process together, and Node.js may report the child's exit first, which would
- * otherwise look like a failure.
+ * Throws an `interrupted` error if a child process was ended by SIGINT. Ctrl-C reaches the child
+ * and this process together, but Node.js may report the child's exit first. Without this check,
+ * that exit would look like a failure.
  */
 export function throwIfInterrupted(signal: NodeJS.Signals | null | undefined): void {
   if (signal === "SIGINT") throw new CommandError("interrupted", "ended by SIGINT");

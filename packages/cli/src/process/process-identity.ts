@@ -23,7 +23,8 @@ function readOrNull(path: string): string | null {
 function observeLinux(pid: number): ProcessObservation | null {
   const text = readOrNull(`/proc/${pid}/stat`);
   if (text === null) return null;
-  // The second field, the program's name, may hold spaces and parentheses: count from its end.
+  // The second field is the program's name in parentheses, and may itself contain spaces and
+  // parentheses. So split only the text after the last ")".
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const state = fields[0];
   const startTicks = fields[19];

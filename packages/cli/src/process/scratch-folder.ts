@@ -16,7 +16,7 @@ const ABANDONED_MS = 86_400_000;
 
 /**
  * Makes a private temporary folder. A process may have only one at a time. Also removes the folders
- * that killed processes have left, because they hold a cluster's data.
+ * left behind by killed processes, so that no copy of a cluster's data stays on the disk.
  */
 export async function makeScratchFolder(purpose: "archive" | "restore"): Promise<string> {
   const startTime = observeProcess(process.pid)?.startTime ?? "";

@@ -5,6 +5,10 @@ import { statusOf } from "../cluster/health/node-health.ts";
 import type { ClusterState } from "../dash-state/cluster-state.ts";
 import type { NodeLink } from "../dash-state/node-link.ts";
 
+/**
+ * The kinds of fault that a timeline shows. `link`, `disk` and `gate` are injected faults. A gate
+ * intercepts selected messages at a node.
+ */
 export const FAULT_KINDS = ["down", "no reply", "partition", "link", "disk", "gate"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
@@ -27,8 +31,8 @@ type Fault = Pick<FaultSpan, "label" | "text"> & {
 type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
 /**
- * A state between two faults is ignored if it lasts less than this. Nodes report one at a time, so
- * a fault that affects several nodes briefly appears on only some of them.
+ * A transitional span that is shorter than this is dropped. Nodes report one at a time, so a fault
+ * that affects several nodes briefly seems to affect only some of them.
  */
 const PARTIAL_MAX_MS = 250;
 
@@ -71,8 +75,9 @@ export class FaultSpans {
   #end(kind: FaultKind, next: Fault | null, atMs: number): number {
     const open = this.#openSpans.get(kind);
     const lastEndMs = this.#endedSpans.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
-    // Backdate the span to the node's last reply, because its silence is noticed only after the
-    // election that it causes.
+    // Backdate the span to the node's last reply. A silent leader is noticed only after the others
+    // have held an election, so the fault would otherwise appear later than the election that it
+    // caused.
     if (open === undefined) return Math.max(lastEndMs, next?.sinceMs ?? atMs);
     this.#openSpans.delete(kind);
     const isTransition = next !== null || lastEndMs === open.fromMs;

@@ -6,10 +6,16 @@ import type { Input } from "../input/input-file.ts";
 import { readRecording, type RecordedState } from "./recording-file.ts";
 import { rejectTimePastEnd } from "./run-summary.ts";
 
-/** The most moments (cluster states, each at one time) that are loaded: about 100 MB in memory. */
+/**
+ * The limit on loaded moments, which keeps them to about 100 MB of memory. A moment is the
+ * cluster's state at one point in time.
+ */
 const MOMENTS_MAX = 5000;
 
-/** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */
+/**
+ * Loads the part of a recording around `wantedMs`, measured from the recording's start. Infinity
+ * loads the last part.
+ */
 export async function loadReplay(chunks: Input, name: string, wantedMs: number): Promise<Replay> {
   const history = new RewindBuffer(MOMENTS_MAX);
   const episodes = new RecordedEpisodes();

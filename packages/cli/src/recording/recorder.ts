@@ -12,8 +12,9 @@ import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;
 /**
- * The most trace pages to read from a node after recording ends. It exceeds what a node retains, so
- * it only stops a node that produces pages faster than they are read from delaying shutdown.
+ * The most trace pages to read from a node after recording ends. Without a limit, a node that
+ * produces pages faster than they are read would delay shutdown forever. The limit is more than a
+ * node retains, so it cuts off nothing from before the end.
  */
 const LAST_PAGES_MAX = 64;
 
@@ -91,7 +92,10 @@ export class Recorder {
     }
   }
 
-  /** Returns null if the node is down, runs 0.1, or rejects the request. */
+  /**
+   * Returns null if the node is down, runs release 0.1 (which has no traces), or rejects the
+   * request.
+   */
   async #readPage(id: string, last: TracePage | null): Promise<TracePage | null> {
     try {
       const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(last);

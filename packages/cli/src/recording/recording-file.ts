@@ -29,10 +29,10 @@ interface Line {
 }
 
 /**
- * Yields the dashboard's state after each line. The last line may be truncated, if the recorder was
- * killed.
- *
- * @param episodes - collects the elections and writes in the traces
+ * Reads a file from `quorate record`, and yields the dashboard's state after each line. A truncated
+ * last line is tolerated, because the recorder may have been killed.
+ * @param episodes - receives the file's Raft traces, from which it extracts elections and writes
+ * for replay
  * @throws CommandError if the file is not a recording, or is damaged.
  */
 export async function* readRecording(

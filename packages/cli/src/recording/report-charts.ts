@@ -47,7 +47,7 @@ interface Bar {
   readonly kind: keyof typeof TIMELINE_COLOURS;
   /** The tooltip. */
   readonly text: string;
-  /** The first that fits is drawn. */
+  /** Alternative labels, in order of preference. The first that fits in the bar is drawn. */
   readonly labels: readonly string[];
 }
 
@@ -97,7 +97,10 @@ function bar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: B
   return `${rectangle}<text x="${x + 4}" y="${y + height / 2 + 4}" fill="${textColour}">${escapeMarkup(label)}</text>`;
 }
 
-/** Faults are shaded. Missing samples leave a gap in the line. */
+/**
+ * Draws an SVG chart with one line for each metric in `colours`. Periods with an injected fault are
+ * shaded, and missing samples leave a gap in the line.
+ */
 export function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample, string>>): string {
   const { samples } = run;
   const names = Object.keys(colours) as (keyof Sample)[];

@@ -20,7 +20,7 @@ export interface RunSummary {
   readonly finalState: RecordedState;
   readonly rolePeriods: readonly RolePeriod[];
   readonly faults: readonly FaultSpan[];
-  /** By term, whatever order they were reported in. */
+  /** The elections, sorted by term. The nodes may have reported them in a different order. */
   readonly elections: readonly {
     readonly term: Term;
     readonly atMs: number;
@@ -105,8 +105,8 @@ function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
 }
 
 /**
- * Sorts elections by term, and caps each one's time, because it cannot have happened later than one
- * of a higher term.
+ * Sorts elections by term. An election that was reported late can seem to follow one of a higher
+ * term, which is impossible, so its time is moved back to that election's time.
  */
 function inTermOrder(elections: RunSummary["elections"]): RunSummary["elections"] {
   let latestMs = Infinity;

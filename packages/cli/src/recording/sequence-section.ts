@@ -13,7 +13,10 @@ import { escapeMarkup } from "../dash/picture/svg.ts";
 import type { Episode, NodeSnapshot } from "../playback/episode.ts";
 import { formatDuration } from "../shell/durations.ts";
 
-/** Bounds on the page's size. Nine nodes need about 60 steps for an election without a split vote. */
+/**
+ * Limits on the number of elections drawn, and on the steps drawn per diagram, to keep the page
+ * small. For scale, an election among nine nodes takes about 60 steps if the vote is not split.
+ */
 const ELECTIONS_MAX = 8;
 const STEPS_MAX = 150;
 
@@ -47,8 +50,9 @@ const ROLE_COLOURS = {
 } as const;
 
 /**
- * The report's sequence diagrams: the last elections and the last write among `episodes`, which are
- * oldest first. Only the last diagram of each kind is expanded when the page opens.
+ * Renders the report's sequence diagrams, for the most recent elections and the most recent write.
+ * Only the last diagram of each kind is expanded when the page opens.
+ * @param episodes the traced elections and writes, oldest first.
  */
 export function sequenceSection(episodes: readonly Episode[], startMs: number): string {
   const elections = episodes.filter(({ kind }) => kind === "election");
@@ -79,9 +83,9 @@ function escaped(text: string): string {
 }
 
 interface Layout {
-  /** The distance between two lanes. */
+  /** The distance between two neighbouring lanes. A lane is one participant's column. */
   readonly pitch: number;
-  /** Where the sentences start. */
+  /** The left edge of the column of text that explains each step. */
   readonly textX: number;
 }
 
@@ -131,14 +135,18 @@ function badge(middle: number, top: number, state: NodeSnapshot, widthMax = Infi
   const text = roleText(state);
   const naturalWidth = Math.round(text.length * SIZE.character) + 12;
   const width = Math.min(naturalWidth, Math.floor(widthMax));
-  // In the first lane, a wide badge would cover the time.
+  // Shift a wide badge in the first lane to the right, so that it does not cover the timestamp in
+  // the left margin.
   const x = Math.max(middle, SIZE.gutter + 1 + width / 2);
   const squeezed =
     width < naturalWidth ? ` textLength="${width - 6}" lengthAdjust="spacingAndGlyphs"` : "";
   return `<rect x="${x - width / 2}" y="${top + 3}" width="${width}" height="18" rx="9" fill="${ROLE_COLOURS[state.role]}"/><text x="${x}" y="${top + 16}" text-anchor="middle" font-size="11"${squeezed}>${escaped(text)}</text>`;
 }
 
-/** The sender's new role is drawn above its message, and the other nodes' below it. */
+/**
+ * Draws one step: its message arrows, a badge for each role change, and its explanation. The
+ * sender's badge goes above the arrows, and other nodes' badges go below.
+ */
 function stepMarkup(
   layout: Layout,
   { step, arrows, changes, lane }: SequenceStep,

@@ -8,7 +8,11 @@ function applyCommand({ id, lost }: RecoveryPlan): string {
   return `quorate recover --apply ${id}${lost.length === 0 ? "" : ` --lost ${lost.join(",")}`}`;
 }
 
-/** Prints what a recovery would keep and lose, and the command that starts it. */
+/**
+ * Prints what a recovery from quorum loss would keep and lose, and the command that starts it. A
+ * recovery creates a new cluster history (a "lineage") from the best surviving log. A survivor is
+ * "sealed" once it has stopped running Raft for the recovery.
+ */
 export function printPlan(printer: Printer, assessment: Assessment): void {
   const { plan, survivors, source, lost, ignored } = assessment;
   const { clusterId, log } = source;

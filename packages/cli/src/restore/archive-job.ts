@@ -1,6 +1,7 @@
 /*
- * Restores or checks an archive (a continuous backup) in a helper process, which contains the
- * key-value store's code. This process reads the archive's files on the helper's behalf.
+ * Restores or checks an archive (a continuous backup). That needs the key-value store's code, which
+ * the CLI does not load, so the work runs in a helper process. The helper requests the archive's
+ * files over IPC, and the CLI process reads them.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +20,10 @@ import { ProgressLine } from "../output/progress-line.ts";
 import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 
-/** The absolute location of an archive, or null if `path` names a file or nothing. */
+/**
+ * Resolves `path` to an archive's URL or absolute directory. Returns null if `path` is a regular
+ * file, is `-`, or does not exist.
+ */
 export function resolveArchive(path: string): string | null {
   if (isTargetUrl(path)) return path.replace(/(?<=[^/])\/+$/u, "");
   const local = withHome(path);
@@ -73,7 +77,10 @@ export async function runArchiveJob<Result>(
 
 class ArchiveReader {
   readBytes = 0;
-  /** The first read error. It matters only if the helper needed that object. */
+  /**
+   * The first read error. It is reported only if the helper fails, because the helper may manage
+   * without the file that could not be read.
+   */
   failure: Error | null = null;
   readonly #target: ArchiveTarget;
   readonly #openParent: () => Promise<ArchiveTarget>;
@@ -93,12 +100,13 @@ class ArchiveReader {
       if (value instanceof Uint8Array) this.readBytes += value.length;
       return { id, value, hasFailed: false };
     } catch (error) {
-      // A denial outside the path that the user has named counts as a missing object, because the
-      // credentials may cover only that path.
+      // The user's credentials may cover only the path that the user gave. So "access denied" in
+      // its parent folder is treated as "not found".
       const isAbsent =
         isTargetFailure(error, "missing") || (isInParentFolder && isTargetFailure(error, "denied"));
-      // A denial, or any read error on a local disk, is reported as damage to the object. Other
-      // errors from a bucket may be temporary, so they are not.
+      // A permanent error is reported to the helper as a damaged file. "Access denied" and all
+      // errors on a local disk count as permanent. Other errors from an object store may be
+      // temporary, so they are reported as a failed read.
       const isPermanent = isTargetFailure(error, "denied") || !isTargetUrl(this.#target.location);
       if (!isAbsent && isPermanent && method !== "list" && error instanceof TargetError) {
         const damage = `it cannot be read: ${error.why[0] ?? error.message}`;

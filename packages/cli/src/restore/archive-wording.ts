@@ -1,4 +1,4 @@
-/* The messages with which restores and checks describe an archive (a continuous backup). */
+/* Messages about an archive (a continuous backup), for the commands that restore or check one. */
 import type {
   ArchivePoint,
   ArchiveProblem,
@@ -31,9 +31,9 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
 }
 
 /**
- * The two flags that restore the last point of an archived range. They differ because changes to
- * users and leases do not advance the revision: `--to` includes any that came after the last key
- * change, and `--to-rev` does not.
+ * Two alternative flags to suggest for restoring up to the given point: by time (`--to`) and by
+ * revision (`--to-rev`). Both restore the same keys. But changes to users and leases do not advance
+ * the revision, so only `--to` includes those made after the last key change.
  */
 export function endFlags({ revision, timeMs }: ArchivePoint): string[] {
   return [

@@ -21,8 +21,8 @@ export interface BackupArgument extends OpenedBackup {
   /** Absolute. */
   readonly path: string;
   /**
-   * The `--to` or `--to-rev` flag, with a leading space, that selects the same point of the archive
-   * in a repeated command. Empty if neither was given.
+   * Text to append to a suggested command so that it selects the same point of the archive, such as
+   * ` --to-rev 42`. It starts with a space. Empty if neither `--to` nor `--to-rev` was given.
    */
   readonly pointFlag: string;
   /** Null for a backup file. */
@@ -30,9 +30,8 @@ export interface BackupArgument extends OpenedBackup {
 }
 
 /**
- * Verifies the file of `--from`, or replays the archive, before anything is started, deleted or
- * reserved. Null without `--from`.
- *
+ * Opens what `--from` names: verifies a backup file, or replays an archive. Call it before starting
+ * or changing any node, so that a bad backup has no effect. Returns null without `--from`.
  * @throws CommandError
  */
 export async function openBackupArgument(

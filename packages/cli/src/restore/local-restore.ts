@@ -14,7 +14,10 @@ import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 const STALL_TIMEOUT_MS = 30_000;
 
-/** @throws CommandError `failed` if the backup needs an application, and the cluster has none. */
+/**
+ * @throws CommandError `failed` if the backup holds the state of a custom state machine, but no
+ * module for it was given with `--app`.
+ */
 export function checkHasApp({ header, path }: BackupArgument, app: string | undefined): void {
   if (!header.hasApplication || app !== undefined) return;
   throw new CommandError("failed", `${path} holds the state of an application`, {
@@ -35,12 +38,17 @@ export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: 
   });
 }
 
-/** @throws CommandError `localConflict` unless `up` may go on with this existing cluster. */
+/**
+ * Checks that `quorate up` may start this existing cluster. `backup` is the argument of `--from`,
+ * if any.
+ * @throws CommandError `localConflict` if an unfinished restore needs its backup again, or if a
+ * backup is given although no restore is unfinished.
+ */
 export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;
   const freshCommand = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
-  // The backup is needed again only if no node has been initialized from it. Once one has, the
-  // others finish by themselves.
+  // `restoreFrom` is set while a restore is unfinished. The backup is needed again only if no node
+  // has been initialized from it. Once one node has, the others finish by themselves.
   if (file.restoreFrom !== undefined && backup === null && countInitializedNodes(file) === 0) {
     throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
       why: ["nothing was started"],

@@ -42,7 +42,11 @@ export function printRestore(
   );
 }
 
-/** The field `restored` of a command's JSON result. */
+/**
+ * The field `restored` of a command's JSON result. `origin` is the id of the restored cluster's new
+ * history, and `first` is the state that it began with. `bypassed` lists the missing or damaged
+ * archive objects that the restore skipped.
+ */
 export function restoreFields(
   { id, header, archive, path }: BackupArgument,
   { origin, first }: RestoreResult,

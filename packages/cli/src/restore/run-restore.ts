@@ -11,12 +11,13 @@ export interface RestoreJob extends Omit<
   RestoreOptions,
   "dialer" | "stack" | "hello" | "wallMs" | "onProgress"
 > {
-  /** Null: any cluster. */
+  /** The cluster id that the nodes must have, or null to accept any. */
   readonly clusterId: string | null;
 }
 
 /**
- * Restores a backup with the credentials of the command's target, and shows the progress.
+ * Restores a backup to the cluster that the command addresses, using the command's credentials, and
+ * shows the progress.
  *
  * @throws InitError or BackupError.
  */

@@ -28,7 +28,10 @@ export function detectCommandPrefix(invocation: Invocation): string {
   return belongsToProject(workingDirectory, script) ? `npx ${PROGRAM}` : quoteForShell(script);
 }
 
-/** The directories on the user's own PATH, without the project's, which npm prepends. */
+/**
+ * The directories on the PATH of the user's shell. Leaves out `node_modules/.bin`, which npm adds
+ * only while it runs a script.
+ */
 function searchPathOf(environment: Environment): string[] {
   const folders = (environment["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
   const isInsideNpm = environment["npm_command"] !== undefined;

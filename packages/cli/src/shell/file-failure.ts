@@ -102,11 +102,10 @@ function pathIn(error: Error): string | null {
 }
 
 /**
- * Turns an operating system error on `path` into a `CommandError` that explains its cause. An
- * inaccessible path may still hold data, so no remedy deletes anything. Other errors are returned
- * unchanged.
- *
- * @param action Completes "<path> cannot be …": `read`, `written`, …
+ * Turns an operating system error on `path` into a `CommandError` that explains its cause. Other
+ * errors are returned unchanged. The suggested commands never delete anything, because an
+ * inaccessible path may still hold data.
+ * @param action Completes "<path> cannot be …", for example `read` or `written`.
  */
 export function fileFailure(path: string, action: string, error: unknown): unknown {
   const code = systemCode(error);

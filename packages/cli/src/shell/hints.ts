@@ -1,12 +1,15 @@
 import { quoteForShell } from "./shell-word.ts";
 
 /**
- * Matches a suggested command. `rest` runs from its name to the next command or the end of the
- * line.
+ * Matches the `quorate ` that starts a suggested command. The group `rest` captures the subcommand
+ * and its arguments, up to the next `quorate ` or the end of the line.
  */
 const COMMAND = /(?<![\w./-])quorate (?=(?<rest>(?:(?!quorate )[^\n])+))/gu;
 
-/** Quoted words, and those after `--`. They are keys or paths, even if they look like flags. */
+/**
+ * Matches quoted words, and everything after `--`. These are keys or paths, even if they look like
+ * flags.
+ */
 const LITERALS = /\$'(?:\\.|[^'\\])*'|'[^']*'|\\'| -- .*/gu;
 
 /** Commands that do not target one particular cluster. */

@@ -1,6 +1,7 @@
 /**
- * The lines to print for commands that depend on each other. When pasted, they stop at the first that
- * fails, and the subshell keeps `set -e` from closing the user's terminal.
+ * Formats a sequence of shell commands for the user to paste. They run under `set -e`, so they stop
+ * at the first failure. They are wrapped in a subshell, because `set -e` would otherwise close the
+ * user's terminal.
  */
 export function formatForPasting(commands: readonly string[]): string[] {
   if (commands.length <= 1) return [...commands];

@@ -41,6 +41,10 @@ function octal(byte: number): string {
   return byte.toString(8).padStart(3, "0");
 }
 
+/**
+ * The UTF-8 bytes of a character. A lone surrogate from U+DC80 to U+DCFF stands for one raw byte,
+ * 0x80 to 0xFF, that was not valid UTF-8.
+ */
 function bytesOfCharacter(character: string): Uint8Array {
   const code = character.charCodeAt(0);
   return code >= 0xdc80 && code <= 0xdcff ? Uint8Array.of(code - 0xdc00) : Buffer.from(character);

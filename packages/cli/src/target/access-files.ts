@@ -78,7 +78,10 @@ function toSource(path: string | null | undefined, source: string): CredentialsS
   return typeof path === "string" ? { path, source } : null;
 }
 
-/** The files of `--config` and `--credentials`, or of their variables. Each is read only if needed. */
+/**
+ * Reads, on demand, the files that tell a command how to reach a cluster. They are named by
+ * `--config` and `--credentials`, or by QUORATE_CONFIG and QUORATE_CREDENTIALS.
+ */
 export class AccessFiles {
   readonly #context: CommandContext;
   #config: DaemonConfig | null = null;
@@ -194,7 +197,7 @@ interface DaemonConfig {
   readonly clusterId: string | null;
   readonly members: readonly ConfiguredMember[];
   readonly isAutoJoin: boolean;
-  /** The members' addresses or, if it lists none, the daemon's own. */
+  /** The members' addresses, or the daemon's own address if the configuration lists no members. */
   readonly endpoints: readonly string[];
   readonly clusterKey: string | null;
   readonly tlsCa: string | null;

@@ -63,7 +63,7 @@ interface SelectionRequest {
   readonly selectors: readonly string[];
   /** States that the command can act on. */
   readonly eligibleStates: readonly LocalNodeState[];
-  /** Null: no selector needs a role. */
+  /** Reports the nodes' roles. May be null if no selector is `leader` or `follower`. */
   readonly monitor: ClusterMonitor | null;
 }
 

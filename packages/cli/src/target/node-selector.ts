@@ -7,7 +7,7 @@ import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
 export interface SelectableNode {
   readonly id: NodeId;
   readonly state: LocalNodeState;
-  /** Its role or, if it is down or paused, its last one. Null if unknown. */
+  /** The node's role. For a node that is down or paused, its last known role. Null if unknown. */
   readonly role: Role | null;
 }
 
@@ -32,8 +32,8 @@ export function needsRoles(selectors: readonly string[]): boolean {
 
 /**
  * The selected nodes, without duplicates, in the order of the selectors. `leader`, `follower` and
- * `random` each pick one node that is not named, and that no earlier selector picked.
- *
+ * `random` each pick one node. They skip nodes that an earlier selector picked, and nodes that any
+ * selector names by id: `random n1` selects two different nodes.
  * @throws CommandError `notFound` if a selector matches no node.
  */
 export function selectNodes(selection: Selection): NodeId[] {

@@ -44,8 +44,8 @@ export async function observeTarget(
 }
 
 /**
- * Like {@link observeTarget}, but fails if the user may not see injected faults, because the
- * command would conclude that there are none.
+ * Like {@link observeTarget}, but fails if the user lacks permission to see injected faults. The
+ * nodes would hide the faults, and the command would wrongly conclude that there are none.
  */
 export async function observeForFaults(context: CommandContext): Promise<ObservedCluster> {
   const observed = await observeTarget(context);

@@ -120,7 +120,8 @@ export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason 
   // The outcome is unknown even if no node can be reached any more: one may have received the write
   // before it went down.
   if (isWrite && error.outcome === "unknown") return "outcomeUnknown";
-  // A process that accepts connections but does not reply is running, though paused or stuck.
+  // The client also reports `unreachable` if a node accepted the connection but never replied. That
+  // node is running, though paused or stuck, so the CLI reports `notApplied` instead.
   if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
   return error.code === "historyChanged" && error.outcome === "notApplied"
     ? "failed"
@@ -161,7 +162,8 @@ function failureMessage(reason: ExitReason, failed: FailedRequest, report: Clust
     case "notApplied":
       // A stale read needs no leader, so the node's own message explains it best.
       if (failed.error.code === "behind") return failed.error.message;
-      // Any node can be overloaded, for example with backups.
+      // A follower can be overloaded too, for example by backup requests. So do not blame a missing
+      // leader, as the messages below do.
       if (failed.error.code === "overloaded") return `${failed.error.message} (${waited})`;
       if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;

@@ -24,10 +24,11 @@ export async function sendRequestTo<T>(
   const { givenTimeoutMs } = context.options;
   const client = connect({
     endpoints: [...target.endpoints],
-    // Another cluster may be using the ports of a stopped local one.
+    // Require the local cluster's id. If that cluster is stopped, another cluster may be listening
+    // on its ports.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
-    // For a cluster that is not local, keep the client's default timeout, which adapts if a node
-    // reports that it runs with `--slow`.
+    // Without `--timeout`, a cluster that is not local gets the client library's default timeout.
+    // That default grows if a node reports that it runs with `--slow`.
     ...(givenTimeoutMs === null && target.cluster === null
       ? {}
       : { timeoutMs: context.options.timeoutMs }),

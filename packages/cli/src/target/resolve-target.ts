@@ -50,7 +50,8 @@ function openNamed(context: CommandContext, name: string): LocalCluster {
   addClusterNameToHints(context, name);
   const cluster = LocalCluster.open(context.stateRoot, name);
   if (cluster !== null) return cluster;
-  // A directory of that name may remain, holding files that a purge did not recognize.
+  // Do not list `name` itself as a local cluster. Its directory can outlive the deleted cluster if
+  // it holds files that Quorate did not recognize.
   const names = listClusterNames(context.stateRoot).filter((known) => known !== name);
   throw new CommandError("notFound", `there is no local cluster "${name}"`, {
     why:
@@ -62,12 +63,12 @@ function openNamed(context: CommandContext, name: string): LocalCluster {
 }
 
 /**
- * The cluster directory that a command refers to: the named one, else the only running cluster,
- * else the only cluster. Null if there is none. The result can be a copy of a cluster, if that was
- * named or nothing else exists, so this is for commands that inspect or delete it.
- *
+ * Finds the local cluster that a command refers to: the named one, else the only running cluster,
+ * else the only cluster. Null if there is none.
+ * The result can be a copied cluster folder, such as a backup, if the user named the copy or no
+ * original exists. Call this directly only from commands that inspect or delete the folder.
  * @throws CommandError `notFound` for an unknown name, `usage` if there are several candidates,
- *   `failed` if the only one is unreadable.
+ * `failed` if the only one is unreadable.
  */
 export function findClusterFolder(context: CommandContext): LocalCluster | null {
   const { clusterName } = context.options;
@@ -104,8 +105,8 @@ function findLocalCluster(context: CommandContext): LocalCluster | null {
 }
 
 /**
- * Makes the command connect with the local cluster's key, whatever credentials are given: whoever
- * controls its processes is its admin.
+ * Makes the command connect with the local cluster's key, ignoring any other credentials. A user
+ * who controls the cluster's processes counts as the cluster's admin.
  */
 export function connectAsOwner({ keyPath, file }: LocalCluster): void {
   if (file.slow === true) markClusterSlow();

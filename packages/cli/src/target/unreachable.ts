@@ -5,8 +5,8 @@ import { explainDenial } from "../connection/denial.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The text that error messages give as the source of the endpoint, when none was given and there is
- * no local cluster.
+ * The value of `Target.rule` when no endpoints were given and there is no local cluster. `rule`
+ * says where the endpoints came from, and is shown in error messages.
  */
 export const DEFAULT_ENDPOINT_SOURCE =
   "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
@@ -16,7 +16,10 @@ export function firstSteps({ rule }: Target): string[] {
   return rule === DEFAULT_ENDPOINT_SOURCE ? ["quorate up"] : [];
 }
 
-/** The error if no node answers and at least one denies the command. Otherwise null. */
+/**
+ * The error to report if no node returned its status and at least one denied access. Otherwise
+ * null.
+ */
 function denialError(target: Target, { nodes, health }: ClusterReport): CommandError | null {
   const [denial] = nodes.flatMap(({ answer }) =>
     answer.kind === "unreachable" ? (answer.denial ?? []) : [],
@@ -24,7 +27,7 @@ function denialError(target: Target, { nodes, health }: ClusterReport): CommandE
   return health === "unreachable" && denial !== undefined ? explainDenial(denial, target) : null;
 }
 
-/** @throws CommandError `denied` if no node answers and at least one denies the command. */
+/** @throws CommandError `denied` if no node returned its status and at least one denied access. */
 export function throwIfDenied(target: Target, report: ClusterReport): void {
   const denied = denialError(target, report);
   if (denied !== null) throw denied;
@@ -34,7 +37,7 @@ export function hasDenied({ answer }: NodeReport): boolean {
   return answer.kind === "unreachable" && answer.denial !== undefined;
 }
 
-/** The error for a command that needs a reply from at least one node. */
+/** Builds the error to report when a command needed a reply from at least one member, and got none. */
 export function noReplyError(target: Target, report: ClusterReport): CommandError {
   const { nodes } = report;
   const denied = denialError(target, report);

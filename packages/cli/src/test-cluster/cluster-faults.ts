@@ -17,7 +17,7 @@ const ROLES = ["leader", "follower"];
 export class ClusterFaults {
   readonly #daemons: readonly TestDaemon[];
   readonly #client: QuorateClient;
-  /** One side of the partition. Empty: there is none. */
+  /** The nodes on one side of the partition. Empty if there is no partition. */
   #partitionSide: readonly string[] = [];
 
   constructor(daemons: readonly TestDaemon[], client: QuorateClient) {
@@ -26,8 +26,9 @@ export class ClusterFaults {
   }
 
   /**
-   * Waits for an active leader, and resolves with its id. `timeout` is in ms, and is a string
-   * because JSON cannot carry Infinity. An empty string selects the default.
+   * Waits for an active leader, and resolves with its id. `timeout` is in ms, or empty for the
+   * default. It is a string because calls arrive from the test's process as JSON, which cannot
+   * carry Infinity.
    */
   async leader(timeout = ""): Promise<string> {
     const timeoutMs = timeout === "" ? LEADER_TIMEOUT_MS : Number(timeout);
@@ -82,7 +83,8 @@ export class ClusterFaults {
     }
     const daemon = await this.#resolveDaemon(node);
     daemon.setPaused(false);
-    // Resend the link cuts, because the partition may have changed while the node was paused.
+    // Tell the node again which links to block, because the partition may have changed while it was
+    // paused.
     await this.#sendCuts([daemon]);
     return daemon.id;
   }
@@ -171,8 +173,8 @@ export class ClusterFaults {
         const [outcome] = await setCuts(this.#client, [daemon], cuts, FAULTS_TTL_MAX_MS);
         const error = outcome?.error ?? null;
         if (error === null) return;
-        // Retry on connection errors: the client dials a specific node only once, and a busy
-        // machine can stall the node past that dial's timeout.
+        // Retry on connection errors. For a request to one specific node, the client makes only one
+        // connection attempt, and on a busy machine that attempt can time out.
         const isConnectionFailure = error.attempts.every(
           (one) => one.error instanceof ConnectionError,
         );

@@ -1,6 +1,7 @@
 /**
- * The process behind `startCluster({ daemons: true })`. It serves the test's calls on file
- * descriptor 3. When that closes, it kills the daemons and deletes their data.
+ * The keeper: the child process that runs the daemons for `startCluster({ daemons: true })`. It
+ * serves the test's calls over a socket on file descriptor 3. When the socket closes, it kills the
+ * daemons and deletes their data.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { Socket } from "node:net";
@@ -40,8 +41,9 @@ createInterface({ input: testSocket })
     const request = JSON.parse(line) as KeeperRequest;
     const { id, method } = request;
     const done = queue.then(() => run(request));
-    // Calls run one at a time, except `leader`: it may be waiting for a later restart or heal,
-    // which it must not block.
+    // Each call waits for the previous one, but none waits for a `leader` call. `leader` waits
+    // until a leader is elected, which may need a later call that restarts a node or heals the
+    // network.
     if (method !== "leader") queue = done.catch(() => undefined);
     done.then(
       (result) => send({ id, result }),

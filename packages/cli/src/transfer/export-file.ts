@@ -52,8 +52,8 @@ export class ExportFile implements ExportSink {
     const file = await withExportErrors(name, () => followSymlinks(name));
     return withExportErrors(file, async () => {
       const partial = (await isRegularOrAbsent(file)) ? partialPath(file) : null;
-      // Always create a new file: another user may still have the one from an earlier run open, and
-      // could read the export through it.
+      // Never reuse an earlier run's temporary file. Another user may still have it open, and could
+      // then read this export.
       if (partial !== null) await rm(toFsPath(partial), { force: true });
       const handle = await open(toFsPath(partial ?? file), "w", PRIVATE_MODE);
       if (partial !== null) makePrivate(handle.fd, true);
@@ -66,7 +66,8 @@ export class ExportFile implements ExportSink {
     const file = await withExportErrors(name, () => followSymlinks(name));
     const partial = partialPath(file);
     return withExportErrors(file, async () => {
-      // An export that was redirected from standard output has no `.part` name.
+      // An export written by `quorate export > FILE` is under its final name, even if it is
+      // incomplete.
       const hasFinalName = !(await exists(partial));
       if (hasFinalName && !(await exists(file))) throw nothingToResume(file);
       const handle = await open(toFsPath(hasFinalName ? file : partial), "a+");
@@ -131,8 +132,8 @@ async function followSymlinks(file: string): Promise<string> {
       try: ["omit the file, to write to standard output"],
     });
   }
-  // Resolve one link at a time, because `realpath` fails on a missing target, and an interrupted
-  // export exists only under its temporary name.
+  // Resolve one link at a time, because `realpath` fails if the target is missing. It is missing
+  // after an interrupted export, when only the `.part` file exists.
   const next = textOfBytes(await readlink(path, "buffer"));
   return followSymlinks(isAbsolute(next) ? next : `${folder}/${next}`);
 }

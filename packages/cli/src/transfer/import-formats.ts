@@ -12,15 +12,21 @@ export const IMPORT_FORMATS = {
 
 export type ImportFormat = keyof typeof IMPORT_FORMATS;
 
-/** The keys of a file that is decoded as a whole. */
+/** The keys decoded from an import file that is parsed all at once, rather than line by line. */
 export interface DecodedKeys {
-  /** For a JSON document, a key's `line` is its position among the entries. */
+  /**
+   * Each key has a `line` number for messages. In a JSON document, that is the key's position among
+   * the entries instead.
+   */
   readonly keys: readonly NumberedKey[];
-  /** What was decided or left out, for the user to check. */
+  /** Messages for the user about how the input was interpreted, and what was skipped. */
   readonly notes: readonly string[];
 }
 
-/** The error for input that may be in one of several formats, with a command for each. */
+/**
+ * Builds the error for input that fits several formats. For each format it suggests an import
+ * command, and says what that command would do.
+ */
 export function ambiguousInput(
   message: string,
   interpretations: Readonly<Partial<Record<ImportFormat, string>>>,

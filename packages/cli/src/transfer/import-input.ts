@@ -11,7 +11,10 @@ import { IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
 import { type ImportSource, openSource, type SourceOptions } from "./import-source.ts";
 import type { NumberedKey } from "./read-keys.ts";
 
-/** The flags that choose the keys of an import, and their names in the store. */
+/**
+ * The flags that select which keys are imported (such as `prefix`), and the prefix that is added to
+ * them in the store (`into`).
+ */
 export interface InputFlags extends KeyFlags, SourceOptions {
   readonly prefix: string;
   readonly into: string;
@@ -88,7 +91,7 @@ export class ImportInput {
     if (source.kind === "lines") this.#source = await this.#openSource();
   }
 
-  /** The selected keys, under their names in the store. */
+  /** Yields the selected keys, each with the `--into` prefix added. */
   async *keys(): AsyncGenerator<NumberedKey> {
     for await (const key of this.#source?.keys ?? []) {
       this.#signal.throwIfAborted();
@@ -98,7 +101,7 @@ export class ImportInput {
     }
   }
 
-  /** Releases the input, which would keep the process alive if it is a pipe that is half read. */
+  /** Closes the input. A half-read pipe would otherwise keep the process alive. */
   close(): void {
     if (this.#stream instanceof Readable) this.#stream.destroy();
   }

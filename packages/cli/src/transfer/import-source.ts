@@ -46,7 +46,7 @@ const BINARY_FILES: Readonly<Record<FileKind, readonly [what: string, remedy: st
 };
 
 export interface SourceOptions {
-  /** Default: the format that the content shows. */
+  /** Default: detected from the content. */
   readonly format?: ImportFormat | undefined;
   readonly flatten: boolean;
 }

@@ -28,9 +28,9 @@ export function isObject(value: unknown): value is Fields {
 }
 
 /**
- * The format of a parsed document.
- *
- * @throws CommandError `usage` if two formats would store different keys or values.
+ * Detects the import format of a parsed document.
+ * @throws CommandError `usage` if the document fits several formats, which would import different
+ * keys or values.
  */
 export function detectJsonFormat(document: unknown): ImportFormat {
   if (Array.isArray(document)) return detectListFormat(document);

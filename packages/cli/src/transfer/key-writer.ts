@@ -134,8 +134,8 @@ export class KeyWriter {
   }
 
   /**
-   * A single expired lease fails the whole transaction, so it is retried without the keys of
-   * expired leases.
+   * Writes the keys whose leases have not expired. A single expired lease fails the whole
+   * transaction, which is then retried without the keys of expired leases.
    */
   async #writeUnexpired(keys: readonly NumberedKey[]): Promise<void> {
     try {

@@ -3,8 +3,8 @@ import type { QuorateClient, StoredRecord } from "@quorate/client/lib";
 import type { NumberedKey } from "./read-keys.ts";
 
 /**
- * A range read scans at most this many records per key of the batch. Beyond that, keys are read one
- * by one.
+ * A batch of N keys is looked up with one range read of at most N times this many records. If the
+ * read hits that limit, the keys that it did not find are read one by one.
  */
 const SCANNED_PER_KEY_MAX = 4;
 

@@ -25,7 +25,8 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   let lastLineText = "";
   try {
     for await (const untrimmed of decodeLines(input, LINE_MAX_CHARACTERS)) {
-      // The error is deferred by one line: an invalid last line may just mean a truncated file.
+      // An invalid line is reported here only once another line follows it. If it is the last line,
+      // the file may just be truncated, which gets its own message below.
       if (lineError !== null) throw invalidAt(`line ${line}`, lineError);
       line += 1;
       // This also strips byte-order marks, which appear mid-file in concatenated files.
@@ -40,7 +41,8 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
     throw error instanceof EncodingError ? wrongEncoding(error) : error;
   }
   if (lastLineText === "") throw emptyFile();
-  // A truncated line lacks its closing brace.
+  // If the invalid last line is inside an export and lacks its closing brace, report a truncated
+  // file instead.
   if (lineError !== null && (!reader.isInsideExport || lastLineText.endsWith("}"))) {
     throw invalidAt(`line ${line}`, lineError);
   }

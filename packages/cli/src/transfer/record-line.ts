@@ -45,8 +45,8 @@ const IGNORED_FIELDS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Fields that occur only in records exported by etcd or Consul. The value of such a record looks
- * like a plain string, but is base64.
+ * Fields that occur only in records exported by etcd or Consul. They are rejected rather than
+ * ignored: such a record's value is base64, and would be mistaken for plain text.
  */
 const ETCD_OR_CONSUL_FIELDS: ReadonlySet<string> = new Set([
   "flags",

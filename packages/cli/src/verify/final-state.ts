@@ -29,8 +29,8 @@ export interface ReadBack {
 }
 
 /**
- * Reads every key one last time. The reads are added to the history, and also checked directly
- * against the newest acknowledged writes.
+ * Reads every key one last time, to find lost writes. Each result is compared with the key's newest
+ * acknowledged write. The reads are also recorded in the history for the linearizability check.
  */
 export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
   const deadline = performance.now() + options.timeoutMs;

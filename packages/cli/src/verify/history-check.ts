@@ -7,7 +7,11 @@ import { decodeLines, EncodingError } from "@quorate/wire/text";
 const BUDGET_MS = 120_000;
 const PROGRESS_INTERVAL_MS = 1_000;
 
-/** The progress of a check, reported at most once a second and when the file has been read. */
+/**
+ * The progress of a linearizability check, reported at most once a second and when the file has
+ * been read. The checker splits the history into independent `partitions`, of which `decided` have
+ * a verdict so far.
+ */
 export type FileCheckProgress =
   | { readonly kind: "reading"; readonly lines: number }
   | { readonly kind: "read"; readonly operations: number }

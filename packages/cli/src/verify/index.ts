@@ -1,6 +1,6 @@
 /**
- * Tests a live cluster: a recorded workload, fault injection, and the checks. Used by `quorate
- * verify` and by this repository's chaos rig.
+ * Tests a live cluster: runs and records a workload, injects faults, and checks the results. Used
+ * by `quorate verify` and by this repository's chaos tests.
  */
 export { Acknowledged, type Loss } from "./acknowledged.ts";
 export { Availability } from "./availability.ts";

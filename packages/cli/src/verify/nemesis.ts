@@ -30,7 +30,11 @@ export interface NemesisOptions {
   /** The seeded random source. */
   readonly random: Dice;
   readonly availability: Availability;
-  /** Called when a fault takes effect or is missed, and again when it is healed. */
+  /**
+   * Called with `tried` after each attempt to inject a fault, whether or not it took effect. Called
+   * with `healed` once a fault that took effect has been healed and the wait for the nodes to catch
+   * up is over.
+   */
   readonly onRecord: (record: FaultRecord, stage: "tried" | "healed") => void;
 }
 

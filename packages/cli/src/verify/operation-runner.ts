@@ -58,8 +58,9 @@ type Write =
 export class OperationRunner {
   readonly #options: OperationRunnerOptions;
   /**
-   * How many of this client's writes have an unknown outcome. Such a write stays pending in the
-   * history forever, so the client continues under a new name after each.
+   * How many of this client's writes have an unknown outcome. The checker treats such a write as
+   * pending forever, and a client may have only one pending operation. So after each such write the
+   * client is recorded under a new name: `c1`, then `c1~1`, and so on.
    */
   #unknownWrites = 0;
   readonly #clock = new OperationClock();
@@ -208,8 +209,10 @@ export class OperationClock {
   #lastReturn = 0;
 
   /**
-   * Rounds calls down and returns up, so that rounding never invents an order. A call is never
-   * recorded before the same client's previous return, which certainly preceded it.
+   * Converts an operation's times to whole microseconds. The call time is rounded down and the
+   * return time up, so that overlapping operations never appear sequential. The call time is then
+   * raised to this client's previous return time if necessary, because one client's operations
+   * never overlap.
    */
   record({ callMs, returnMs }: OperationTimes): RecordedTimes {
     const call = Math.max(Math.floor(callMs * 1_000), this.#lastReturn);

@@ -27,7 +27,9 @@ export function faultLine(record: FaultRecord, stage: "tried" | "healed"): strin
 interface FaultStats {
   readonly kind: string;
   readonly happened: number;
+  /** The number of faults that could not be injected, or whose effect could not be confirmed. */
   readonly missed: number;
+  /** The variants of the fault that were injected, such as `leader` or `ring`. */
   readonly shapes: readonly string[];
   readonly servedMaxMs: number | null;
   readonly catchUpMaxMs: number | null;

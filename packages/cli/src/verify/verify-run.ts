@@ -24,7 +24,7 @@ export interface VerifyOptions {
   /** A run with fewer successful operations per second is inconclusive. */
   readonly okPerSecondMin: number;
   readonly historyPath: string;
-  /** Ends the run early; everything is healed first. */
+  /** Ends the run early. Injected faults are healed before the run returns. */
   readonly signal: AbortSignal;
   readonly onFault: (record: FaultRecord, stage: "tried" | "healed") => void;
   readonly onPhase: (phase: VerifyPhase) => void;

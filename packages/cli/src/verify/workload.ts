@@ -13,8 +13,8 @@ import {
 } from "./operation-runner.ts";
 
 /**
- * The rate limiter drops operations that are overdue by more than this, so that no burst follows an
- * outage.
+ * How far the rate limiter may fall behind its schedule. Turns that were missed longer ago are
+ * skipped, so that no burst of operations follows an outage.
  */
 const OVERDUE_MAX_MS = 100;
 
@@ -85,10 +85,11 @@ export interface WorkloadCounts {
 const FAILURE_PAUSE_MS = 10;
 
 /**
- * Clients that read and write a cluster, and record every request and reply for a checker. Half of
- * them use sessions. Values are unique, and reads are linearizable and go to all nodes. After a
- * write with an unknown outcome, a client continues under a new name, because that write stays in
- * flight forever.
+ * Clients that read and write a cluster, and record every request and reply for a linearizability
+ * checker. Half of them use sessions. Values are unique, and reads are linearizable and go to all
+ * nodes.
+ * The checker treats a write with an unknown outcome as in flight forever, and allows each client
+ * only one operation in flight. So after such a write, the client continues under a new name.
  */
 export class Workload {
   readonly acknowledged: Acknowledged = new Acknowledged();

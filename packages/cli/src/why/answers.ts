@@ -30,7 +30,10 @@ export interface Evidence {
 }
 
 export interface Answer {
-  /** True if the cluster has the problem that the user asked about, such as having no leader. */
+  /**
+   * True if the cluster has the problem that the user asked about, such as having no leader. The
+   * name is that of the field in the JSON output.
+   */
   readonly isSo: boolean;
   readonly verdict: string;
   /** In the order in which to fix them. */
@@ -86,8 +89,9 @@ const ELECTING: Cause = {
 };
 
 /**
- * The leader's status, or null if there is none or its events show that it has stepped down. Events
- * are fetched after waiting for unresponsive nodes, so they can be newer than the statuses.
+ * The leader's status, or null if there is no leader or its events show that it has stepped down.
+ * The events can be newer than the status, because they are fetched only after every status request
+ * has finished or timed out.
  */
 function leaderIn({ report, events }: Evidence): NodeStatus | null {
   const last = events
@@ -190,8 +194,9 @@ function explainMissingQuorum(leader: NodeStatus, index: LogIndex, quorum: numbe
 }
 
 /**
- * Also checks the injected faults, because an injected full or failing disk shows in `storageState`
- * only after the next write.
+ * Whether the node can write to its disk. This also checks `aimedFaults` (the faults injected into
+ * this node), because an injected full or failing disk shows in `storageState` only after the next
+ * write.
  */
 function canWrite({ storageState, aimedFaults = [] }: NodeStatus): boolean {
   return (
@@ -298,7 +303,10 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
 
 type SlowCause = Cause & { readonly tookMs: number };
 
-/** Slow disks and links, slowest first. Each text gives the figure that is above its threshold. */
+/**
+ * Slow disks and links, slowest first. Each cause's text includes the latency that exceeded its
+ * threshold.
+ */
 function findSlowCauses(report: ClusterReport): Cause[] {
   const leader = leaderStatus(report);
   const areWritesStalled =

@@ -7,8 +7,9 @@ export interface Election {
 }
 
 /**
- * The elections in one node's events; `nowMs` is on that node's clock. Elections won by other nodes
- * count too, because a winner that crashed has lost its own events.
+ * The elections that one node's events mention. This includes elections that other nodes won,
+ * because a winner that has since crashed no longer has its own events. `nowMs` must be on the
+ * reporting node's clock.
  */
 export function electionsIn(events: readonly NodeEvent[], nowMs: number): Election[] {
   return events.filter(announcesLeader).map(({ details, wallMs }) => ({
@@ -22,8 +23,9 @@ export function announcesLeader({ kind, details }: NodeEvent): boolean {
 }
 
 /**
- * Counts the elections within the last `spanMs`. An election counts only if all reports of it are
- * that recent, because a node may learn of an old election late.
+ * Counts the elections within the last `spanMs`. Several nodes may report the same election, and
+ * some may have learned of it late. So an election counts only if even its earliest report is
+ * within `spanMs`.
  */
 export function countElections(elections: readonly Election[], spanMs: number): number {
   const byTerm = Map.groupBy(elections, ({ term }) => term);

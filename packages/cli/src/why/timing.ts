@@ -11,7 +11,7 @@ export interface NodeTiming extends Omit<Measurement, "wallMs"> {
   /** How far its clock is ahead of this machine's, and the error bound. */
   readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
   readonly elections: readonly Election[];
-  /** How far back its events reach. */
+  /** The length of the period that the node's recorded events cover. */
   readonly eventSpanMs: number;
 }
 

@@ -57,7 +57,10 @@ export interface AuthChangeOptions extends RequestOptions {
 }
 
 export interface AuthChangeResult {
-  /** The access revision after the change. It is separate from the store's revision. */
+  /**
+   * The access revision after the change. It counts changes of users, roles and security settings,
+   * and is separate from the store's revision.
+   */
   readonly accessRevision: number;
 }
 
@@ -76,7 +79,10 @@ export class Auth {
     this.#calls = calls;
   }
 
-  /** Returns the security settings, and all users and roles. An ordinary user sees only its own. */
+  /**
+   * Returns the security settings, and all users and roles. An ordinary user sees only itself and
+   * its roles.
+   */
   info(options: OrDefault<RequestOptions> = {}): Promise<AccessInfo> {
     return orRejected(() => {
       const request = callRequest("ReadAccess", {
@@ -96,9 +102,10 @@ export class Auth {
   }
 
   /**
-   * Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike
-   * {@link deleteUser}, it does not delete a user's own role with the user, and unlike
-   * {@link revokeCertificate}, it does not check that a serial number is known.
+   * Applies `changes` in order, in one log entry: all of them take effect, or none.
+   * It applies only what is listed. Unlike {@link deleteUser}, it keeps a deleted user's personal
+   * role `user@NAME`. Unlike {@link revokeCertificate}, it does not check that a serial number is
+   * known.
    */
   change(
     changes: readonly AuthChange[],

@@ -15,9 +15,11 @@ interface Nodes {
 /**
  * Waits for the final configuration of a joint-consensus change (C_new) to commit. The leader
  * replies as soon as the joint configuration (C_old,new) commits, but a departing member may be
- * stopped only after C_new (Raft §6). Resolves with true once that member has left. Resolves with
- * false if its replacement must first catch up, the wait times out or is canceled, or the client is
- * closed.
+ * stopped only after C_new (Raft §6). `started` is the log index at which the change began.
+ * Resolves with true once `departing` has left. Resolves with false if:
+ * - it stays a member until the node that replaces it has caught up,
+ * - the wait times out or is canceled, or
+ * - the client is closed.
  */
 export async function waitForNewConfiguration(
   calls: ClientCalls,

@@ -18,7 +18,8 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 type SendRequest = <Result>(request: CallRequest<Result>) => Promise<Result>;
 
 /**
- * Reads one node's log, trace and timings, and injects faults. No call fails over to another node.
+ * Reads one node's log, its trace of Raft events and its timings, and injects faults. No call fails
+ * over to another node.
  */
 export class NodeInspector {
   readonly #send: SendRequest;

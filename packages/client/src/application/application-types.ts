@@ -4,7 +4,10 @@ import type { Validator } from "../recipes/decoder.ts";
 export interface TypedApplication {
   /** Lets the node call `query`. */
   readonly answersQueries: true;
-  /** As given to `defineApplication`. */
+  /**
+   * The version of the state hash, as given to `defineApplication`. Only hashes of members with the
+   * same version are compared.
+   */
   readonly hashVersion: number;
   /** Runs a command. One that fails changes nothing, and its reply says why. */
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array;
@@ -41,7 +44,7 @@ export interface CallSignature<Name = string, Input = unknown, Result = unknown>
 
 /** What a client needs to know about an {@link ApplicationDefinition}. */
 export interface ApplicationTypes<Commands = CallSignature, Queries = CallSignature> {
-  /** Exists only for the compiler. */
+  /** Carries the command and query types for type inference. It is never set at run time. */
   readonly types?: { readonly commands: Commands; readonly queries: Queries };
 }
 

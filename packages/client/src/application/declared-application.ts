@@ -112,10 +112,13 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   /**
-   * Runs before a command is proposed. Replaces an invalid command with its error reply, because a
-   * later version might otherwise accept the command when replaying the log. The error reply is
-   * proposed rather than returned at once: if the command is a retry that an earlier leader has
-   * already applied, the client must get the result stored in its session.
+   * Runs before a command is proposed, and returns the bytes to append to the log. For an invalid
+   * command, those bytes are its error reply, which `apply` later returns unchanged. The command
+   * itself must stay out of the log, because a later version of the application might accept it on
+   * replay.
+   * The error cannot simply be sent to the client at once. The command may be a retry that an
+   * earlier leader has already applied, and the client must then get the result stored in its
+   * session.
    */
   #validateBeforePropose(command: Uint8Array): Uint8Array {
     const callOrErrorReply = this.#parseCall("command", command);

@@ -1,7 +1,11 @@
 import { RequestError } from "../runtime/request-error.ts";
 import { shareAcrossCopies } from "../runtime/shared-class.ts";
 
-/** A typed application's handler throws this to refuse a call, and the caller receives it. The `code` is `invalid`. */
+/**
+ * The error with which a typed application (a user-defined state machine) refuses a call. Its
+ * handler throws the error on the node, and the calling client receives it. The `code` is
+ * `invalid`.
+ */
 export class RefusalError extends RequestError {
   static {
     shareAcrossCopies(this, "RefusalError");

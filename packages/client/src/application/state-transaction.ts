@@ -3,20 +3,20 @@ import { createProxy, type StateAccess } from "./state-proxy.ts";
 import { asEntries, UndoLog } from "./undo-log.ts";
 
 /**
- * One handler's access to an application's state, with rollback. Its cost depends on what the
- * handler touches, not on the state's size.
- *
- * Between transactions, the state holds only private deep copies, made by `unflatten`. Loading a
- * snapshot creates the same kind of objects, so no handler can tell whether its member has loaded a
- * snapshot.
+ * Gives one call of a command or query handler access to the application's state, and can roll its
+ * changes back. The cost depends on what the handler touches, not on the state's size.
+ * At commit, the objects that the handler stored in the state are replaced with deep copies, made
+ * by `unflatten`. Loading a snapshot creates the same kind of objects. So handlers behave the same
+ * on a member that loaded a snapshot and on a member that applied every command.
  */
 export class StateTransaction implements StateAccess {
   /** Maps each view (the proxy or copy that the handler gets) to the object behind it. */
   readonly originals: Map<unknown, object> = new Map();
   readonly #views = new Map<unknown, object>();
   /**
-   * The objects that the handler supplied and stored in the state. They are not copied until it
-   * returns, since it may still change them.
+   * "Handler objects": objects from outside the state that the handler stored in it, like `user` in
+   * `state.owner = user`. They are copied only at commit, because the handler may still change
+   * them.
    */
   readonly #handlerObjects = new Set<unknown>();
   /** The keys and array ranges of the state in which the handler's objects may be stored. */
@@ -24,8 +24,9 @@ export class StateTransaction implements StateAccess {
   readonly #writtenRanges = new Map<unknown[], [start: number, end: number]>();
   readonly #undo = new UndoLog();
   /**
-   * Changes to the handler's own objects are undone even after a commit, because such an object may
-   * be a constant of the application's module.
+   * Undo logs for changes to handler objects. They are rolled back even after a commit, when the
+   * state has its own copies. A handler object may be a module-level constant, such as a default
+   * value, and the next call must find it unchanged.
    */
   readonly #handlerObjectUndos: UndoLog[] = [];
   #mode: "command" | "query" | "closed";
@@ -148,8 +149,9 @@ export class StateTransaction implements StateAccess {
   }
 
   /**
-   * Access to an object that the handler supplied. Views that are stored in it are not unwrapped,
-   * because the handler can also read that object without a proxy.
+   * The operations behind the proxy of a handler object. A view that is assigned into such an
+   * object stays a view. The handler may still have a direct reference to the object, and through
+   * it could otherwise reach unproxied state.
    */
   #handlerObjectAccess(undo: UndoLog): StateAccess {
     return {

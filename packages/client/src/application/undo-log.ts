@@ -9,11 +9,13 @@ interface Entries {
   keys(): Iterable<unknown>;
 }
 
+/** The most items to spread into one call. Too many arguments would overflow the stack. */
 const SPREAD_MAX_ITEMS = 1000;
 
 /**
- * Each key's insertion order, for containers from which a key has been deleted. A rollback uses it
- * to restore the key order, so a deletion need not search for the key's position.
+ * Numbers each container's keys in insertion order, starting when a key is first deleted from the
+ * container. Undoing a deletion adds the key back at the end, so a rollback then sorts the keys by
+ * these numbers. This saves each deletion from searching for the key's position.
  */
 const insertionRanks = new WeakMap<object, Map<unknown, number>>();
 let nextRank = 0;

@@ -1,8 +1,8 @@
 /*
  * Rules that reject option names from etcd3, etcdctl, Consul and ioredis, and tell the caller what
  * to use instead. A name belongs here only if silently ignoring it would change what the call does.
- * Programs may pass their own properties beside the options, so generic names such as `id`, `name`,
- * `version` or `retries` do not belong here.
+ * A program may pass an object that mixes our options with unrelated properties of its own. Generic
+ * names such as `id`, `name`, `version` or `retries` are therefore not rejected on every call.
  */
 import { ANY_VALUE, type OptionRule, aliasRule, unsupported } from "./option-rules.ts";
 
@@ -56,8 +56,9 @@ export const ALIAS_RULES: ReadonlyMap<string, OptionRule> = aliasRules(
 export const CLIENT_RULES: readonly OptionRule[] = [
   aliasRule("timeoutMs", "dialTimeout"),
   unsupported("keyPrefix", "call client.namespace(prefix)"),
-  // Reject `namespace` only if it ends with a separator. Otherwise it is more likely the program's
-  // own property, such as its pod's namespace.
+  // Reject `namespace` only if it ends with "/" or ":", as a key prefix does. Any other value is
+  // probably unrelated to us, such as the Kubernetes namespace in the caller's configuration
+  // object.
   unsupported("namespace", "call client.namespace(prefix)", {
     when: (value) => typeof value === "string" && /.[/:]$/u.test(value),
   }),
@@ -68,8 +69,9 @@ export const CLIENT_RULES: readonly OptionRule[] = [
 ];
 
 /**
- * Rules that reject multi-key options on a single-key call. `prefix: true` is rejected, but a
- * string `prefix` is allowed, because it may be the program's own property.
+ * Rules that reject multi-key options on a single-key call. `prefix: true` is rejected. A string
+ * `prefix` is allowed, because it may be an unrelated property of the object that the caller passes
+ * as options.
  */
 function multiKeyRules(method: string): OptionRule[] {
   const advice = `for several keys, call ${method}({ prefix }) or ${method}({ from, to })`;
@@ -172,7 +174,7 @@ const CONDITIONS: readonly OptionRule[] = [
   unsupported(COMPARED_NAMES, USE_TXN_ADVICE, { when: (value) => value !== false }),
 ];
 
-/** For every put, whatever its conditions. */
+/** Rules that apply to every put, conditional or not. */
 export const VALUE_RULES: readonly OptionRule[] = [
   unsupported("acquire", "call lock(name)"),
   unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),

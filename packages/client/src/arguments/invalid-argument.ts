@@ -28,8 +28,8 @@ function describeValue(value: unknown): string {
 }
 
 /**
- * Redacts secrets: a connection string may hold a password, and credentials may be passed in the
- * wrong place.
+ * Quotes a string for an error message, with passwords and PEM text redacted. A connection string
+ * may contain a password, and a caller may pass credentials as the wrong argument.
  */
 function quote(given: string): string {
   if (given.includes("-----BEGIN ")) return "PEM text";

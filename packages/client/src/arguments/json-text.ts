@@ -4,7 +4,10 @@ import { visibleText } from "@quorate/wire/text";
 import { invalidArgument } from "./invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
-/** Checks `value`, after any `toJSON`. Returns what was expected instead, or null if it is valid. */
+/**
+ * Checks one value during `JSON.stringify`: the property `name` of `holder`, after any `toJSON`.
+ * Returns null if it is valid, or else a description of what was expected, for the error message.
+ */
 type ValueCheck = (value: unknown, holder: object, name: string) => string | null;
 
 const EXPECTED_AWAIT = "the result of the promise (await it)";
@@ -52,7 +55,8 @@ function serialize(value: unknown, check: ValueCheck | null): string {
   try {
     text = JSON.stringify(value, check === null ? undefined : createReplacer(check));
   } catch (error) {
-    // Any other error comes from a bigint or a circular reference, and is reported below.
+    // Rethrow the errors of `check`. Any other error comes from a bigint or a circular reference,
+    // and is reported below.
     if (check !== null && error instanceof RequestError) throw error;
   }
   if (text === undefined) throw invalidArgument("value", value, "a JSON-serializable value");

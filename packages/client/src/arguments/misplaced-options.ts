@@ -2,9 +2,10 @@ import { invalidArgument } from "./invalid-argument.ts";
 import { type Fields, unsupported } from "./option-rules.ts";
 
 /**
- * Rejects the properties `names` in `fields`, because they belong in the argument `intendedArgument`. A
- * property that `intendedArgument` has with the same value is accepted, because a program may pass one object
- * as both arguments.
+ * Rejects properties that were passed in the wrong argument, such as an option inside `keys`.
+ * `argument` is the name of the argument to check, and `fields` is its value. `names` lists the
+ * properties that belong in the argument `other` instead. A property is accepted if `other` has it
+ * with the same value, because a program may pass one object as both arguments.
  * @throws RequestError `invalid`, whose message ends with `advice`.
  */
 export function rejectMisplaced(

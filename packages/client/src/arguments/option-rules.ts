@@ -4,7 +4,10 @@ import { RequestError } from "../runtime/request-error.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Limits an {@link OptionRule} to the cases in which ignoring the property would do harm. */
+/**
+ * Conditions that narrow an {@link OptionRule}, so that it rejects an unknown option only where
+ * silently ignoring that option would do harm.
+ */
 interface RuleScope {
   /** Which values trigger the rule. Default: all truthy ones. */
   readonly when?: (value: unknown) => boolean;
@@ -37,7 +40,10 @@ export function misspelledError(argument: string, name: string, option: string):
   return invalidArgument(argument, name, `"${option}"${unit}`);
 }
 
-/** A rule that rejects `names` (separated by spaces), which are other clients' names for `option`. */
+/**
+ * Creates a rule that rejects other client libraries' names for `option`, and suggests `option`
+ * instead. `names` is a space-separated list.
+ */
 export function aliasRule(option: string, names: string, scope: RuleScope = {}): OptionRule {
   return {
     ...scope,

@@ -1,4 +1,7 @@
-/** `Options` as a call accepts them: null or undefined selects an optional property's default. */
+/**
+ * Allows null and undefined for every optional property of `Options`. Passing either selects that
+ * option's default.
+ */
 export type OrDefault<Options> = {
   [Name in keyof Options]: undefined extends Options[Name]
     ? Options[Name] | null | undefined

@@ -9,9 +9,9 @@ import { hashComparisonKey, hashVersionOf, type NodeStatus } from "@quorate/wire
 export type StateAgreement = "sound" | "disputed" | "outvoted";
 
 /**
- * Classifies a node's state by the statuses of all nodes that replied. Its own divergence alarm is
- * not enough: followers compare themselves with the leader, so under a diverged leader, the correct
- * nodes raise the alarm.
+ * Decides whether a node's state has diverged, given the statuses of all nodes that replied. A
+ * follower raises a divergence alarm when its state differs from the leader's. That alarm alone
+ * proves nothing: if the leader is the one that diverged, the correct nodes raise it.
  */
 export function classifyState(node: NodeStatus, statuses: readonly NodeStatus[]): StateAgreement {
   // One node may have answered at several endpoints.

@@ -12,7 +12,10 @@ import { BackupSaver, type SaveBackupOptions } from "./save-backup.ts";
 export const CALLS_BY_CLIENT: WeakMap<object, ClientCalls> = new WeakMap();
 
 export interface ReadEntriesOptions extends Partial<RequestLimits> {
-  /** The only node to ask. Default: any that is in contact with a quorum. */
+  /**
+   * Send the request only to this node. By default, any node that is in contact with a quorum may
+   * serve it.
+   */
   readonly endpoint?: string | null;
 }
 

@@ -45,14 +45,20 @@ export interface BackupProgress {
   readonly bytes: number;
   /** An estimate while receiving, and never less than `bytes`. */
   readonly totalBytes: number;
-  /** Set while receiving from a node whose state differs from another's, if no majority shows which is right. */
+  /**
+   * Set while receiving if the backup may be wrong: the sending node's state has diverged from
+   * another node's, and no majority shows which is right.
+   */
   readonly isDisputed?: true;
 }
 
 export interface SaveBackupOptions {
   /** `stale` needs no quorum, but the backup may lack acknowledged writes. */
   readonly consistency?: "linearizable" | "stale" | null | undefined;
-  /** The `host:port` of the only node to use. Default: one with the majority's state, preferably a follower. */
+  /**
+   * The `host:port` of the only node to use. By default a node is chosen automatically: preferably
+   * a follower, and never one whose state is known to have diverged from the majority's.
+   */
   readonly endpoint?: string | null | undefined;
   /** Limits the search for a node, and each wait for data, but not the whole backup. */
   readonly timeoutMs?: number | null | undefined;
@@ -211,8 +217,8 @@ export class BackupSaver {
       const errors = [...refusals, ...failures];
       const final = errors.find(({ code }) => FINAL_CODES.has(code));
       if (final !== undefined) throw final;
-      // `conflict` means that the application's `save` failed. Do not retry, because every round
-      // would call it again.
+      // `conflict` means that the `save` method of the user's custom state machine failed on the
+      // node. Do not retry, because every round would call that method again.
       const cannotSave = refusals.length > 0 && refusals.every(({ code }) => code === "conflict");
       const isPermanent =
         cannotSave || errors.every(({ code }) => ["notUpgraded", "untrustedNode"].includes(code));
@@ -279,8 +285,8 @@ interface BackupSources {
  * that has applied the most entries is preferred.
  */
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
-  // Prefer a node without a divergence alarm. It agrees with the leader, whose state produced the
-  // replies that clients saw.
+  // Prefer a node without a divergence alarm, that is, one whose state matches the leader's. The
+  // leader's state produced the replies that clients saw.
   const byDivergence = Number(hasDivergenceAlarm(a)) - Number(hasDivergenceAlarm(b));
   const byProgress = b.lastApplied - a.lastApplied;
   const byRole = roleRank(a) - roleRank(b);

@@ -3,8 +3,8 @@ import type { ConnectionError } from "@quorate/wire/net";
 import type { AnswerError, Attempt } from "../runtime/request-error.ts";
 
 /**
- * The newest failure of each endpoint, so that the log stays small however often a request is
- * retried.
+ * Records a request's failed attempts. It keeps only the newest failure for each endpoint, so it
+ * stays small however often the request is retried.
  */
 export class AttemptLog {
   /** Null until something fails, which most requests never do. */

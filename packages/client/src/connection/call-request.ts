@@ -29,13 +29,13 @@ export interface CallRequest<Result> {
   /** The per-attempt timeout is a fraction of this. Default: the call's timeout. */
   readonly attemptBaseMs?: number;
   /**
-   * How long a node may deliberately delay its reply to the next attempt. The idle timeout starts
-   * only after that.
+   * How long a node may deliberately delay its reply to the next attempt, as in a long poll. The
+   * timeout for a silent node starts only after that.
    */
   readonly holdMs?: () => number;
   /**
-   * Set for a command of a user's state machine. The sessions of an older cluster do not
-   * deduplicate those.
+   * Set for a command to an application (a user-supplied state machine). Older clusters do not
+   * deduplicate such commands, even within a session.
    */
   readonly isCommand?: true;
 }
@@ -50,7 +50,7 @@ export interface RequestSpec<T extends ClientRequest["type"], Result> {
   read(reply: ReplyTo<T>): Result | null;
 }
 
-/** The request type determines which node is needed and whether resending is safe. */
+/** Creates a `CallRequest`. Its `need` and `effect` are looked up from the request type. */
 export function callRequest<T extends ClientRequest["type"], Result>(
   type: T,
   spec: RequestSpec<T, Result>,

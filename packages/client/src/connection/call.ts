@@ -27,8 +27,8 @@ const READ_ATTEMPT_FRACTION = 0.25;
 const READ_ATTEMPT_MIN_MS = 250;
 
 /**
- * Fraction of a session write's timeout that one node gets. It is larger than for reads, because
- * trying another node helps only if the leader is stuck.
+ * Fraction of the timeout that one node gets for a write that a session deduplicates. It is larger
+ * than for reads, because trying another node helps only if the leader is stuck.
  */
 const WRITE_ATTEMPT_FRACTION = 0.4;
 const WRITE_ATTEMPT_MIN_MS = 1000;
@@ -93,7 +93,10 @@ class CurrentAttempt implements LinkRequestHandlers {
 
 export interface CallSpec<Result> {
   readonly request: CallRequest<Result>;
-  /** The request's own effect, or `once` if a session deduplicates it. */
+  /**
+   * Decides whether the request is safe to resend. A `read` is, and a `write` is not. `once` is a
+   * write that a session deduplicates, which makes it safe.
+   */
   readonly effect: CallRequest<Result>["effect"];
   readonly limits: RequestLimits;
   readonly owner: CallOwner<Result>;
@@ -107,9 +110,9 @@ interface AttemptOwner {
 }
 
 /**
- * Retries one request until it succeeds, fails permanently or times out. Reads and writes in a
- * session are retried freely; other writes only if they never left this process or a node reports
- * them as not applied.
+ * Retries one request until it succeeds, fails permanently or times out. Reads are retried freely,
+ * and so are writes that a session deduplicates. Any other write is retried only if it never left
+ * this process, or if a node reports it as not applied.
  */
 export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #request: CallRequest<Result>;
@@ -265,7 +268,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       effect === "read"
         ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
         : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
-    // However short the timeout, an attempt on a slow cluster needs several of its round trips.
+    // A cluster with the `slow` setting delays its Raft messages on purpose. However short the
+    // timeout, an attempt there needs time for several delayed round trips.
     const minMs = this.#context.nodes.isSlow === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
     return Math.min(Math.max(limitMs, minMs), ATTEMPT_MAX_MS);
   }
@@ -336,7 +340,10 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     return null;
   }
 
-  /** During an upgrade, another member may support the read. Each retry begins with a different one. */
+  /**
+   * During an upgrade, a read that this member does not support may succeed on another. Picks an
+   * untried member, starting with a different member on each retry.
+   */
   #nextReadEndpoint({ code }: ErrorReply): string | null {
     if (code !== "notUpgraded" || this.#effect !== "read" || this.#request.need === "leader") {
       return null;
@@ -390,8 +397,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /**
-   * A second copy of a large write would be replicated behind the first and delay both. So it is
-   * resent only if the leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
+   * How long the node may stay silent before the request is resent. A resent copy of a large write
+   * would be replicated behind the original, and delay both. So a large write is resent only if the
+   * leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
    */
   #silenceLimitMs({ endpoint }: CurrentAttempt): number {
     const isLarge = this.#effect === "once" && this.#context.nodes.link(endpoint).hasLargeWrites;

@@ -18,8 +18,9 @@ import { rejectionForCaller } from "../runtime/caller-stack.ts";
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
 /**
- * The minimum interval between checks of lease deadlines. Far shorter than an event loop stall that
- * could expire a lease.
+ * Before a write, the client checks whether its leases expired while the event loop was blocked. It
+ * checks at most this often. A block that is long enough to expire a lease lasts much longer, so
+ * the check always runs after one.
  */
 const DEADLINE_CHECK_MS = 250;
 
@@ -27,8 +28,8 @@ export interface ClientCallsOptions {
   /** Default request timeout, in ms. */
   readonly timeoutMs: number;
   /**
-   * True if the program set no timeout. The default is then extended if the cluster runs in slow
-   * mode.
+   * True if the program set no timeout. The default is then extended if the cluster was slowed down
+   * with `quorate up --slow`.
    */
   readonly isPaced?: boolean;
   /** Whether writes use sessions. */
@@ -47,8 +48,8 @@ export interface ClientResource {
    */
   checkDeadline?(nowMs: number): void;
   /**
-   * Present if the object becomes invalid when the cluster's lineage changes, that is, when the
-   * cluster is rebuilt, restored or recovered.
+   * Called when the cluster turns out to have been rebuilt, restored or recovered, so that it has a
+   * different history (a new "lineage"). Present only if that invalidates the object.
    */
   historyChanged?(error: RequestError): void;
 }
@@ -96,13 +97,15 @@ export class CallRunner {
     return this.context.nodes.lineage.revision;
   }
 
+  /** Records the revision of a reply, so that later reads return nothing older. */
   saw(revision: number): void {
     const { lineage } = this.context.nodes;
     if (revision > lineage.revision) lineage.revision = revision;
   }
 
   /**
-   * Fails everything that depends on the old lineage. The application sees the error at least once.
+   * Handles a cluster that was rebuilt, restored or recovered: fails every session, request and
+   * resource that depends on its old history. The application sees the error at least once.
    */
   historyChanged(why: string): void {
     const error = historyChangedError(why);
@@ -131,7 +134,10 @@ export class CallRunner {
     return { ...limits, extraMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
 
-  /** `build` gets the write's session id and serial number, or null if sessions are off. */
+  /**
+   * Runs a write. `build` creates its request. It is passed a function that returns the write's
+   * session id and serial number, or null if no session is used.
+   */
   write<Result>(
     sizeBytes: number,
     limits: RequestLimits,
@@ -384,8 +390,9 @@ function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSe
 }
 
 /**
- * Wraps an application's command for a cluster that is too old to deduplicate it. Once a reply
- * shows that the cluster was upgraded, later commands use sessions.
+ * Wraps a command for the user's state machine that is sent without a session, because the cluster
+ * is too old to deduplicate such commands. If the reply says that the cluster now can
+ * (`coversCommands`), later commands use sessions.
  */
 function withoutDeduplication<Result>(
   request: CallRequest<Result>,

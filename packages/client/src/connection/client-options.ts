@@ -87,9 +87,12 @@ export interface ChangeMembersResult {
   /** Human-readable steps that were taken, or would be in a dry run. */
   readonly steps: readonly string[];
   /**
-   * Whether the change has finished. False for a dry run. Also false if the departing member has
-   * not left yet, because its replacement is still catching up, or because a timeout (at most the
-   * client's), the signal or `close()` ended the wait. Do not stop a node until it has left.
+   * Whether the change has finished. Always false for a dry run. Also false if a member that is
+   * being removed or replaced has not left yet, in which case do not stop that node. There are two
+   * causes:
+   * - Its replacement is still catching up.
+   * - The client stopped waiting, because of a timeout, the signal or `close()`. This wait never
+   * lasts longer than the client's own `timeoutMs`.
    */
   readonly isComplete: boolean;
 }
@@ -144,8 +147,9 @@ export interface StatusOptions extends RequestOptions {
    */
   readonly member?: NodeId | null;
   /**
-   * Replaces the connection to the endpoint first, so that a load balancer can pick another node. Other
-   * requests and subscriptions on it see a lost connection. Default: false.
+   * Closes and reopens the connection to the endpoint first, so that a load balancer can pick
+   * another node. Other requests and subscriptions that use this connection see it as lost.
+   * Default: false.
    */
   readonly reconnect?: boolean | null;
 }

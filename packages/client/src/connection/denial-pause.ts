@@ -3,8 +3,9 @@ import { addAbortListener, removeAbortListener } from "../runtime/abort-listener
 import type { CallContext } from "./call.ts";
 
 /**
- * The minimum length of the shared pause after an authentication or permission error. Jitter can
- * double it. A retry that joins a running pause waits only for the rest of it.
+ * The minimum pause before retrying after an authentication or permission error. Jitter can double
+ * it. All retries of a client share one pause, so a retry that is added midway waits only for the
+ * remaining time.
  */
 const PAUSE_MIN_MS = 1000;
 /**
@@ -15,8 +16,8 @@ const PAUSE_MS_PER_RETRY = 2;
 const PAUSE_MAX_MS = 10_000;
 
 /**
- * A watch or an election observer fails after being denied access for this long, because it has no
- * other way to report that to the caller's `for await` loop.
+ * How long a watch or an election observer keeps retrying while access is denied. It then fails,
+ * because throwing is the only way to tell the caller's `for await` loop about the denial.
  */
 export const DENIED_MAX_MS = 60_000;
 

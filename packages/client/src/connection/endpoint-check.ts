@@ -70,8 +70,8 @@ export class EndpointCheck {
 
   /** Records the status of a configured endpoint or of a voter's address. */
   note(link: NodeLink, status: NodeStatus): void {
-    // Take the origin (the unique id from the cluster's creation) from the handshake, because older
-    // nodes do not report it in their status.
+    // A cluster's `origin` is a unique id chosen at its creation. Take it from the handshake,
+    // because older nodes do not report it in their status.
     this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
     if (this.#hasPassed) this.#warnOnce(this.#describeMixed());
   }
@@ -167,8 +167,9 @@ export class EndpointCheck {
   #describeSilentNonMembers(): string | null {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
       const addresses = new Set(members.map(({ address }) => address));
-      // Skip nodes whose member list cannot be compared with the endpoints: those behind a proxy,
-      // and those of a recovered cluster, which may have dropped most members.
+      // Skip a node whose member list cannot be compared with the endpoints. Behind a proxy, the
+      // addresses differ. A recovered cluster (`replaces` is not empty) may have dropped most
+      // members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
       const nonMembers = this.unheard
         .map((link) => link.endpoint)
@@ -191,9 +192,9 @@ function hasLeader({ status }: StatusAt): boolean {
 }
 
 /**
- * Whether `group` has no leader, and its nodes merely occupy member addresses of another cluster
- * that does have a leader. The endpoints are then correct, and a host has started with the wrong
- * data volume.
+ * Whether `group` looks like hosts of another cluster that were started with the wrong data volume.
+ * The signs are that `group` has no leader, and that its nodes are at the member addresses of a
+ * cluster with a leader. The configured endpoints are then correct.
  */
 function isMisplacedGroup(
   group: readonly StatusAt[],
@@ -220,9 +221,9 @@ function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
 }
 
 /**
- * Whether `node` occupies the address of a member of the given cluster. A match of its advertised
- * address alone counts only if the cluster reports a refused handshake with that member, because
- * two networks may use the same addresses.
+ * Whether `node` is at the address of a member of the given cluster. It is if the client reached it
+ * at that address. If `node` only advertises that address, it may be on another network with the
+ * same addresses. The cluster must then also report a refused handshake with that member.
  */
 function usesMemberAddress(node: StatusAt, { members, peers }: NodeStatus): boolean {
   return members.some(

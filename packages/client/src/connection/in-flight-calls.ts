@@ -3,9 +3,9 @@ import { SequenceMap } from "@quorate/wire";
 import { afterLong } from "../runtime/long-timer.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 
-/** A call of any result type. */
+/** A client call that can be failed early, whatever its result type. */
 export interface Interruptible {
-  /** Fails the call early, with what is known of its outcome. */
+  /** Fails the call early. The error says whether the request may have been applied. */
   interrupt(code: "canceled" | "closed", why: string): void;
   /** The error for a caller that has waited for `timeoutMs`. The call itself continues. */
   overdue(timeoutMs: number): RequestError;

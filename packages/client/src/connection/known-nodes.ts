@@ -20,8 +20,13 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
 /**
  * A client's view of the cluster: the configured and discovered endpoints, their links, the voters
  * and the leader.
+ * The client is bound to one lineage: the history of one cluster since it was created, restored or
+ * recovered. A link has a `mismatch` if its node is not accepted as part of that lineage, for
+ * example because it has other data ("foreign") or has yet to show that it is a member
+ * ("unproven").
  */
 export class KnownNodes {
+  /** Checks, before the first request, that all configured endpoints lead to the same cluster. */
   readonly check: EndpointCheck;
   /**
    * Whether the node of the latest handshake runs in slow mode (the setting `slow`). Undefined
@@ -31,10 +36,7 @@ export class KnownNodes {
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #linkList: NodeLink[] = [];
-  /**
-   * Node ids by endpoint. Only for nodes of the client's lineage: its cluster, since the last
-   * creation, restore or recovery.
-   */
+  /** Node ids by endpoint, only for nodes of the client's lineage. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #guard: LineageGuard;
   /** Connections whose node has been asked to prove its membership. */
@@ -144,8 +146,8 @@ export class KnownNodes {
   }
 
   /**
-   * Lets `endpoint` determine which cluster the client is bound to, because the caller reads from
-   * it explicitly.
+   * Call when the user explicitly reads from `endpoint`. Its node is then trusted to decide which
+   * cluster the client is bound to.
    */
   trust(endpoint: string): void {
     if (this.#guard.trust(endpoint)) this.#onHello(this.link(endpoint));
@@ -163,8 +165,9 @@ export class KnownNodes {
   }
 
   /**
-   * Only voters and configured endpoints are checked: a program may request the status of any other
-   * address, whatever cluster is there.
+   * Passes a status to the check for mixed clusters, if it came from a voter or a configured
+   * endpoint. Other addresses are left out, because the user may deliberately request the status of
+   * another cluster's node.
    */
   #recordForCheck(link: NodeLink, status: NodeStatus): void {
     const isVoter = this.#voters.some(({ address }) => address === link.endpoint);
@@ -232,12 +235,19 @@ export class KnownNodes {
     if (this.link(endpoint).enableForwarding()) this.#setLeader(endpoint, leaderId);
   }
 
-  /** False until the node's status has shown that it did not lose revisions in a restart. */
+  /**
+   * Whether the node's status has shown that it has the revisions that this client has seen. Until
+   * then, it might have restarted from an old copy of its data, so writes must wait.
+   */
   mayWriteTo(endpoint: string): boolean {
     return this.lineage.mayWriteTo(this.link(endpoint).nodeHello);
   }
 
-  /** Every write goes to `#leader`. While that is null, writes wait for a search, which polls statuses. */
+  /**
+   * Caches the leader's endpoint, but only if it is safe to write to, since all writes go there.
+   * Otherwise `#leader` becomes null, and writes wait while the client polls the nodes' statuses
+   * for a leader.
+   */
   #setLeader(endpoint: string | null, forwardsTo: NodeId | null): void {
     const isUsable = endpoint !== null && this.mayWriteTo(endpoint);
     this.#leader = isUsable ? endpoint : null;
@@ -256,7 +266,10 @@ export class KnownNodes {
     }
   }
 
-  /** Follows a redirect. Returns the endpoint to try; null: that address has never worked from here. */
+  /**
+   * Follows a redirect to the leader. Returns the endpoint to try, or null if it is unreachable and
+   * this client has never connected to it.
+   */
   leaderNamed(leaderId: NodeId | null, address: string): string | null {
     const endpoint = leaderId === null ? address : this.#endpointOf(leaderId, address);
     const { isUnreachable, wasEverConnected } = this.link(endpoint);
@@ -281,8 +294,8 @@ export class KnownNodes {
       if (this.isSlow) this.#options.platform.onSlow?.();
     }
     this.#probeIfUnproven(link);
-    // The warning about mixed clusters needs this node's status. Request it here, because the
-    // search that dialed the node may be over.
+    // This node belongs to another cluster, and the warning about that needs its status. The search
+    // for a leader usually requests the status, but may already have ended.
     if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {
       this.#requestStatus(link, (status) => this.#recordForCheck(link, status));
     }
@@ -292,10 +305,10 @@ export class KnownNodes {
   }
 
   /**
-   * Requests the status of a voter that has not yet proved its membership, as soon as it connects.
-   * This matters for a cluster without an origin (unique creation id): the client detects a rebuild
-   * only when an accepted node returns with a different data directory, so it must accept the
-   * voters early.
+   * Requests the status of an "unproven" voter as soon as it connects, so that it can be accepted
+   * early. This is needed only if the cluster has no origin (the unique id of its lineage). The
+   * client can then detect a rebuilt cluster in just one way: a node that it accepted earlier comes
+   * back with a different data directory.
    */
   #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;
@@ -333,8 +346,9 @@ export class KnownNodes {
   }
 
   /**
-   * A node may have several addresses. One that the caller gave is preferred to the advertised one,
-   * which may be unreachable from here, but only while it works: the node may have moved.
+   * Chooses the endpoint for a node that advertises `address`. An endpoint that the user configured
+   * is preferred, because the advertised address may be unreachable from here. If that endpoint
+   * stops working, `address` is used, since the node may have moved.
    */
   #endpointOf(nodeId: NodeId, address: string): string {
     const known = [...this.#nodeIds].flatMap(([endpoint, id]) => (id === nodeId ? [endpoint] : []));

@@ -31,7 +31,10 @@ export interface ClusterView {
   /** The node that is expected at `endpoint`, according to an earlier handshake or a member list. */
   expectedNodeId(endpoint: string): NodeId | undefined;
   hasSeenLeader(): boolean;
-  /** Whether the endpoints are still being compared, which will decide the lineage. */
+  /**
+   * Whether the client is still checking that its configured endpoints lead to one cluster. That
+   * check decides which lineage it uses.
+   */
   isEndpointCheckPending(): boolean;
   onAccepted(endpoint: string, nodeId: NodeId): void;
   onRejected(endpoint: string): void;
@@ -40,17 +43,17 @@ export interface ClusterView {
 }
 
 /**
- * Decides which nodes belong to the client's lineage (one cluster's history since its creation,
- * restore or recovery, identified by an id called the origin), and marks the links to all other
- * nodes with a mismatch. Switches to another lineage once that has replaced the client's own
- * (decisions 0017 and 0033).
+ * Keeps a client on one lineage, which is a cluster's history since its creation, restore or
+ * recovery. A lineage is identified by an id called the origin. The guard checks each node's hello
+ * (handshake message), and marks the link with a mismatch unless the node is shown to belong. If
+ * another lineage has replaced the client's, the guard switches to it (decisions 0017 and 0033).
  */
 export class LineageGuard {
   readonly #options: LineageGuardOptions;
   readonly #view: ClusterView;
   /**
-   * The configured endpoints. They may determine which cluster the client is bound to, unlike an
-   * address that was only asked for its status.
+   * The configured endpoints. A node reached at one of them may decide which lineage the client is
+   * pinned to. A node at any other address may not, unless that address is in `#trustedEndpoints`.
    */
   readonly #configuredEndpoints: ReadonlySet<string>;
   /**
@@ -58,7 +61,7 @@ export class LineageGuard {
    * cluster.
    */
   readonly #trustedEndpoints = new Set<string>();
-  /** Boot ids of the nodes that were already redialed to get a fresh hello (handshake message). */
+  /** Boot ids of the nodes that were already redialed to get a fresh hello. */
   readonly #reconnectedBootIds = new Set<string>();
   #lineage: PinnedLineage;
 
@@ -88,8 +91,8 @@ export class LineageGuard {
 
   /**
    * Returns false for a reply from a history that has diverged from the client's, as after a
-   * rollback. The node is then rejected, which fails its pending key-value requests. The client has
-   * used no data from that history, so it continues with its own.
+   * rollback. The node is then rejected, which fails the key-value requests pending on it. The
+   * client keeps its current lineage, because it has used no data from the diverged one.
    */
   checkReply(link: NodeLink, reply: ClientReply, request: ClientRequest): boolean {
     const { nodeHello } = link;
@@ -161,9 +164,9 @@ export class LineageGuard {
     if (linkMismatch !== null || hasMatchingMembers || lineage.recognizes(hello)) {
       return linkMismatch;
     }
-    // Neither the client nor the node has an origin to compare. A node of another cluster may have
-    // a member's name and address, so these are accepted as proof only for a node of release 0.1,
-    // whose cluster may never get an origin.
+    // The client knows no origin, so there is none to compare. The expected name at the expected
+    // address is only weak proof, because a node of another cluster could have both. Accept that
+    // proof only from a node of release 0.1, whose cluster may never get an origin.
     const isOldRelease = !hello.capabilities.includes(HISTORY_CAPABILITY);
     const isExpectedOldNode = isOldRelease && this.#view.expectedNodeId(endpoint) === hello.from;
     if ((isExpectedOldNode || this.#trustedEndpoints.has(endpoint)) && hello.origin === undefined) {
@@ -181,8 +184,8 @@ export class LineageGuard {
   }
 
   /**
-   * Decides by a node's status whether to accept it. For a lineage without an origin: that of a new
-   * cluster, or of one that runs release 0.1.
+   * Uses a node's status to decide whether to accept the node. This is needed while the lineage has
+   * no origin, because the cluster is new or runs release 0.1.
    */
   #proveByStatus(link: NodeLink, status: NodeStatus): void {
     const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
@@ -197,15 +200,16 @@ export class LineageGuard {
     ) {
       this.#acceptOrReject(link, true);
     } else if (mayRepin && status.leaderId !== null && this.#mayPinLineage(link.endpoint)) {
-      // Switch to this node's cluster, which has a leader. The node that replied first may be
-      // waiting to join, or may have been removed long ago.
+      // The client pinned the lineage of whichever node replied first, and has seen no leader
+      // there. That node may be waiting to join, or may have been removed long ago. This node's
+      // cluster has a leader, so switch to it.
       this.#repin(link);
     }
   }
 
   /**
-   * Whether a new hello might prove the node's membership. Its first hello may predate its contact
-   * with its peers.
+   * Whether a new hello might prove the node's membership. A hello lists the peers that the node
+   * has met, and the node may have met more since it sent this one.
    */
   #mayHaveStaleHello({ nodeHello: hello, mismatch: linkMismatch }: NodeLink): boolean {
     if (linkMismatch?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
@@ -229,8 +233,8 @@ export class LineageGuard {
     const mayPinLineage = this.#mayPinLineage(endpoint);
     if (!mayPinLineage && !this.#view.voterLinks().includes(link)) return;
     if (mayPinLineage && this.#lineage.revision === 0 && !this.#view.hasSeenLeader()) {
-      // The client has used nothing of the old lineage, one of whose members merely replied first.
-      // Switch without reporting an error.
+      // The client pinned the old lineage only because one of its members replied first, and has
+      // used none of its data. So switch without reporting an error.
       this.#repin(link);
       return;
     }
@@ -283,8 +287,9 @@ export class LineageGuard {
       const isMember = members.some(({ id }) => id === hello.from);
       return isMember && next.compare(hello)?.kind !== "foreign";
     });
-    // A single `superseded` node is enough to switch. The members would reject a node that was
-    // restored alone, so if this node has a leader, the whole cluster shares its lineage.
+    // `superseded` means that the node's data directory was restored or replaced. If that had
+    // happened to this node alone, the other members would reject it. But it has a leader, so the
+    // whole cluster shares its lineage, and this one node is enough to switch.
     if (linkMismatch.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
       this.#switchLineage(next, linkMismatch.refusal.message);
     } else {
@@ -293,7 +298,8 @@ export class LineageGuard {
   }
 
   #switchLineage(next: PinnedLineage, why: string): void {
-    // Block every link until the calls of the old lineage have ended, or they would be retried on it.
+    // Block every link until the calls that began in the old lineage have ended. Otherwise they
+    // would be retried against the new lineage.
     for (const link of this.#view.links()) {
       if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
     }

@@ -2,8 +2,8 @@ import type { ConnectionError, NetworkStack } from "@quorate/wire/net";
 import type { ClientRequest, RequestId } from "@quorate/wire";
 
 /**
- * The upper limit of the connect timeout, because a node closes a connection whose handshake takes
- * longer.
+ * The upper limit of the connect timeout. Waiting longer would be useless, because a node closes
+ * any connection whose handshake takes longer than this.
  */
 const CONNECT_MAX_MS = 5000;
 

@@ -3,14 +3,15 @@ import type { NodeStatus } from "@quorate/wire";
 import type { KnownNodes } from "./known-nodes.ts";
 
 /**
- * The refresh interval. It is far shorter than a rolling replacement of all members, so the client
- * always knows a current one.
+ * How often the member list is refreshed. Replacing all members one by one takes far longer, so the
+ * client always knows at least one current member.
  */
 const INTERVAL_MS = 5000;
 
 /**
- * Refreshes the member list periodically. A client that is idle, or whose leader is stable, never
- * searches for a node, and would otherwise know only former members when it has to fail over.
+ * Refreshes the member list periodically. Otherwise a client would learn of new members only when
+ * it searches for a node, which it never does while it is idle or the leader is stable. By the time
+ * it had to fail over, every member that it knew might be gone.
  */
 export class MemberSync {
   readonly #nodes: KnownNodes;

@@ -39,9 +39,9 @@ const UNWRITTEN_MAX_BYTES = 256 * 1024;
 const LARGE_VALUE_BYTES = 16 * 1024;
 
 /**
- * A client that holds a lease delays a large write that would bring a connection's writes in flight
- * above this many bytes. A node stops reading from a connection at 4 MiB of uncommitted puts, and
- * would then miss the lease's keep-alives.
+ * A node stops reading from a connection that has 4 MiB of uncommitted puts, and would then miss
+ * lease keep-alives. So a client that holds a lease keeps its writes in flight within this many
+ * bytes per connection, by delaying large writes.
  */
 const LEASE_HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
 
@@ -69,8 +69,9 @@ export interface LinkOptions {
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
   /**
-   * False if a reply to a key-value request comes from a history that has diverged from the
-   * client's. The link then has a `mismatch`.
+   * Whether to accept a reply to a key-value request. False if the node's history has diverged from
+   * what the client has seen, for example after a restore. In that case the link's `mismatch` has
+   * been set.
    */
   admitsReply(reply: ClientReply, request: ClientRequest): boolean;
   onLost(error: ConnectionError | null): void;
@@ -128,8 +129,9 @@ export class NodeLink {
   /** The dial that made the current connection. */
   #lastDial: Dialing | null = null;
   /**
-   * Types of request that have caused a reconnect to renew the credentials, and have not succeeded
-   * since.
+   * Request types whose `unauthenticated` error made the link reconnect with renewed credentials. A
+   * type is removed once such a request succeeds, so this shows whether a renewal has failed to
+   * help.
    */
   readonly #typesThatCausedRenewal: Set<ClientRequest["type"]> = new Set();
   /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
@@ -176,7 +178,10 @@ export class NodeLink {
     return this.#mismatch;
   }
 
-  /** With a mismatch, requests for the store fail as if the connection had broken. */
+  /**
+   * Sets or clears the reason why this node must not be sent key-value requests, such as a diverged
+   * history. While it is set, those requests fail as if the connection had broken.
+   */
   setMismatch(mismatch: Mismatch | null): void {
     const wasUsable = this.#mismatch === null;
     this.#mismatch = mismatch;
@@ -414,8 +419,9 @@ export class NodeLink {
 
   #updateHello({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
-    // Keep the newer epochs. Updates can arrive out of order, because a forwarding follower also
-    // relays its leader's updates, which may be ahead of its own.
+    // Keep whichever list of epochs (periods of leadership) is newer. Updates can arrive out of
+    // order: a follower that forwards requests also relays the leader's updates, which may be ahead
+    // of the follower's own.
     const isOutdated = lastNumberOf(epochs) < lastNumberOf(this.#nodeHello.epochs);
     this.#nodeHello = {
       ...this.#nodeHello,
@@ -523,7 +529,10 @@ function isStream(type: ClientRequest["type"]): boolean {
   return CLIENT_REQUESTS[type].reply === "stream";
 }
 
-/** After a false result, the connection calls `onDrain` once it has drained. */
+/**
+ * Whether the connection's send queue has room for a large write. If not, the connection calls
+ * `onDrain` once the queue has drained.
+ */
 function hasCapacity(connection: Connection): boolean {
   if (connection.queuedBytes > UNWRITTEN_MAX_BYTES) connection.flush();
   return connection.queuedBytes <= UNWRITTEN_MAX_BYTES;

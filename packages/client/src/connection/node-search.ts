@@ -22,19 +22,24 @@ export type NodeNeed = "leader" | "led" | "any";
 const LONG_POLL_MS = 50;
 
 /**
- * For this long after a search starts, nodes are polled quickly, because an election takes a few
- * hundred ms. The interval matters only for nodes that are down or do not support the long poll.
+ * For this long after a search starts, nodes are polled every `FAST_PAUSE_MS`, because an election
+ * can take a few hundred ms. Time spent in a long poll counts towards that pause, so it mainly
+ * affects nodes that are down or do not support long polls.
  */
 const FAST_PHASE_MS = 1000;
 const FAST_PAUSE_MS = 10;
 const SLOW_PAUSE_MS = 100;
-/** After a leader crash, an election takes only tens of ms, so poll faster still at first. */
+/**
+ * For this long after a search starts, nodes are polled even faster, every `BURST_PAUSE_MS`. If the
+ * leader's process crashed, the election takes only tens of ms.
+ */
 const BURST_PHASE_MS = 60;
 const BURST_PAUSE_MS = 3;
 
 /**
- * How long a search tries to reach the leader itself before it uses a follower that forwards. A leader
- * that was reachable before may have died, and its followers need an election timeout to notice.
+ * How long a search tries to reach the leader directly, before it sends requests through a follower
+ * that forwards them. The leader may have just died. Its followers would then keep naming it for an
+ * election timeout, and forwarding would be useless.
  */
 const FORWARD_AFTER_MS = 300;
 /** How long other addresses get to connect before the search settles for the one that works. */
@@ -47,8 +52,8 @@ const CONNECT_GRACE_MS = 100;
 const RECONNECT_AFTER_MS = 1000;
 
 /**
- * The pause after a refused login, which costs the node a password hash, or after a refused
- * certificate.
+ * The pause after a refused login or certificate. It is long because retries are costly: the node
+ * hashes the password for each login.
  */
 const DENIED_PAUSE_MS = 500;
 /**
@@ -72,7 +77,10 @@ type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 interface Probe {
   request: LinkRequest | null;
   pollTimer: StackTimer | null;
-  /** Consecutive denials. */
+  /**
+   * How many polls in a row failed because the node refused this client's credentials, or the
+   * reverse.
+   */
   consecutiveDenials: number;
 }
 
@@ -88,8 +96,8 @@ export class NodeSearch {
   readonly #probes: Map<string, Probe> = new Map();
   readonly #attemptLog: AttemptLog = new AttemptLog();
   /**
-   * Statuses that are held back until the check that all endpoints lead to one cluster has
-   * finished, in order of arrival.
+   * No node is used until the client has verified that all its endpoints belong to one cluster.
+   * Statuses that arrive before then wait here, in order of arrival.
    */
   readonly #deferredStatuses: Map<string, NodeStatus> = new Map();
   #startedAt = 0;
@@ -152,8 +160,8 @@ export class NodeSearch {
   }
 
   /**
-   * The first request to a node is not a long poll: its reply may name the leader, or be all that
-   * is needed.
+   * Asks one node for its status. The first request is not a long poll, because even a follower's
+   * immediate reply is useful: it may name the leader, and some waiters need no leader.
    */
   #poll(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
     const { stack } = this.#platform;
@@ -227,8 +235,9 @@ export class NodeSearch {
   }
 
   /**
-   * Whether no node serves this client, and most deny it. A minority may just be misconfigured,
-   * while the correctly configured nodes restart.
+   * Whether to give up because this client is denied access: most nodes deny it, and none of the
+   * others is reachable. Denials from a minority are not enough. Those nodes may be misconfigured,
+   * and the others may only be restarting.
    */
   #isDenied(): boolean {
     const { endpoints } = this.#nodes;
@@ -299,14 +308,18 @@ export class NodeSearch {
   }
 
   /**
-   * Reconnects if a follower's disk keeps it from applying entries. It would serve neither reads nor watches,
-   * and behind a load balancer the client has no other node to turn to.
+   * Reconnects if the node is a follower whose disk keeps it from applying entries. Such a node
+   * serves neither reads nor watches. Behind a load balancer, a new connection is the only way to
+   * reach another node.
    */
   leaveIfStuck(endpoint: string, status: NodeStatus): void {
     if (status.role !== "leader" && status.storageState !== "ok") this.#reconnect(endpoint, status);
   }
 
-  /** A load balancer may have picked a node that is partitioned or removed. */
+  /**
+   * Reconnects if the search takes too long, because a load balancer may have picked a node that is
+   * partitioned or removed. Also reconnects if the node's disk is stuck.
+   */
   #reconnectIfUnusable(endpoint: string, status: NodeStatus): void {
     const isSearchOverdue = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
     if (isSearchOverdue) this.#reconnect(endpoint, status);

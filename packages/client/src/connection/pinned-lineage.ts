@@ -17,9 +17,10 @@ import {
 export interface Mismatch {
   readonly refusal: HelloRefused;
   /**
-   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `superseded`:
-   * it has the client's origin, but its data directory was restored or replaced since the client
-   * last saw it.
+   * - `unproven`: the node cannot show that it belongs, but may be a member that is far behind.
+   * - `foreign`: the node has the data of another lineage.
+   * - `superseded`: the node has the client's origin, but its data directory was restored or
+   * replaced since the client last saw it.
    */
   readonly kind: "unproven" | "foreign" | "superseded";
 }
@@ -39,16 +40,17 @@ export class PinnedLineage {
    */
   applicationIndex = 0;
   /**
-   * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
-   * lineage.
+   * Why this lineage has ended, or null if it has not. It ends when the cluster is rebuilt or
+   * restored, and everything that the client obtained from it is then invalid.
    */
   endedBy: string | null = null;
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
   /**
-   * The known epochs, in order and without gaps. Each new leader commits an epoch with a random id,
-   * so different ids for one epoch number reveal a rollback. The client has seen no revision from
-   * after the last epoch in this list.
+   * The known epochs, in order and without gaps. An epoch is a numbered period of the cluster's
+   * history. Each new leader starts one by committing a random id, so two different ids for the
+   * same epoch number reveal a rollback. Every revision that the client has seen is from the last
+   * epoch in this list, or earlier.
    */
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, DataDirectoryIdentity>();
@@ -96,7 +98,10 @@ export class PinnedLineage {
     this.applicationIndex = Math.max(this.applicationIndex, index);
   }
 
-  /** Forgets a lineage on which nothing depends yet. */
+  /**
+   * Forgets the accepted nodes, so that the client can pin another lineage. Call only while nothing
+   * that the client has done depends on this one.
+   */
   reopen(clusterId: ClusterId | null = this.#clusterId): void {
     this.#clusterId = clusterId;
     this.#directories.clear();
@@ -113,9 +118,9 @@ export class PinnedLineage {
   }
 
   /**
-   * Whether a hello without a mismatch proves that the node belongs to this lineage. A matching
-   * cluster id does not, because it is only a name. Without an origin, the proof is a data
-   * directory that both the client and the node know.
+   * Whether there is proof that the node belongs to this lineage, given that {@link compare} found
+   * no mismatch. A matching cluster id is no proof, because it is only a name. If the client knows
+   * no origin, the node's hello must mention a data directory that the client already knows.
    */
   recognizes(node: Hello): boolean {
     if (this.isOpen || this.#origin !== null) return true;
@@ -162,9 +167,10 @@ export class PinnedLineage {
 
   /**
    * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses
-   * the node from now on. A node announces each epoch before it returns revisions from that epoch.
-   * So if it returns a revision beyond the start of an epoch that it has not announced, its history
-   * is one that a rollback has discarded.
+   * the node from now on.
+   * A node announces each epoch before it returns revisions from that epoch. Suppose that epoch 5
+   * began at revision 100, and a node that has announced only epoch 4 returns revision 120. That
+   * revision must be from a history that a rollback has discarded.
    */
   admitsReply(node: Hello, reply: object): boolean {
     const last = lastNumberOf(node.epochs);
@@ -209,8 +215,10 @@ export class PinnedLineage {
       // cluster without an origin, and then learned the origin of the cluster that replaced it.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", otherDataMessage(node));
     }
-    // Compare boot numbers only if there are no epochs. Boot numbers can mislead: the process seen
-    // earlier may have run on a copy of the data directory, and been refused by the members.
+    // Compare boot numbers only if there are no epochs, because they can falsely suggest a restore.
+    // The client may earlier have met a process that ran on a copy of this node's data directory,
+    // and that the members refused. The real node would then seem to have gone back to an earlier
+    // boot.
     const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
     if (hasEpochs || !isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);

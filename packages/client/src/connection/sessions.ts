@@ -37,18 +37,21 @@ interface Waiter {
   readonly reject: (error: RequestError) => void;
 }
 
-/** Nodes cache up to this many results per session until the client acknowledges them. */
+/**
+ * The number of serial numbers that a session may have in use at once. Nodes cache that many
+ * results per session, until the client acknowledges them.
+ */
 const WINDOW = 64;
 
 /**
- * A node stops reading a connection at 512 pending requests. Six sessions allow 384 writes, leaving
- * the rest for reads.
+ * A node stops reading from a connection that has 512 pending requests. Six sessions allow 6 × 64 =
+ * 384 pending writes, which leaves 128 requests for reads.
  */
 const SESSIONS_MAX = 6;
 
 /**
- * Timeout for opening an extra session. No write depends on it: on failure, the next waiting write
- * tries again.
+ * The timeout for opening an extra session. Failing to open one fails no write: writes keep waiting
+ * for the existing sessions, and the next write that has to wait starts another attempt.
  */
 const EXTRA_OPEN_TIMEOUT_MS = 5000;
 
@@ -169,7 +172,8 @@ export class Sessions {
     if (this.#openSessions.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
     const [first] = this.#waiters;
     if (first === undefined) return;
-    // Bounded by the waiting write's limits, so that it cannot keep the process alive.
+    // Use the first waiting write's timeout and signal. Otherwise this request could outlast the
+    // write, and keep the process alive.
     const { timeoutMs, signal } = first.limits();
     this.#sharedOpening()
       .wait({ timeoutMs: Math.min(timeoutMs, EXTRA_OPEN_TIMEOUT_MS), signal })

@@ -4,6 +4,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { callRequest } from "./call-request.ts";
 import type { ClientCalls } from "./client-calls.ts";
 
+/** The result of asking every known node for its status. */
 export interface Survey {
   /** Only from nodes that belong to the client's own cluster. */
   readonly statuses: readonly (readonly [endpoint: string, status: NodeStatus])[];
@@ -12,9 +13,10 @@ export interface Survey {
 }
 
 /**
- * Asks the client's endpoints, and then the members that they name, for their status.
- *
- * @throws RequestError `mixedClusters`.
+ * Fetches the status of every node: first from the client's endpoints, then from any other members
+ * listed in their replies.
+ * @param verb the name of the calling operation, for error messages.
+ * @throws RequestError `mixedClusters` if the endpoints belong to different clusters.
  */
 export async function surveyNodes(
   calls: ClientCalls,

@@ -1,6 +1,7 @@
 /*
- * What the client publishes on `node:diagnostics_channel`. Messages are built here from names, codes,
- * addresses and times. They never hold a request or an error, whose message can quote a key or a value.
+ * What the client publishes on `node:diagnostics_channel`. The messages contain only names, error
+ * codes, addresses and times. They never include a request's contents or an `Error` object, because
+ * either could reveal keys or values.
  */
 import { AsyncResource } from "node:async_hooks";
 import { type Channel, channel } from "node:diagnostics_channel";
@@ -11,8 +12,9 @@ import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts"
 /** The message of the channel `quorate:request:start`. */
 export interface RequestStartMessage {
   /**
-   * The same object in all messages of one request, for use as the key of a `WeakMap`. `operation`
-   * is its name in error messages, such as `put` or `lease grant`.
+   * Identifies the request. All messages about one request share this object, so it can be the key
+   * of a `WeakMap`. `operation` names the request as error messages do, such as `put` or `lease
+   * grant`.
    */
   readonly request: { readonly operation: string };
 }
@@ -27,19 +29,22 @@ export interface RequestRetryMessage extends RequestStartMessage {
 
 /** The message of the channel `quorate:request:end`. */
 export interface RequestEndMessage extends RequestStartMessage {
-  /** Includes all retries, and the wait for a session. */
+  /** Includes all retries, and any wait for the client session that deduplicates writes to open. */
   readonly durationMs: number;
-  /** The code and the outcome of its `RequestError`. Null if it succeeded. */
+  /** The `code` and `outcome` of the request's `RequestError`. Null if the request succeeded. */
   readonly error: { readonly code: ClientErrorCode; readonly outcome: Outcome } | null;
 }
 
 /** The message of the channel `quorate:connection`. */
 export interface ConnectionMessage {
-  /** The option `clientName`, or `client`. */
+  /** The client's `clientName` option, which defaults to "client". */
   readonly clientName: string;
   /** `host:port`. */
   readonly endpoint: string;
-  /** `unreachable` is published for the first of a series of failed attempts to connect. */
+  /**
+   * `unreachable` means that an attempt to connect failed. If several attempts fail in a row, only
+   * the first is published.
+   */
   readonly state: "connected" | "disconnected" | "unreachable";
   /** How the connection failed. Null if it is connected, or the client closed it. */
   readonly code: ConnectionErrorKind | null;

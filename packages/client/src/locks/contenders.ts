@@ -16,7 +16,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 /** Leaves space for a slash and a lease id. */
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
 const PAGE_KEYS = 500;
-/** Matches the longest prefix that could start a lease id. */
+/** Matches the leading hexadecimal digits of a key's suffix, up to the 16 that a lease id can have. */
 const ID_START = /^[0-9a-f]{0,16}/u;
 
 /** The contenders at one revision. */
@@ -87,8 +87,9 @@ export class Contenders {
   }
 
   /**
-   * The next key after `key` that could be a contender's. Skips suffixes that cannot be a lease id,
-   * so that a million keys `name/2026-…` cost one page.
+   * The next key after `key` that could be a contender's. It skips suffixes that cannot be a lease
+   * id. For example, `name/2026-01` is followed by `name/20260`, so even a million unrelated keys
+   * `name/2026-…` take only one request.
    */
   #nextPossibleKey(key: Uint8Array): Uint8Array {
     const rest = Buffer.from(key).toString("latin1", this.#prefix.length);

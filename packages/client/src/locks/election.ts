@@ -141,7 +141,8 @@ async function readLeader(
     const { contenders, revision } = await election.read(reads, options);
     const [first] = contenders;
     if (first === undefined) return { leader: null, revision };
-    // No candidate can get ahead of the first, so it leads for as long as its key exists.
+    // Candidates are ordered by create revision, so no new candidate can overtake the first. If the
+    // first candidate's key still exists in this second read, it is still the leader.
     const current = await reads.list(first.key, options);
     const [leader] = current.kvs;
     if (leader?.createRevision === first.createRevision && election.has(leader)) {
@@ -160,8 +161,8 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   readonly #onDisconnect: (error: RequestError) => void;
   #yieldedRevision = 0;
   /**
-   * Whether the first read has succeeded. Until then, a permission error is thrown instead of
-   * retried, as for any request.
+   * Whether the first read has succeeded. Before that, a permission error is thrown at once, like
+   * that of any other request. Afterwards it is retried for a while.
    */
   #hasStarted = false;
   #deniedSinceMs: number | null = null;
@@ -197,7 +198,11 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     }
   }
 
-  /** Yields the values of the present leader, and returns when there may be another. */
+  /**
+   * Yields the current leader's values, and returns when the leader may have changed. `lineage` is
+   * the cluster history in which observing began. If a restore or recovery has ended that history,
+   * this throws `historyChanged`.
+   */
   async *#follow(
     lineage: PinnedLineage,
     signal: AbortSignal,
@@ -211,8 +216,8 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     const { leader, revision } = await readLeader(reads, election, { timeoutMs: Infinity, signal });
     requireLineage();
     this.#hasStarted = true;
-    // Compare with `!==`, not `>`: the next leader may have written its value before the previous
-    // leader's last update.
+    // Compare with `!==`, not `>`. A new leader wrote its value when it became a candidate, so its
+    // revision may be lower than that of the previous leader's last update.
     if (leader !== null && leader.modRevision !== this.#yieldedRevision) {
       this.#yieldedRevision = leader.modRevision;
       yield leader;
@@ -228,7 +233,8 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
       },
     });
     for await (const { events } of watch) {
-      // Either a first candidate has appeared, or the leader's key is no longer a contender.
+      // Return if the leader may have changed: either there was no leader and a candidate has
+      // appeared, or the leader's key has left the election.
       if (events.some(({ kv }) => election.has(kv) === (leader === null))) return;
       if (leader === null) continue;
       for (const { kv } of events) {

@@ -22,8 +22,8 @@ import type { Writes } from "../store/writes.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
- * An acquisition this soon after a release counts as part of a loop. An unused lease is kept for
- * this long.
+ * An acquisition this soon after a release suggests that the client takes locks in a loop, so its
+ * lease may be reused. A released lease is also kept this long for the next acquisition.
  */
 const REUSE_WINDOW_MS = 100;
 
@@ -61,8 +61,9 @@ class SpareLeases {
   add(lease: ClientLease, ttlMs: number): void {
     const timer = this.#calls.context.platform.stack.after(REUSE_WINDOW_MS, () => {
       this.#spares.delete(spare);
-      // Do not revoke a lease that has ended. After a restore of the cluster, that request would
-      // consume the `historyChanged` error that is meant for the application.
+      // Do not revoke a lease that has already ended, as it may have because the cluster was
+      // restored. The client may report a restore only once, by failing the next request with
+      // `historyChanged`. That error must reach the application, and not this background request.
       if (!lease.signal.aborted) void lease[Symbol.asyncDispose]();
     });
     timer.unref();
@@ -84,8 +85,8 @@ class SpareLeases {
 const sparesByClient = new WeakMap<LeaseDependencies, SpareLeases>();
 
 /**
- * The use of a lease for one acquisition. Its signal aborts when the lock is released or lost, even
- * if the lease is reused.
+ * The lease behind one acquisition of a lock. Its `signal` aborts when that lock is released or
+ * lost, even if the underlying lease lives on for reuse.
  */
 export class HolderLease {
   readonly id: LeaseId;
@@ -141,9 +142,10 @@ export class HolderLease {
   }
 
   /**
-   * Makes `release` revoke the lease instead of reusing it. The lock's key contains the lease id,
-   * so a program that has seen the key may rely on it never reappearing, or may have attached its
-   * own keys to the lease.
+   * Makes `release` revoke the lease instead of reusing it. Call it when the application reads the
+   * lock's key, which contains the lease id. The application may then attach its own keys to the
+   * lease, and expect the release to delete them. It may also assume that no later acquisition has
+   * the same key.
    */
   preventReuse(): void {
     this.#mayReuse = false;
@@ -156,7 +158,10 @@ export class HolderLease {
     await this.#lease[Symbol.asyncDispose]();
   }
 
-  /** Revokes the lease, whether or not the contender's key exists. */
+  /**
+   * Revokes the lease. This also deletes this client's key in the lock's queue, if that key was
+   * written.
+   */
   revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
     return this.#lease.revoke(options);
   }
@@ -168,7 +173,10 @@ export class HolderLease {
     await this.revoke().catch(() => this.#revokeOnceReachable());
   }
 
-  /** Waits briefly for a release request. Never rejects. */
+  /**
+   * Waits briefly for `release` to finish, and then lets it continue in the background. Never
+   * rejects.
+   */
   awaitDisposal(release: Promise<void>): Promise<void> {
     return awaitDisposal(this.#deps.calls.context, release);
   }
@@ -218,9 +226,10 @@ export class HolderLease {
   };
 
   /**
-   * Revokes the lease as soon as the cluster is reachable again. Leases survive an outage, so a
-   * contender that gave up during one would otherwise block the queue afterwards. Unlike an
-   * application's requests, this one does not consume a pending `historyChanged` error.
+   * Revokes the lease as soon as the cluster is reachable again. Leases survive an outage of the
+   * cluster. If this client gave up during the outage, its key would stay in the lock's queue and
+   * block the other waiters. The request bypasses the usual path, so that a pending
+   * `historyChanged` error still goes to the application.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {

@@ -22,7 +22,10 @@ import { monitorHolderKey } from "./withdrawal.ts";
 import type { Writes } from "../store/writes.ts";
 import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
-/** The client components that a key space and its locks, elections and recipes use. */
+/**
+ * The parts of the client that locks, elections and other recipes are built on. The key-value API
+ * uses them too.
+ */
 export interface ClientDependencies {
   readonly calls: ClientCalls;
   readonly reads: Reads;
@@ -52,7 +55,10 @@ export interface AcquireOptions {
   readonly onAbandoned?: (revoked: Promise<void>) => void;
 }
 
-/** A contender that holds the lock for as long as its lease lives. Earlier holders had lower tokens. */
+/**
+ * A contender that holds the lock for as long as its lease lives. Its `token` is a fencing token:
+ * the revision that created its key, which is higher than that of any earlier holder.
+ */
 export interface Holder extends Ticket {
   readonly lease: HolderLease;
 }
@@ -267,8 +273,9 @@ function scheduleKeyMonitor(deps: ClientDependencies, holder: Holder, seenRevisi
 }
 
 /**
- * Returns the key to the application, and prevents the lease's reuse, so that the key never
- * reappears after the release.
+ * Returns the holder's key for the application to see. The key contains the lease id, so reusing
+ * the lease for a later acquisition would recreate the same key. The application may rely on the
+ * key never reappearing, so this also prevents that reuse.
  */
 export function revealKey({ key, lease }: Holder): Uint8Array {
   lease.preventReuse();

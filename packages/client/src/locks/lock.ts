@@ -31,8 +31,9 @@ export interface LockOptions {
 }
 
 /**
- * A lock held by this client. A paused process may resume without knowing that it has lost the
- * lock, and no lock can prevent that. Use `token` to fence it off.
+ * A lock held by this client. If the holder's process is paused, it may resume without knowing that
+ * it has lost the lock, and no lock can prevent that. Use `token` to have such a holder's writes
+ * rejected.
  */
 export interface Lock extends AsyncDisposable {
   /** The holder's key. */
@@ -105,8 +106,8 @@ export function readStrictTtl(passed: PassedOptions): number {
 }
 
 /**
- * Accepts a TTL below the minimum lease TTL. For `lock` and `campaign`, which have done so since
- * release 0.1.
+ * Reads the TTL, and accepts one below the minimum lease TTL. `lock` and `campaign` use this to
+ * stay compatible with release 0.1, which accepted such values.
  */
 export function readLenientTtl(passed: PassedOptions): number {
   return passed.count("ttlMs", 1) ?? TTL_MS;

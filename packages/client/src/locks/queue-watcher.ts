@@ -1,9 +1,11 @@
 /*
- * Waits in the queue of a lock, an election or a semaphore. Near the front, a client watches all of
- * the queue's keys. One ordered stream then shows both that the older contenders have gone and that
- * a waiter's own key is still there, so passing the lock on takes one commit and no read. Further
- * back, the client watches only keys ahead of it, so a release notifies a bounded number of clients
- * however many wait.
+ * Waits in the queue of a lock, an election or a semaphore. Each contender has a key, and the queue
+ * is ordered by token: the key's create revision. A waiter is a contender of this client.
+ * Near the front, a client watches all of the queue's keys. That one watch shows both that the
+ * older contenders have gone and that the waiter's own key is still there. So passing the lock on
+ * takes one commit and no read.
+ * Further back, the client watches only a few single keys ahead of it. So a release notifies a
+ * bounded number of clients, no matter how many are waiting.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
@@ -22,14 +24,14 @@ const NEAR_PLACES = 4;
 /** A client stops watching all keys if its first waiter is this many places back. */
 const FAR_PLACES = 32;
 /**
- * The largest semaphore limit for which single keys are watched, since a waiter needs one watch per
- * permit. With a higher limit, clients always watch the whole queue.
+ * The most permits that a semaphore may have for its waiters to watch single keys. A waiter then
+ * needs one watch per permit. With more permits, clients always watch the whole queue.
  */
 const SINGLE_WATCHES_MAX = 16;
 /**
- * The application's own keys under the lock's prefix are in the watched range too. If their events
- * exceed this size between two changes of the queue, they would delay passing the lock on, so
- * single keys are watched instead.
+ * Watching the whole queue also delivers events for any unrelated keys that the application stores
+ * under the lock's prefix. Many such events would delay passing the lock on. So if they exceed this
+ * size between two changes of the queue, single keys are watched instead.
  */
 const UNRELATED_EVENTS_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
@@ -43,8 +45,9 @@ interface WatcherDependencies {
 
 interface WatchedTicket extends Ticket {
   /**
-   * Called once, when the watcher stops seeing changes to this key: the contender has its turn, or is
-   * far back. The key was still in place at `revision`.
+   * Called once, when the watcher stops monitoring the contender's own key. That happens when the
+   * contender gets its turn, or when only keys ahead of it are watched. The key still existed at
+   * `revision`.
    */
   readonly onUnwatched: (revision: number) => void;
 }
@@ -134,8 +137,9 @@ class QueueWatcher {
       addAbortListener(signal, onAbort);
       if (signal.aborted) onAbort();
       else if (this.#watchController === null) void this.#run();
-      // This waiter is ahead of the one whose predecessors are watched, because the reply to its
-      // put was late. Read the queue again.
+      // The current watches are on keys ahead of another waiter, but the new waiter is further
+      // ahead in the queue. This happens if the reply to its put was late. Abort the watches, so
+      // that the queue is read again.
       else if (token < this.#singleWatchToken) this.#watchController.abort();
       else if (this.#singleWatchToken > 0) notifyUnwatched(waiter, token);
       else this.#resolveWaitersSoon();
@@ -180,7 +184,8 @@ class QueueWatcher {
       await this.#follow(queue, watch(this.#contenders.range));
       return;
     }
-    // While any `limit` older contenders remain, it cannot be this waiter's turn.
+    // At most `limit` contenders are admitted at a time. So it is enough to watch any `limit`
+    // contenders ahead of this waiter: its turn cannot come until one of them leaves.
     const ahead = queue.aheadOf(token);
     const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : NEAR_PLACES);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);

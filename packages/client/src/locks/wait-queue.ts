@@ -10,9 +10,9 @@ import type { OrDefault } from "../arguments/or-default.ts";
 export interface AdmissionRule {
   readonly limit: number;
   /**
-   * The value of each of a semaphore's keys, which encodes its limit. A contender waits for every
-   * older contender whose value differs, because that one uses another limit. Null: values do not
-   * matter.
+   * For a semaphore: the value that each contender writes to its key, which encodes the limit. An
+   * older contender with a different value uses a different limit, so it blocks this one until it
+   * leaves. Null: values are ignored.
    */
   readonly value: string | null;
 }
@@ -88,7 +88,11 @@ export class WaitQueue {
     return this.#byKey.size < this.#admission.limit;
   }
 
-  /** Null: the contender has to wait. Only a new contender is rejected for having another limit. */
+  /**
+   * The outcome of a contender's wait, or null if it must keep waiting. If the semaphore is in use
+   * with another limit, a contender that has just joined (`isNewcomer`) gets `disagrees`, while one
+   * that was already waiting keeps waiting.
+   */
   resultFor({ key, token }: Ticket, isNewcomer: boolean): WaitResult | null {
     if (this.#byKey.get(toLatin1(key))?.token !== token) return { kind: "gone" };
     this.#lastAdmittedToken ??= this.#findLastAdmitted();
@@ -139,8 +143,9 @@ export class WaitQueue {
     const value = this.#admission.value === null ? null : toLatin1(bytes);
     this.#byKey.set(toLatin1(key), { key, token, lease, value });
     if (this.#byKey.size === size) return false;
-    // Sort by token again, because this contender is older than the newest one. That happens when
-    // an existing key `name/LEASE-ID` is attached to its lease only later.
+    // Contenders normally arrive in token order, but this one did not, so sort again. A key
+    // `name/LEASE-ID` counts as a contender only once it is attached to that lease. This can happen
+    // long after the key was created, and the token is the create revision.
     if (token < this.#newestToken) {
       this.#byKey = new Map([...this.#byKey].sort(([, a], [, b]) => a.token - b.token));
     } else this.#newestToken = token;

@@ -1,6 +1,7 @@
 /*
- * Watches the key of one contender for a lock. A contender withdraws when its key is deleted
- * or detached from its lease.
+ * Each client that holds or waits for a lock has a key, attached to its lease. These functions
+ * watch such a key. The client counts as withdrawn from the lock once the key is deleted or
+ * detached from the lease.
  */
 import type { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
@@ -35,7 +36,8 @@ export async function monitorHolderKey(
     // Give up the lock if access is denied: a holder that cannot watch its key would not notice
     // losing it.
     if (isDenied(error)) await lease.markLost(error);
-    // Otherwise the lease has ended, or the client is overloaded. The lease's own checks continue.
+    // Any other error means that the lease has ended or the client is overloaded. Just stop
+    // watching: the lease detects its own loss independently.
     return;
   }
   if (!signal.aborted) await lease.markLost(keyLostError(key));

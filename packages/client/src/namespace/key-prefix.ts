@@ -8,8 +8,8 @@ import { isUnbounded, keysArgument } from "../values/keys.ts";
 const UNBOUNDED: Uint8Array = new Uint8Array([0]);
 
 /**
- * Adds a namespace's prefix to keys, and removes it. Keys cannot be empty, so the key that equals
- * the prefix is not part of the namespace.
+ * Adds a namespace's prefix to keys, and removes it. A stored key that equals the prefix is not
+ * part of the namespace: without the prefix it would be empty, which no key may be.
  */
 export class KeyPrefix {
   readonly bytes: Uint8Array;

@@ -15,9 +15,9 @@ import type { RequestError } from "../runtime/request-error.ts";
 import { addToRequest, removeFromReply } from "./translation.ts";
 
 /**
- * The dependencies of the key space under `rawPrefix`. They hold no state of their own, so a
- * program can create a namespace for each request that it serves.
- *
+ * Wraps a client's dependencies for a namespace: a view of the store in which every key is under
+ * `rawPrefix`. The wrappers hold no state of their own, so a program can create a namespace for
+ * each request that it serves.
  * @throws RequestError `invalid` or `tooLarge`.
  */
 export function namespaceDependencies(
@@ -44,7 +44,10 @@ export function namespaceDependencies(
   };
 }
 
-/** Copies the events, because other watches may receive the same ones. */
+/**
+ * Removes the prefix from a change's keys. It copies the events, because other watches may receive
+ * the same objects.
+ */
 function removeFromChange({ revision, events }: WatchChange, prefix: KeyPrefix): WatchChange {
   const withoutPrefix = (record: StoredRecord): StoredRecord =>
     storedRecord(prefix.removeFromRecord(record));
@@ -59,8 +62,9 @@ function removeFromChange({ revision, events }: WatchChange, prefix: KeyPrefix):
 }
 
 /**
- * The calls of a namespace. Reads, writes, locks and recipes all run unchanged on top of it, and
- * never see the prefix.
+ * Sends a namespace's requests: adds the prefix to their keys, and removes it from the replies.
+ * Reads, writes, locks and recipes all run unchanged on top of this class, and never see the
+ * prefix.
  */
 class PrefixedCalls implements ClientCalls {
   readonly context: CallContext;
@@ -113,10 +117,12 @@ class PrefixedCalls implements ClientCalls {
     return this.#outer.revision;
   }
 
+  /** Records a revision that the client has seen. */
   saw(revision: number): void {
     this.#outer.saw(revision);
   }
 
+  /** Returns and clears a `historyChanged` error that the program has not seen yet, if any. */
   takeUnreported(): RequestError | null {
     return this.#outer.takeUnreported();
   }
@@ -134,8 +140,9 @@ class PrefixedCalls implements ClientCalls {
   }
 
   /**
-   * Builds the request once before sending, because the prefix can make a key too long. The real
-   * request is built only when a connection is ready, where nobody could catch that error.
+   * Builds a throwaway copy of the request, to check that the prefix makes no key too long, and
+   * then calls `send`. The real request is built later, when a connection is ready. An error thrown
+   * at that point would not reach the caller.
    */
   #checkAndSend<Result>(
     request: CallRequest<Result>,

@@ -1,6 +1,7 @@
 /*
- * Adds a namespace's prefix to requests, and removes it from replies. The tables must name every
- * field that could hold a key, so a new request, reply or field does not compile until it is here.
+ * Adds a namespace's prefix to requests, and removes it from replies. The types force `REQUESTS`
+ * and `REPLIES` to handle every field that could hold a key. If such a field is added to the
+ * protocol but not here, compilation fails.
  */
 import {
   type ClientReply,
@@ -18,14 +19,21 @@ import {
 import { transactionBytes } from "../store/transaction.ts";
 import type { KeyPrefix } from "./key-prefix.ts";
 
-/** A watch is a stream and not a call. namespace.ts translates its range and its events. */
+/**
+ * The types of request that access keys. Watches are excluded: they are streams, and namespace.ts
+ * translates their ranges and events.
+ */
 type CallType = Exclude<RequestWith<{ permission: "keys" }>["type"], "Watch">;
 
+/** The field types that cannot contain a key. Keys are byte arrays. */
 type Keyless = string | number | boolean | null | undefined | readonly string[] | SessionOperation;
 type KeyedField<M> = { [F in keyof M]-?: M[F] extends Keyless ? never : F }[keyof M];
 type KeyedFields<M> = { readonly [F in KeyedField<M>]: M[F] };
 
-/** For each message that could hold a key, a function that returns all such fields. */
+/**
+ * For each message type that could hold a key, a function that returns the translated values of the
+ * fields that could hold one.
+ */
 type Table<Message extends { readonly type: string }> = {
   readonly [M in Message as [KeyedField<M>] extends [never] ? never : M["type"]]: (
     message: M,
@@ -50,8 +58,9 @@ const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
     transactionBytes(transaction);
     return { transaction };
   },
-  // For the first page `keysAfter` is empty. Adding the prefix then skips the lease's keys that
-  // sort before the namespace.
+  // A lease's keys are listed in pages, each starting after `keysAfter`. For the first page it is
+  // empty, and becomes the bare prefix. The listing then starts at the namespace, and skips earlier
+  // keys.
   LeaseTimeToLive: ({ keysAfter }, prefix) => ({
     keysAfter: keysAfter === undefined ? undefined : prefix.add(keysAfter),
   }),

@@ -16,9 +16,12 @@ const BACKOFF_MAX_MS = 2000;
 const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
 
 export interface BackgroundTaskOptions<State> {
-  /** For error messages: `the mirror`. */
+  /** The task's name in error messages, such as `the mirror`. */
   readonly subject: string;
-  /** The state at the start, and after a failure. */
+  /**
+   * The state to report while the task is not working: before its first success, and after a
+   * failure.
+   */
   readonly failedState: State;
   readonly signal: AbortSignal | null;
   readonly onStateChange: (state: State | "closed", error: Error | null) => void;
@@ -26,11 +29,15 @@ export interface BackgroundTaskOptions<State> {
 
 /** A caller's wait for a condition. */
 export interface Wait {
-  /** Evaluated at each {@link BackgroundTask.recheckWaits}. What it throws fails the wait. */
+  /**
+   * Evaluated at each {@link BackgroundTask.recheckWaits}. If it throws, the wait rejects with that
+   * error.
+   */
   readonly isDone: () => boolean;
   readonly limits: RequestLimits;
-  /** For error messages: `revision 7`. */
+  /** What is awaited, for error messages, such as `revision 7`. */
   readonly goal: string;
+  /** The `outcome` of the RequestError if the wait fails. */
   readonly outcome: Outcome;
 }
 
@@ -50,8 +57,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
   #failures = 0;
   #hasSucceededOnce = false;
   /**
-   * State notifications, deferred until the caller has received the mirror or registration, because
-   * its listener may use that object. Null once they are flushed.
+   * Calls of `onStateChange` that are held back at startup. The application's listener may use the
+   * mirror or registration object, so it must not run before the application has received that
+   * object. Null once the calls have been made.
    */
   #deferredNotifications: (() => void)[] | null = [];
 
@@ -70,8 +78,8 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 
   /**
-   * The latest failure, until the work recovers. Once the task has ended: the reason, or null if
-   * the program closed it.
+   * The latest failure, or null after a success. Once the task has ended, this is the error that
+   * ended it, or null if the application closed it.
    */
   get error(): Error | null {
     return this.#lastError;
@@ -88,8 +96,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
   }
 
   /**
-   * Repeats `work` until the task ends, and resolves when the work first reports {@link reportSuccess}.
-   * A failure before that rejects, so that a program with wrong endpoints does not wait forever.
+   * Runs `work` repeatedly until the task ends. The promise resolves at the first call of
+   * {@link reportSuccess}. It rejects if `work` fails before that, so that a program with wrong
+   * endpoints does not wait forever.
    */
   start(work: () => Promise<void>): Promise<void> {
     void this.#repeat(work);
@@ -212,8 +221,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
 
   #report(state: State | "closed", error: Error | null): void {
     if (this.#state === "closed") return;
-    // A cluster restore invalidates the revisions that the program knows, and denied access needs
-    // an operator. So both are reported even during an outage, when the state does not change.
+    // The listener is normally called only when the state changes. Two errors are reported even if
+    // the task was already failing: a cluster restore, which invalidates the revisions that the
+    // application knows, and denied access, which an operator must fix.
     const isNewErrorKind = (test: typeof isRestore): boolean =>
       test(error) && !test(this.#lastError);
     const shouldNotify =

@@ -56,7 +56,11 @@ const ISSUES_SHOWN = 3;
 /** Returns the validated value, or throws. It returns a promise only if the validator does. */
 export type Check<Value> = (value: unknown) => Value | Promise<Value>;
 
-/** Without a validator, every value passes. @throws RequestError `invalid`. */
+/**
+ * Converts a user's `validator` argument into a {@link Check}. Without a validator, every value
+ * passes.
+ * @throws RequestError `invalid` if the argument is neither a function nor a schema.
+ */
 export function validatorArgument<Value, Input>(
   validator: Validator<Value, Input> | null | undefined,
 ): Check<Value> {
@@ -128,8 +132,9 @@ function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
 }
 
 /**
- * Rejects a validator that returns a boolean or nothing, so that this is not mistaken for the
- * validated value.
+ * Throws if a validator function returned a boolean or nothing, as a type guard or an assertion
+ * does. That result would be mistaken for the validated value. A boolean that equals the input is
+ * accepted.
  */
 function checkValidatorResult<Value>(given: unknown, result: Value): Value {
   if (result !== undefined && (typeof result !== "boolean" || result === given)) return result;

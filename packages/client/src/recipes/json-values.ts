@@ -72,7 +72,10 @@ export interface JsonChange<Value> {
 }
 
 export interface InvalidValueOptions {
-  /** Receives each invalid value, which is then left out. Default: the first one is an error. */
+  /**
+   * Called for each invalid value, which is then left out of the results. Without this callback,
+   * the first invalid value fails the operation.
+   */
   readonly onInvalid?: (error: InvalidValueError) => void;
 }
 
@@ -141,8 +144,9 @@ export class JsonValues<Value, Input = Value> {
 
   /**
    * Atomically replaces a value with what `change` returns, and resolves with the new value.
-   * `change` gets undefined if the key does not exist. It runs again after a conflict, as in
-   * `transact`. A client's updates of one key wait in a queue, and each has its own revision.
+   * `change` gets undefined if the key does not exist, and runs again after a conflict, as in
+   * `transact`. Concurrent updates of the same key by one client are queued. They are not merged:
+   * each is written at its own revision.
    */
   async update(
     key: ByteSource,

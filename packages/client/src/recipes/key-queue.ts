@@ -81,7 +81,10 @@ interface Chain {
   baseState: BaseState | null;
   turns: number;
   sizeBytes: number;
-  /** The turns that have neither ended nor been overtaken. */
+  /**
+   * The number of turns that are still running. A turn that was overtaken, because its
+   * `releaseAfter` timer let the waiting calls go ahead, no longer counts.
+   */
   running: number;
   hasConflict: boolean;
 }
@@ -118,7 +121,10 @@ export class KeyQueue {
     return (this.#lastTicket += 1);
   }
 
-  /** Returns a new ticket, behind all others, for a call that is not waiting. */
+  /**
+   * Moves a call to the back of the queue, by returning a new ticket for it. The call must not be
+   * waiting for a turn at that moment.
+   */
   rejoin(): number {
     return (this.#lastTicket += 1);
   }
@@ -162,7 +168,10 @@ export class KeyQueue {
     return waiters.findIndex((waiter) => waiter.ticket >= ticket);
   }
 
-  /** Deferred, so that a call that retries at once keeps its place. */
+  /**
+   * Starts the next turn in a microtask. The delay lets a call that retries at once queue again
+   * first, and so keep its place.
+   */
   #advanceSoon(): void {
     void Promise.resolve().then(() => this.#advance());
   }
@@ -222,9 +231,10 @@ export class KeyQueue {
   }
 
   /**
-   * The backoff before a retry. Half of the retries do not back off: a busy competitor nearly
-   * always has a commit in flight, so a retry at a random time would lose, whereas an immediate
-   * retry starts together with the competitor's next attempt.
+   * The backoff before a retry. Half of the retries do not back off. If another client updates the
+   * key continuously, it nearly always has a commit in flight, so a retry at a random time would
+   * conflict again. An immediate retry starts together with that client's next attempt, and can
+   * win.
    */
   #pauseMs(): number {
     const { random } = this.#platform;

@@ -24,10 +24,13 @@ import type { OrDefault } from "../arguments/or-default.ts";
 export interface LeadOptions {
   /** How long the leadership outlives a dead leader, in ms. At least 2,000; default 10,000. */
   readonly ttlMs?: number;
-  /** Aborting it aborts the function's signal, resigns once the function has ended, and ends the call. */
+  /**
+   * Stops the candidate when aborted. If the `work` function is running, its own signal is aborted
+   * too. Once `work` has ended, the candidate resigns and `lead` resolves.
+   */
   readonly signal?: AbortSignal;
   /**
-   * Called with each failure after which the call continues, such as a lost leadership or an
+   * Called with each failure after which `lead` keeps campaigning, such as a lost leadership or an
    * unreachable cluster.
    */
   readonly onError?: (error: Error) => void;
@@ -77,7 +80,10 @@ class Candidate implements ClientResource {
   readonly #onError: (error: unknown) => void;
   readonly #stop = new AbortController();
   #hasQueued = false;
-  /** The pending revocation of the lease of its last abandoned campaign. */
+  /**
+   * When a campaign is abandoned, its lease is revoked in the background. This is the most recent
+   * such revocation.
+   */
   #pendingRevocation: Promise<void> | null = null;
 
   /** @throws RequestError `invalid`, or `closed`. */
@@ -146,8 +152,8 @@ class Candidate implements ClientResource {
   }
 
   /**
-   * Whether `error` ends the call. Denied access ends it if the candidate has never entered the
-   * election, because the candidate is then probably misconfigured and must not retry silently.
+   * Whether `error` makes `lead` reject instead of retrying. An access error does so only if the
+   * candidate has never entered the election, because the candidate is then probably misconfigured.
    */
   #isFinal(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
@@ -181,7 +187,8 @@ class Candidate implements ClientResource {
       if (!isAbortError(error, signal)) this.#onError(error);
     } finally {
       removeAbortListener(signal, reportLoss);
-      // This aborts the lease's signal, and with it whatever the function has left running.
+      // Resign by giving up the lease. That aborts the signal passed to `work`, which stops any
+      // tasks that `work` has left running.
       await lease.awaitDisposal(lease.abandon());
       for (const source of sources) removeAbortListener(source, abort);
     }

@@ -45,7 +45,7 @@ export class MirrorTable<Value> {
     return this.#sorted().filter((row) => "error" in row);
   }
 
-  /** The row for a record: the present one if the record is the same, or else a new one. */
+  /** Decodes a record into a row. Reuses the table's existing row if the record has not changed. */
   async decodeRow(stored: StoredRecord): Promise<Row<Value>> {
     const present = this.#rows.get(toLatin1(stored.key));
     if (present !== undefined && isSameRecord(present.record, stored)) return present;
@@ -58,7 +58,10 @@ export class MirrorTable<Value> {
     }
   }
 
-  /** Decodes a revision's events. A validator may be asynchronous, so nothing changes yet. */
+  /**
+   * Decodes a revision's events without changing the table. Decoding may be asynchronous, so the
+   * caller passes the result to `apply`, which makes all the changes at once.
+   */
   async decodeEvents(events: readonly KeyEvent[]): Promise<Update<Value>> {
     const update = new Map<string, Row<Value> | undefined>();
     for (const { type, kv } of events) {
@@ -96,6 +99,7 @@ export class MirrorTable<Value> {
  * row and the latest row.
  */
 export class UnreadChanges<Value> {
+  /** Whether the cluster was rebuilt, restored or recovered since the last read. */
   historyChanged = false;
   readonly #rows = new Map<string, Readonly<Record<"before" | "after", Row<Value> | undefined>>>();
 

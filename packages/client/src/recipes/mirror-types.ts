@@ -54,7 +54,10 @@ export interface MirrorChange<Value> {
   readonly revision: number;
   /** At most one for each key, in key order. */
   readonly events: readonly MirrorEvent<Value>[];
-  /** Whether the cluster was rebuilt or restored in between. Earlier revisions are then void. */
+  /**
+   * Whether the cluster was rebuilt or restored between the two states. If so, earlier revisions
+   * cannot be compared with the new ones.
+   */
   readonly historyChanged: boolean;
 }
 
@@ -78,11 +81,14 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
    * restored.
    */
   readonly revision: number;
-  /** Reads work in every state. Like {@link ageMs}, it is accurate even after this process was paused. */
+  /**
+   * Whether the copy is being kept up to date. Reads work in every state. This field and
+   * {@link ageMs} are accurate even right after this process was paused.
+   */
   readonly state: MirrorState;
   /**
-   * How long ago the copy was known to be up to date: it has every write that was acknowledged
-   * before then. This is an upper bound, and is usually below 3,000.
+   * How stale the copy may be, in ms: it has every write that was acknowledged more than this long
+   * ago. This is an upper bound, and is usually below 3,000.
    */
   readonly ageMs: number;
   /** Why the mirror is disconnected or closed. Null if it is current, or {@link close} was called. */
@@ -90,10 +96,10 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /** The number of keys, including those with invalid values. */
   readonly size: number;
   /**
-   * The value of `key`, which includes the prefix, or undefined if there is no such key.
-   *
+   * The value of `key`, or undefined if there is no such key. Pass the whole key, including the
+   * mirrored prefix.
    * @throws RequestError `invalid` if the key is not among the mirrored ones, or an
-   *   {@link InvalidValueError}.
+   * {@link InvalidValueError}.
    */
   get(key: ByteSource): Value | undefined;
   /** Whether `key` exists, even with an invalid value. */
@@ -103,10 +109,10 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /** The keys with invalid values, in key order. */
   invalidEntries(): readonly InvalidEntry[];
   /**
-   * Streams the changes from this call on, including the difference after a reload. Changes that
-   * the loop has not read yet are merged, so a slow loop costs at most one old value per key. The
-   * loop ends with {@link close} or when the client is closed, and fails with `canceled` if a
-   * signal aborts.
+   * Streams the changes from this call on. If the mirror has to load all keys again, the difference
+   * from its old copy arrives as a change. Changes that the loop has not read yet are merged, so a
+   * slow loop makes the mirror retain at most one old value per key. The loop ends with
+   * {@link close} or when the client is closed, and fails with `canceled` if a signal aborts.
    */
   changes(options?: { readonly signal?: AbortSignal }): MirrorChangeStream<Value>;
   /**

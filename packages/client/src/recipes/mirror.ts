@@ -40,18 +40,23 @@ const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
  * reports no error.
  */
 const WATCH_OPEN_TIMEOUT_MS = 1000;
+/** As in etcd, this range end means that the range has no upper bound. */
 const NO_END = "\0";
 
 /**
- * The maximum age of a mirror in the state `current`. A healthy mirror waits up to 2 s for the next
- * probe of the cluster's revision and, if its keys are idle, up to 2.5 s more for its node's
- * progress report.
+ * A mirror is in the state `current` only if it was known to be up to date at most this long ago.
+ * Even a healthy mirror needs up to 4.5 s to learn that. The client polls the cluster's revision
+ * every 2 s. If the mirrored keys are idle, the watch's progress notification takes up to 2.5 s
+ * more.
  */
 const CURRENT_MAX_AGE_MS = 6000;
 
 const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value: undefined });
 
-/** Resolves when the keys are loaded. */
+/**
+ * Creates a mirror: a local copy of `keys` that a watch keeps up to date. Resolves when the keys
+ * are loaded.
+ */
 export async function mirror<Value>(
   deps: ClientDependencies,
   keys: Keys,
@@ -178,7 +183,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
       const { lineage } = calls.context.nodes;
       const isDone = (): boolean => {
         requireLineage(lineage);
-        // Until the reload after a restore, the mirror's own revision is one of the old lineage.
+        // After a restore, the mirror's revision belongs to the old lineage until the mirror has
+        // reloaded, and cannot be compared with `wanted`.
         return this.#lineage === lineage && this.#revision >= wanted;
       };
       return this.#task.wait({
@@ -297,7 +303,10 @@ function decoderOption(passed: PassedOptions, defaultDecoder: Decoder<unknown>):
   return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
 }
 
-/** @throws RequestError `historyChanged` if the client has left this lineage. */
+/**
+ * @throws RequestError `historyChanged` if the client has seen a restore or recovery end this
+ * lineage.
+ */
 function requireLineage({ endedBy }: PinnedLineage): void {
   if (endedBy !== null) throw historyChangedError(endedBy);
 }
@@ -314,7 +323,10 @@ class MirrorAge {
   readonly #platform: ClientPlatform;
   readonly #mirror: AgeSource;
   readonly #updateState = (): void => this.#mirror.updateState();
-  /** The revisions confirmed as current in the mirror's lineage. Null before the first load. */
+  /**
+   * Records when each recent revision was known to be the cluster's latest. Null before the first
+   * load.
+   */
   #confirmations: Confirmations | null = null;
   #lastUpToDateAt: ClockReading;
   #timer: StackTimer | null = null;
@@ -336,7 +348,7 @@ class MirrorAge {
     return Math.ceil(elapsedMs(this.#lastUpToDateAt, this.#platform));
   }
 
-  /** The copy was replaced with the result of a linearizable read, which began at `readStartedAt`. */
+  /** Records that the mirror was loaded by a linearizable read, which began at `readStartedAt`. */
   recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
     this.stop();
     this.#lastUpToDateAt = readStartedAt;
@@ -344,7 +356,7 @@ class MirrorAge {
   }
 
   /**
-   * Returns whether the copy is recent enough, and schedules a state update for when that may
+   * Returns whether the mirror is recent enough, and schedules a state update for when that may
    * change.
    */
   checkFreshness(): boolean {

@@ -16,7 +16,10 @@ const THROWING_METHOD: PropertyDescriptor = {
   },
 };
 
-/** One reader's record. Bytes cannot be frozen, so it copies `key` and `value` when they are first read. */
+/**
+ * A read-only view of a shared record, for a single reader. Bytes cannot be frozen, so the view
+ * copies `key` and `value` when they are first read.
+ */
 class ReadOnlyRecord implements StoredRecord {
   declare readonly key: Uint8Array;
   declare readonly value: Uint8Array;
@@ -125,8 +128,8 @@ function copyFieldsAndFreeze(
     const field: unknown = descriptor.value;
     const enumerable = descriptor.enumerable === true;
     let get: (() => unknown) | null = null;
-    // Run a getter on the source: it may cache its result in its object, which would fail on the
-    // frozen copy.
+    // If the field is a getter, keep calling it on `source`. A getter may cache its result on
+    // `this`, which would fail on the frozen copy.
     if (!("value" in descriptor)) get = (): unknown => Reflect.get(source, name);
     else if (field instanceof ReadOnlyRecord) get = () => new ReadOnlyRecord(field);
     else if (isBytes(field)) get = () => copyOf(field);
@@ -140,7 +143,10 @@ function copyFieldsAndFreeze(
   return Object.freeze(copy);
 }
 
-/** Whether its elements can simply be copied, as with any array from JSON. */
+/**
+ * Whether `list` can be copied element by element, like any array from JSON: it has no holes or
+ * extra properties, and contains no bytes or records.
+ */
 function isPlainList(list: readonly unknown[]): boolean {
   const needsGetter = (one: unknown): boolean => isBytes(one) || one instanceof ReadOnlyRecord;
   const names = Reflect.ownKeys(list);

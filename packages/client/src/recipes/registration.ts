@@ -68,7 +68,10 @@ export interface Registration extends AsyncDisposable {
   /** `services/SERVICE/ID`. */
   readonly key: string;
   readonly state: RegistrationState;
-  /** Why it is registering again or closed. Otherwise null, also after {@link deregister}. */
+  /**
+   * The error that put the registration into the state `registering` or `closed`. Null in the other
+   * states, and after {@link deregister}.
+   */
   readonly error: Error | null;
   /**
    * Replaces the value, and resolves once this value or a later one is stored. After a failure with
@@ -80,8 +83,8 @@ export interface Registration extends AsyncDisposable {
     options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
   ): Promise<void>;
   /**
-   * Deletes the key, unless a successor has taken it. If the call fails, the key expires after its
-   * TTL, and the call can be retried.
+   * Deletes the key, unless another process has since registered the same id. If the call fails,
+   * the key expires after its TTL, and the call can be retried.
    */
   deregister(options?: {
     readonly timeoutMs?: number;
@@ -122,13 +125,14 @@ class LiveRegistration implements Registration {
   #storedVersion = 0;
   #lease: Lease | null = null;
   /**
-   * This registration's leases to which the key may be attached. A lease that the client has given
-   * up may still exist in the cluster.
+   * Every lease that this registration was granted and that the key may still be attached to. There
+   * can be several, because a lease that the client considers lost may still exist in the cluster.
    */
   readonly #ownLeases = new Set<LeaseId>();
   /**
-   * The cluster lineage in which this instance last owned the key. A restore or recovery starts a
-   * new lineage.
+   * Identifies the cluster's history (its lineage) at the time when this instance last owned the
+   * key. If the current lineage differs, the cluster has since been restored or recovered. Null
+   * until the first registration.
    */
   #lastOwnedLineage: PinnedLineage | null = null;
   #isSuperseded = false;
@@ -152,14 +156,16 @@ class LiveRegistration implements Registration {
       onStateChange: listenerOption(passed, "onStateChange"),
     });
     addAbortListener(this.#task.signal, () => {
-      // A null error means that `deregister` ended the task, and it revokes the leases itself.
+      // A null error means that `deregister` ended the task. That method revokes the leases, so
+      // only the other cases need cleaning up here.
       if (this.#task.error !== null) void this[Symbol.asyncDispose]();
     });
     printedAs(this, () => ({ id: this.id, key: this.key, state: this.state, error: this.error }));
   }
 
   get state(): RegistrationState {
-    // Reading the signal ends a lease that expired while this process was paused.
+    // Read for its side effect: the getter checks the lease's deadline, and so notices a lease that
+    // expired while this process was paused.
     void this.#lease?.signal.aborted;
     return this.#task.state;
   }
@@ -249,10 +255,10 @@ class LiveRegistration implements Registration {
   }
 
   /**
-   * Whether to leave the key to another process. Only a newly started process takes the key from
-   * another lease, so two live processes never fight over it. The exception is a cluster restore,
-   * which can bring back a dead predecessor's key: the process that owned the key before the
-   * restore then takes it back.
+   * Whether to leave the key to the other process whose lease it is attached to. A registration
+   * takes over such a key only when it first registers, so two live processes never fight over it.
+   * The exception is a cluster restore, which can bring back the key of a dead process. The
+   * registration that owned the key just before the restore then takes it back.
    */
   #isSupersededBy({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;

@@ -23,18 +23,19 @@ export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttemp
  */
 const RESERVE_FRACTION = 0.1;
 /**
- * Later calls in the key's queue may overtake a call whose function runs for longer than this plus
- * twice the duration of its previous run.
+ * A call may hold up its key's queue for this long while the application's callback runs. After
+ * that, later calls may overtake it. A retry gets extra time: twice the callback's previous
+ * duration.
  */
 const OVERTAKE_AFTER_MS = 100;
 /**
- * After this many lost conflicts, a call no longer keeps its queue position, and gets no extra time
- * for its function.
+ * Once this many of its retries have lost to other writers, a call moves to the back of the queue,
+ * and gets no extra time for its callback.
  */
 const PRIORITY_MAX_LOSSES = 3;
 /**
- * A call counts as starving only after this many consecutive conflicts, because competing clients
- * with busy queues take turns at winning.
+ * After this many consecutive conflicts a call counts as starving, and its retries stop extending
+ * its timeout. The limit is high because busy clients that compete for a key take turns at winning.
  */
 const TOLERATED_CONFLICTS = 100;
 
@@ -67,10 +68,12 @@ type Attempt<Result> = (turn: Turn | null) => Promise<{ readonly result: Result 
 
 interface QueuePosition {
   readonly queue: KeyQueue;
+  /** The call's number in the queue. Lower tickets go first. */
   ticket: number;
   /**
-   * The ticket whose progress extends the deadline. It is not updated when a starving call rejoins
-   * the queue.
+   * The timeout restarts whenever the queue advances ahead of this ticket. It normally equals
+   * `ticket`. A starving call keeps the old value when it moves to the back of the queue, so that
+   * it eventually times out.
    */
   deadlineTicket: number;
   readonly key: Uint8Array;
@@ -97,8 +100,8 @@ export class RetriedCall {
   #turn: Turn | null = null;
   #lastConflict: Conflict | null = null;
   /**
-   * The number of retries that ended in a conflict, except quick ones that started from another
-   * call's uncommitted value.
+   * The number of retries that ended in a conflict. A retry is not counted if its callback was
+   * quick and it started from the value that the previous call in the queue was writing.
    */
   #lostConflicts = 0;
   #lastCallbackDurationMs = 0;
@@ -125,7 +128,7 @@ export class RetriedCall {
     return limitsAfter(this.#limits, this.#nowMs() - this.#timeoutStartMs());
   }
 
-  /** Runs the application's function, unless the call ends first. */
+  /** Runs the application's callback, unless the call ends first. */
   async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
     const extraMs =
@@ -235,7 +238,8 @@ export class RetriedCall {
     return (
       this.#lostConflicts > TOLERATED_CONFLICTS ||
       conflicts > TOLERATED_CONFLICTS + PRIORITY_MAX_LOSSES * size ||
-      // A slow function is likely to lose every time, and its caller should learn that soon.
+      // A call with a slow callback is likely to conflict every time, and its caller should learn
+      // that soon.
       (this.#lostConflicts + 1) * this.#lastCallbackDurationMs >= effectiveTimeoutMs(this.#limits)
     );
   }

@@ -1,7 +1,8 @@
 /*
- * Optimistic concurrency control. The function reads from one revision, and its writes commit on
- * the condition that everything it read is unchanged. The transaction therefore takes effect as if
- * it had run entirely at its commit, or at its snapshot if it wrote nothing.
+ * Transactions with optimistic concurrency control. The user's function reads from one revision,
+ * and its writes commit only if everything it read is unchanged. The transaction therefore behaves
+ * as if it had run entirely at the moment of its commit. If it wrote nothing, it behaves as if it
+ * had run at the revision that it read.
  */
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { toRequestOptions } from "../store/call-scope.ts";
@@ -34,20 +35,24 @@ const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_RULES = [...VALUE_RULES, ...UNCONDITIONAL_RULES];
 /**
  * Commits up to this size include probes: reads that identify the conflicting keys if the commit
- * fails. Larger commits omit them, because they repeat every key of the conditions.
+ * fails. Larger commits go without, because the probes would send every key of the conditions a
+ * second time.
  */
 const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
   /**
    * Timeout in ms for all attempts together, including the time that the function takes. Default:
-   * the client's `timeoutMs`, which restarts whenever the call advances in the client's queue for a
-   * contended key.
+   * the client's `timeoutMs`. A client queues calls that contend for the same key, and the default
+   * timeout restarts each time that the call moves up in that queue.
    */
   readonly timeoutMs?: number;
   /** How often the function may run. Default: as often as the timeout allows. */
   readonly maxAttempts?: number;
-  /** Aborting it fails the call with `canceled`. Check `outcome`: the commit may be under way. */
+  /**
+   * Aborting it fails the call with `canceled`. The commit may already have been sent, so check the
+   * error's `outcome`.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -189,7 +194,9 @@ class TxAttempt implements Tx {
     const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
     let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_RULES));
     const earlier = this.#writes.get(keyId(keyBytes));
-    // Only the last write of a key is sent, so the lease to keep is that of the write it replaces.
+    // `ignoreLease` keeps the key's current lease. If this attempt has already written the key,
+    // that write's lease is the current one. Copy it here, because only the last write of a key is
+    // sent.
     if (earlier !== undefined && expiry.ignoreLease) {
       if (earlier.put === null) {
         const message = `ignoreLease needs a key, but the transaction deleted ${quotedKey(keyBytes)}`;
@@ -213,8 +220,8 @@ class TxAttempt implements Tx {
   }
 
   /**
-   * The TTLs that {@link branches} needs leases for, or null if there is nothing to commit.
-   *
+   * Checks that the attempt can be committed, and returns the TTLs of its puts. {@link branches}
+   * needs a lease for each TTL. Returns null if there is nothing to commit.
    * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
    */
   prepareCommit(): readonly number[] | null {
@@ -233,8 +240,8 @@ class TxAttempt implements Tx {
   }
 
   /**
-   * Adds the commit's size to a `tooManyOperations` error, because the application does not see the
-   * generated conditions.
+   * Adds the numbers of keys written and read to a `tooManyOperations` error. Reads become
+   * conditions of the commit, so the user may not realize that they count towards the limit.
    */
   explainError(error: unknown): unknown {
     if (!(error instanceof RequestError) || error.code !== "tooManyOperations") return error;

@@ -30,7 +30,10 @@ interface Dependency {
 
 type Probe = ReturnType<typeof list>;
 
-/** The reads of one attempt, all at one revision, and the conditions under which they still hold. */
+/**
+ * The reads of one attempt at an optimistic transaction. They all see the same revision. Each adds
+ * conditions to the commit, which make it fail if the data read has changed since.
+ */
 export class TxReads {
   /**
    * Set if the snapshot's revision was compacted. The attempt must then be discarded, even if the

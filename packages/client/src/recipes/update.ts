@@ -10,7 +10,10 @@ import type { BaseState, Turn } from "./key-queue.ts";
 import { Conflict, RetriedCall } from "./retried-call.ts";
 import { uncommittedRecord, type Expiry, expiryOptions } from "./transact.ts";
 
-/** Computes the bytes to store and the call's result. It may look only at the key and the value. */
+/**
+ * Computes the bytes to store and the call's result. It must use only the key and value of `found`,
+ * because the record may not be committed yet, and then has no revisions.
+ */
 type Change<Result> = (
   found: StoredRecord | null,
 ) => Promise<{ readonly value: Uint8Array; readonly result: Result }>;
@@ -24,7 +27,11 @@ interface Update<Result> {
   readonly expiry: Expiry | null;
 }
 
-/** A transaction on one key, which can start from a value that is still being committed. */
+/**
+ * Atomically reads, changes and writes one key, retrying on a conflict. This client's updates of
+ * the same key take turns. Each hands its new value to the next as soon as the write is sent, so
+ * the next update need not wait for the commit.
+ */
 export function update<Result>(
   deps: ClientDependencies,
   key: Uint8Array,
@@ -46,7 +53,8 @@ async function runOnce<Result>(
     pendingCommit: null,
   };
   if (baseState !== turn?.baseState) call.recordReply();
-  // Use the key as this call names it, because the previous update may have used another namespace.
+  // The record may come from the previous update, which may have reached the same key through
+  // another namespace, and so under another name. Replace that name with this call's `key`.
   const found = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
   let changeResult: Awaited<ReturnType<Change<Result>>>;
   try {
@@ -77,8 +85,9 @@ async function runOnce<Result>(
 }
 
 /**
- * Writes `value` if the key is unchanged. `onSent` lets the key's next queued update proceed only
- * once this commit is sent, so commits stay in order even if some must first wait for a lease.
+ * Writes `value` if the key is unchanged. Calls `onSent` once the write has been sent, which lets
+ * the next queued update of the key proceed. Any earlier, that update could overtake a write that
+ * is still waiting for its lease to be granted.
  */
 async function commit(
   { deps: { writes }, call, key, expiry }: Update<unknown>,

@@ -7,7 +7,7 @@ import type { AcquireOptions, ClientDependencies } from "../locks/holder.ts";
 import { keyLostError } from "../locks/withdrawal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** What a function knows about the lock or permit under which it runs. */
+/** The lock or semaphore permit that is held while a function runs. It is passed to that function. */
 export type Holding = Pick<Lock, "key" | "token" | "signal">;
 
 /** A function that runs under a lock or a permit. It should stop when the signal aborts. */
@@ -23,8 +23,9 @@ export async function withLock<Result>(
 }
 
 /**
- * Runs `work` while holding a lock or a permit. If that is lost, the call reports the loss rather
- * than any error from `work`, which the loss may have caused.
+ * Runs `work` while holding a lock or a semaphore permit. If the lock or permit is lost meanwhile,
+ * the call rejects with an error that says so. That takes priority over an error from `work`, which
+ * may be only a consequence of the loss.
  */
 export async function whileHeld<Result>(
   deps: ClientDependencies,

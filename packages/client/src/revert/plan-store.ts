@@ -3,13 +3,13 @@ import { RequestError } from "../runtime/request-error.ts";
 import type { RevertAction, RevertStep } from "./revert-types.ts";
 
 /**
- * A revert step with all the data that its write needs, so that it can run even after the old
- * revision is compacted.
+ * What a revert, which resets keys to their state at an earlier revision, will do to one key. The
+ * step carries the old value, so that it can run even after that revision is compacted.
  */
 export interface PlannedStep extends RevertStep {
   /** The value to put. Empty for the other actions. */
   readonly value: Uint8Array;
-  /** The key's modRevision at the preview, or 0 if it did not exist. */
+  /** The key's modRevision when the revert was planned, or 0 if the key did not exist then. */
   readonly modRevision: number;
 }
 
@@ -29,9 +29,9 @@ const BLOCK_BYTES: number = 256 * 1024;
 const MEMORY_MAX_BYTES: number = 4 * 1024 * 1024;
 
 /**
- * The steps of a revert, by action. Beyond a few MiB they spill to a private, unlinked temporary
- * file, so that not even a crash leaves values behind. File I/O is synchronous, but transfers only
- * one block at a time.
+ * Stores the steps of a revert, grouped by action. Beyond a few MiB they spill to a temporary file
+ * that only its owner can read. The file is unlinked as soon as it is open, so that not even a
+ * crash leaves values on disk. File I/O is synchronous, but transfers only one block at a time.
  */
 export class PlanStore {
   readonly #sections = new Map<RevertAction, Section>();

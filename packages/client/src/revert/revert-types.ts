@@ -1,18 +1,22 @@
 import type { LeaseId } from "@quorate/wire";
 import type { RequestOptions } from "../connection/client-options.ts";
 
-/** What a revert does with a key that differs from its earlier state. */
+/**
+ * What a revert does with a key that has changed since the target revision. A revert restores keys
+ * to their values at that revision.
+ */
 export type RevertAction = "create" | "change" | "delete" | "skip";
 
 /**
  * Why a revert leaves a key as it is:
- * - `lock`: the key's name ends with its current or earlier lease id, like the key of a lock, an
- * election or a semaphore.
+ * - `lock`: the key looks like part of a lock, an election or a semaphore, because its name ends
+ * with the id of its current or earlier lease.
  * - `leased`: the key has a lease that it did not have at the target revision, so it may be a lock
  * that is held.
- * - `leaseEnded`: its earlier value belonged to a lease that has ended.
- * - `leaseRefused`: its earlier lease is full, or the user may not use it.
- * - `conflict`: it changed after the preview.
+ * - `leaseEnded`: at the target revision the key had a lease, which has since ended.
+ * - `leaseRefused`: the key cannot get its earlier lease back, because that lease can hold no more
+ * keys or the user may not use it.
+ * - `conflict`: the key changed after the revert computed its preview.
  */
 export type SkipReason = "lock" | "leased" | "leaseEnded" | "leaseRefused" | "conflict";
 
@@ -57,7 +61,7 @@ export interface RevertResult extends RevertSummary {
 /** Exactly one of `toRevision` and `to` is required. `timeoutMs` applies to each request. */
 export interface RevertOptions extends RequestOptions {
   readonly toRevision?: number;
-  /** A time by the leader's clock. */
+  /** The time to revert to, as measured by the leader's clock. */
   readonly to?: Date;
   /** Called once, before the first write. Unless it returns true, nothing is written. */
   readonly confirm?: (preview: RevertPreview) => boolean | Promise<boolean>;

@@ -1,6 +1,7 @@
 /*
- * A revert first copies what it needs from the history into a plan, and only then writes, because
- * the target revision may be compacted while it writes or while the user confirms.
+ * A revert restores keys to their values at an earlier revision. It first copies all the old values
+ * that it needs into a plan, and only then writes. Reading them later would be unsafe: that
+ * revision may be compacted while the user confirms, or while the writes run.
  */
 import { isDate } from "node:util/types";
 import type { KeyRecord, LeaseId } from "@quorate/wire";
@@ -48,8 +49,8 @@ export async function revert(
   options: RevertOptions,
 ): Promise<RevertResult> {
   const passed = new PassedOptions(options, OPTIONS);
-  // Hide the option `to`, which is a time here. `keysArgument` would reject it as a misplaced range
-  // end.
+  // `keysArgument` rejects an option named `to`, assuming that it was meant as the end of the key
+  // range. Here `to` is the time to revert to, so hide it from that check.
   const keys = rangeToKeys(keysArgument(selection, { ...options, to: undefined }));
   const target = targetArgument(passed);
   const confirm = passed.get("confirm") ?? ((): boolean => true);
@@ -57,8 +58,8 @@ export async function revert(
   const onProgress = listenerOption(passed, "onProgress");
   const limits = toRequestOptions(dependencies.calls.limitsOf(passed));
   const { signal = null } = limits;
-  // The scope aborts the revert if the cluster is restored, because the revisions in the plan's
-  // conditions are then invalid.
+  // `scope` aborts the revert if the cluster is restored from a backup. Each planned write is
+  // conditional on its key's `modRevision`, and a restore invalidates those revisions.
   const scope = new CallScope(dependencies.calls, { timeoutMs: Infinity, signal }, "the revert");
   const plan = new PlanStore();
   const writer = new BatchWriter(dependencies.writes, limits);
@@ -100,7 +101,10 @@ export async function revert(
   }
 }
 
-/** Revision 0 is refused: in a read it means the current one, and here it would delete every key. */
+/**
+ * Reads the revision or time to revert to. Revision 0 is refused, because it is ambiguous: in a
+ * read it means the current revision, but reverting to it would delete every key.
+ */
 function targetArgument(passed: PassedOptions): number | Date {
   const [revision, time] = [passed.count("toRevision", 1), passed.get("to")];
   if (revision !== null && time === null) return revision;
@@ -117,8 +121,8 @@ async function findRevisionAt(
   time: Date,
   limits: RequestOptions,
 ): Promise<number> {
-  // A time counts as future only if it is also after the cluster's latest revision, because the
-  // cluster's clock may be ahead of this machine's.
+  // Reject a time in the future. This machine's clock cannot decide that alone, because the
+  // cluster's clock may be ahead of it. So the time must also be after the cluster's latest write.
   const latest =
     time.getTime() > Date.now()
       ? await dependencies.reads.revisionAt(END_OF_TIME, limits)
@@ -153,8 +157,9 @@ class BatchWriter {
   }
 
   /**
-   * Writes a batch as one transaction. Splits it if the cluster rejects it because of only some of
-   * its keys.
+   * Writes a batch as one transaction. The cluster may reject it for a reason that concerns only
+   * some keys: an unusable lease, or a full store. The batch is then split, and each part is
+   * retried.
    */
   async write(batch: readonly PlannedStep[]): Promise<void> {
     try {
@@ -162,8 +167,9 @@ class BatchWriter {
     } catch (error) {
       if (!(error instanceof RequestError) || error.outcome !== "notApplied") throw error;
       const isLeaseError = isLeaseRefused(error) && batch.some(({ lease }) => lease !== null);
-      // A full store accepts deletes only in a transaction without puts. They may free space for
-      // the puts.
+      // After a lease error, split by lease. Otherwise split the deletes from the puts: a full
+      // store accepts deletes only in a transaction without puts, and those deletes may free space
+      // for the puts.
       const groups = groupBy(batch, (step) =>
         isLeaseError ? step.lease : step.action === "delete",
       );
@@ -175,7 +181,10 @@ class BatchWriter {
     }
   }
 
-  /** Each key has its own condition, so that a busy key does not hold back the others. */
+  /**
+   * Sends a batch. Each key gets its own nested transaction, which checks that the key is unchanged
+   * since the plan was made. So a key that was changed does not fail the others.
+   */
   async #send(batch: readonly PlannedStep[]): Promise<void> {
     const success = batch.map(({ action, key, value, lease, modRevision }) =>
       txn({
@@ -260,7 +269,10 @@ async function makePlan(
   throw new RequestError("futureRevision", "notApplied", { message });
 }
 
-/** Merges two states, which are both in key order. */
+/**
+ * Yields a step for each key that differs between `earlier` and `current`. Both streams must be in
+ * key order.
+ */
 async function* differences(
   earlier: RecordStream,
   current: RecordStream,
@@ -313,7 +325,10 @@ function firstByKey(a: KeyRecord | undefined, b: KeyRecord | undefined): KeyReco
   return Buffer.compare(a.key, b.key) <= 0 ? a : b;
 }
 
-/** A lock's key is `name/LEASE-ID`, in hex or decimal. An id with its top bit set may be negative. */
+/**
+ * Whether `key` is named like a lock's key: `name/LEASE-ID`. Clients write that id in hex or
+ * decimal, and as a signed or unsigned number.
+ */
 function isLockKey(key: Uint8Array, lease: LeaseId | null): boolean {
   if (lease === null) return false;
   const unsigned = BigInt(`0x${lease}`);

@@ -54,9 +54,10 @@ export function publicAbortController(): AbortController {
 }
 
 /**
- * Like {@link publicAbortController}, but reading the signal's state first calls `refresh`, which
- * may abort it. After a pause or a long computation, a program may read it before any timer has
- * fired.
+ * Like {@link publicAbortController}, but for a signal that aborts at a deadline. After a process
+ * pause or a long computation, the deadline may have passed although its timer has not fired yet.
+ * So reading the signal's state first calls `refresh`, which must abort the signal if it is
+ * overdue.
  */
 export function expiringAbortController(refresh: () => void): AbortController {
   const controller = publicAbortController();

@@ -1,4 +1,7 @@
-/* One client serves many requests of a program, and each may have its own `AsyncLocalStorage` value. */
+/*
+ * A program such as a web server shares one client among many of its own requests, each with its
+ * own `AsyncLocalStorage` value. A callback must see the value of the request that registered it.
+ */
 import { AsyncResource } from "node:async_hooks";
 
 /** Makes `fn` run in the current async context, whoever calls it. */

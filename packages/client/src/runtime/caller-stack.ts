@@ -1,8 +1,8 @@
 /*
- * Adds the program's own frames to an error's stack. An error that is created in a socket or timer
- * callback has none of them, and capturing a stack for every call would be slow. So they are
- * captured on failure, inside a promise handler, where V8 lists the async functions that await the
- * promise.
+ * Adds the calling program's stack frames to an error. An error that is created in a socket or
+ * timer callback lacks those frames, and capturing a stack at every call would be slow. So the
+ * stack is captured only on failure, inside a promise handler. There, V8 lists the async functions
+ * that await the promise.
  */
 import { RequestError } from "./request-error.ts";
 
@@ -24,7 +24,8 @@ export function rethrowToCaller(error: unknown): never {
  * costs nothing on success.
  */
 export async function rejectionForCaller(error: unknown): Promise<never> {
-  // The outer promise needs a microtask to subscribe to this one.
+  // Wait until the promise that was resolved with this one has subscribed to it, which takes a
+  // microtask. Only then can V8 follow the chain to the awaiting callers.
   await Promise.resolve().then(() => undefined);
   return rethrowToCaller(error);
 }

@@ -16,9 +16,12 @@ export interface ClientPlatform {
   readonly uptimeMs?: () => number;
   /** The value of QUORATE_CREDENTIALS. */
   readonly defaultCredentials?: () => string | undefined;
-  /** Reports a misconfiguration that fails no request. */
+  /** Reports a misconfiguration that is not serious enough to fail a request. */
   readonly warn?: (message: string) => void;
-  /** Called when a node turns out to run with the setting `slow`, which stretches its timing. */
+  /**
+   * Called when the client learns that a node runs with the setting `slow`, which slows Raft down
+   * so that a person can watch it.
+   */
   readonly onSlow?: () => void;
 }
 

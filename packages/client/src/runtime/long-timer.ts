@@ -1,6 +1,9 @@
 import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 
-/** With a longer delay, Node's timers print a warning and fire at once. */
+/**
+ * The longest delay that Node's timers support. With a longer one, they print a warning and fire at
+ * once.
+ */
 const TIMER_MAX_MS: number = 2 ** 31 - 1;
 
 /** Calls `fn` after `delayMs`, however long. Infinity never fires. */
@@ -20,7 +23,10 @@ export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void)
   return afterLong(stack, delayMs, () => stack.soon(() => stack.soon(fn)));
 }
 
-/** Like {@link atDeadline}, for a timeout that may have grown by the time that it is due. */
+/**
+ * Like {@link atDeadline}, but the timeout can be extended once. When the timer is due, it calls
+ * `timeoutMs` again, and waits for the difference if the result has grown.
+ */
 export function atExtendableDeadline(
   stack: NetworkStack,
   timeoutMs: () => number,

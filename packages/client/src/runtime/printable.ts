@@ -6,8 +6,8 @@ import { visibleText } from "@quorate/wire/text";
 /** How many bytes of a binary value are printed: as many as Node prints of a Buffer. */
 const SHOWN_BYTES = 50;
 /**
- * The print depth. No result nests deeper, except nested transactions, for which the depth count
- * restarts.
+ * How many levels of nesting `console.log` shows. That is enough for any result. Nested
+ * transactions can go deeper, but each formats itself, and so gets this many levels again.
  */
 const SHOWN_DEPTH = 4;
 
@@ -22,8 +22,9 @@ const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable:
 
 /**
  * Makes `console.log` and `JSON.stringify` show the byte fields of `target` as text if they are
- * valid UTF-8 (for JSON, also free of `UNESCAPED_CONTROL`). `target` is a result, or the prototype
- * of its class. The fields themselves are not changed.
+ * valid UTF-8. JSON uses base64 for other bytes, and for text that matches `UNESCAPED_CONTROL`.
+ * `target` is an object that the client returns to the application, or the prototype of such
+ * objects. The fields themselves are not changed.
  */
 export function printable<Target extends object>(target: Target): Target {
   Object.defineProperty(target, "toJSON", TO_JSON);

@@ -60,10 +60,11 @@ export interface Attempt {
  * - `closed`: the client was closed.
  * - `tooManyOutstanding`: the client has reached its limit on requests or bytes in flight.
  * - `historyChanged`: the cluster was rebuilt or restored from a backup. Earlier revisions, leases
- *   and locks are invalid. The client uses the new lineage from now on.
+ * and locks are invalid. The client continues with the cluster's new data.
  * - `mixedClusters`: the endpoints lead to different clusters, so the client uses none of them.
  * - `invalidValue`: a stored value is not JSON, or its validator rejected it.
- * - `untrustedNode`: the credentials do not verify the nodes' certificates, or the nodes have none.
+ * - `untrustedNode`: the client's credentials do not trust the nodes' certificates, or the nodes
+ * have no certificates.
  */
 export type ClientErrorCode =
   | RequestErrorCode

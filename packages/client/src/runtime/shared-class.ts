@@ -1,6 +1,7 @@
 /**
- * Makes `instanceof type` true for the objects of every copy of this library. A program can hold
- * several: one from each package, or a bundled one beside the one that `quorate/node` loads.
+ * Makes `instanceof type` also true for instances that another copy of this library created. A
+ * program can load several copies. For example, it may import the client from two npm packages, or
+ * bundle the client while `quorate/node` loads its own copy.
  */
 export function shareAcrossCopies(type: { readonly prototype: object }, name: string): void {
   const mark = Symbol.for(`quorate.${name}`);

@@ -7,7 +7,10 @@ interface Queued<Value> {
   readonly bytes: number;
 }
 
-/** The array is compacted once at least this many items, and more than half of it, were taken. */
+/**
+ * Taken items leave empty slots in the array. These are removed once there are at least this many,
+ * and they make up more than half of the array.
+ */
 const COMPACT_MIN_ITEMS = 32;
 
 /** A FIFO queue with amortized constant-time operations. */

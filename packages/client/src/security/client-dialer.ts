@@ -45,7 +45,10 @@ export class ClientDialer extends Dialer {
   readonly #clusterId: string | null;
   readonly #dialedWith = new WeakMap<Dialing, Credentials>();
 
-  /** @param clusterId the cluster that a node's certificate must name. Null: that of the credentials. */
+  /**
+   * @param clusterId the cluster that a node's certificate must name. If null, the cluster id in
+   * the credentials is used.
+   */
   constructor(stack: NetworkStack, current: CurrentCredentials | null, clusterId: string | null) {
     super({ stack });
     this.#stack = stack;
@@ -73,8 +76,9 @@ export class ClientDialer extends Dialer {
   }
 
   /**
-   * Whether reconnecting may help after the node stopped accepting this connection: the credentials
-   * were replaced since it was dialed, or the password may have been set again.
+   * Whether reconnecting may help after the node has stopped accepting this connection's
+   * credentials. It may if the credentials were replaced since the connection was dialed. It also
+   * may with a password: setting a user's password, even to the same value, ends the user's logins.
    * @param hasRetriedLogin whether a fresh login was already tried without success. This prevents a
    * reconnect loop.
    */
@@ -87,7 +91,11 @@ export class ClientDialer extends Dialer {
   }
 }
 
-/** A dialer with a client's credentials, for connections that need no client. @throws RequestError `invalid`. */
+/**
+ * Creates a dialer from a client's security options, for connecting to a node without creating a
+ * client.
+ * @throws RequestError `invalid`.
+ */
 export function dialerFor(options: OrDefault<SecurityOptions>): Dialer {
   return new ClientDialer(
     systemStack,
@@ -105,8 +113,8 @@ interface LoginOptions {
 }
 
 /**
- * A dial that also logs in. Its owner gets the connection only after the node has accepted the
- * password, so that no request can run as somebody else.
+ * A connection attempt that also logs in. The caller gets the connection only after the node has
+ * accepted the password, so that no request can run under another identity.
  */
 class Login implements Dialing {
   readonly #options: LoginOptions;
@@ -115,7 +123,10 @@ class Login implements Dialing {
   #connection: Connection | null = null;
   #timer: StackTimer | null = null;
   #state: "waiting" | "accepted" | "failed" = "waiting";
-  /** Calls of the owner's handlers, postponed until it has the connection. Null from then on. */
+  /**
+   * Calls to the connection's handlers, postponed until the caller has received the connection.
+   * Null from then on.
+   */
   #deferredCalls: (() => void)[] | null = [];
 
   /** @param dial must verify the node with TLS. */

@@ -84,7 +84,10 @@ function isForAnotherLibrary(given: unknown): boolean {
   return isPlainObject && !CREDENTIALS_FIELDS.some((name) => name in given);
 }
 
-/** Null: the credentials alone identify the client. */
+/**
+ * Returns the user and password to log in with, or null if no password was passed and the
+ * credentials alone identify the client.
+ */
 function parseLogin(passed: PassedOptions, credentials: Credentials): Login | null {
   const [user, password] = [passed.get("user") ?? credentials.user, passed.get("password")];
   if (password === null) {
@@ -95,7 +98,8 @@ function parseLogin(passed: PassedOptions, credentials: Credentials): Login | nu
     throw credentialsError("password", "expected valid Unicode text that is not empty");
   }
   if (typeof user === "string" && isAccessName(user)) return { user, password };
-  // The value is not shown: it may be name:password, or the two may be swapped.
+  // The message does not quote `user`, which might contain the password: the caller may have passed
+  // "name:password", or swapped the two options.
   throw credentialsError(
     "user",
     "a password needs the option user, a name: 1 to 64 of A-Z a-z 0-9 . _ - @",

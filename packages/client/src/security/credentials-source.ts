@@ -86,9 +86,9 @@ export function createCredentialsSource(given: unknown): CredentialsSource {
   if (typeof given === "string" && !isFileContents(given)) {
     if (given.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = absolute(given.trim());
-    // `given` may be a secret that was passed instead of a path. Errors show only text that looks
-    // like a path, so use the absolute form only if the file exists or `given` already looks like a
-    // path.
+    // `given` may be a secret that was passed by mistake. Errors hide any text that does not look
+    // like a path, but making a secret absolute would make it look like one. So use `path` only if
+    // the file exists or `given` already looks like a path.
     return new CredentialsSource(
       () => readCredentials(existsSync(path) || PATH_PATTERN.test(given) ? path : given),
       [path],

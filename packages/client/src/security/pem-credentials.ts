@@ -50,9 +50,10 @@ function claimedIdentity({ subjectAltName }: X509Certificate): ReturnType<typeof
 }
 
 /**
- * Reads a PEM file as credentials: a cluster key, CA certificates alone, or CA certificates with a
- * client's certificate and key.
- *
+ * Reads a PEM file as credentials. The file may hold:
+ * - a cluster key, which is the cluster's CA with its private key, and grants admin access;
+ * - CA certificates alone;
+ * - CA certificates with a client's certificate and key.
  * @throws RequestError `invalid`.
  */
 export function parsePemCredentials(text: string, source: string): Credentials {
@@ -77,8 +78,9 @@ export function parsePemCredentials(text: string, source: string): Credentials {
     throw credentialsError(source, "its private key matches none of its certificates");
   }
   const chain = authorities.filter(({ issuer, subject }) => issuer !== subject);
-  // Put currently valid certificates first: if a CA has several, a node remembers only the first,
-  // and revalidates that one later.
+  // An intermediate CA may have several certificates, such as an expired one and its renewal. A
+  // node remembers only the first that the client sends, and checks it again later. So put the
+  // currently valid ones first.
   chain.sort((a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())));
   return createCredentials({ ...trust, certificate: [leaf, ...chain].join(""), key: firstKey.pem });
 }
@@ -94,7 +96,10 @@ function parseAdminCredentials(text: string, source: string): Credentials {
   }
 }
 
-/** Whether the credentials hold the key of their own CA, as those from a cluster key do. */
+/**
+ * Whether the credentials come from a cluster key, which is the case if their private key belongs
+ * to one of their CA certificates.
+ */
 export function isClusterKey({ ca, key = "" }: Credentials): boolean {
   const [firstKey] = parsePrivateKeys(key, "the key");
   return (

@@ -16,18 +16,18 @@ export interface TlsOptions {
 /** How a client verifies the nodes and identifies itself. Without these it uses plaintext. */
 export interface SecurityOptions {
   /**
-   * The path of a credentials file or of a cluster key, or its contents. A file that was replaced
-   * is read again for the next connection. False: none. Default: QUORATE_CREDENTIALS, unless `tls`
-   * is given.
+   * A credentials file or a cluster key file, given as a path or as the file's contents. If the
+   * file is replaced, it is read again for the next connection. Pass `false` to use no credentials.
+   * Default: the environment variable QUORATE_CREDENTIALS, unless `tls` is given.
    */
   readonly credentials?: string | Uint8Array | Credentials | false;
-  /** Instead of `credentials`. */
+  /** Your own certificates, as an alternative to `credentials`. */
   readonly tls?: TlsOptions;
   /** The user name that goes with `password`. Default: the one in `credentials`. */
   readonly user?: string;
   /**
-   * Used instead of a certificate. It is sent only to nodes that the CA in `credentials` or `tls`
-   * verifies.
+   * Authenticates the client instead of a client certificate. The password is sent to a node only
+   * after the node's certificate has been verified against the CA in `credentials` or `tls`.
    */
   readonly password?: string;
 }

@@ -16,15 +16,15 @@ import { RequestError } from "../runtime/request-error.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 
 /**
- * The timeout and cancellation of a call that also waits for something other than its own requests.
- * The scope ends at the timeout, when the caller's signal aborts, when the client closes, or when
- * the cluster is restored or recovered.
+ * Applies a call's timeout and cancellation to waits other than requests, such as a sleep or a
+ * user's callback. The scope ends at the timeout, when the caller's signal aborts, when the client
+ * closes, or when the cluster is restored or recovered.
  */
 export class CallScope implements ClientResource {
   /**
-   * The remaining timeout and the signal for a request of the call. Pass these to a write instead
-   * of wrapping it in {@link race}, because only the write's own error says whether it may have
-   * been applied.
+   * Returns the remaining timeout and the signal, to pass to a request. Always limit a write this
+   * way, and not with {@link race}. `race` reports every timeout as `notApplied`, but a write that
+   * timed out may have been applied.
    */
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;

@@ -26,15 +26,18 @@ export function elapsedMs(since: ClockReading, platform: ClientPlatform): number
 }
 
 /**
- * The latest linearizable reads, from which all mirrors of a client compute their staleness. A
- * restore or recovery of the cluster starts a new lineage, which gets a new list. A read that was
- * sent at time T and returned revision R proves that a mirror at R has every write acknowledged
- * before T. A watch event or a progress report proves nothing: it may come from a lagging node, or
- * have waited in a socket.
+ * A client's most recent linearizable reads, from which its mirrors compute their staleness.
+ * Suppose a read was sent at time T and returned revision R. Then a mirror that has reached R has
+ * every write acknowledged before T. A watch event or progress notification gives no such proof: it
+ * may come from a lagging node, or have waited in a socket.
  */
 export class Confirmations {
   static readonly #BY_LINEAGE = new WeakMap<PinnedLineage, Confirmations>();
 
+  /**
+   * The instance for a lineage: the cluster's history between two restores or recoveries. Reads
+   * from one lineage prove nothing about another.
+   */
   static of(lineage: PinnedLineage): Confirmations {
     const confirmations = Confirmations.#BY_LINEAGE.get(lineage) ?? new Confirmations();
     Confirmations.#BY_LINEAGE.set(lineage, confirmations);

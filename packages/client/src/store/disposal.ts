@@ -9,15 +9,15 @@ import { atDeadline } from "../runtime/long-timer.ts";
 const DISPOSAL_WAIT_MS = 1000;
 
 /**
- * For each client, the number of releases that are still in flight after `DISPOSAL_WAIT_MS`, or
- * that were not waited for.
+ * For each client, the number of overdue releases: those that are still in flight after
+ * {@link awaitDisposal} has stopped waiting for them.
  */
 const overdueCounts = new WeakMap<CallContext, number>();
 
 /**
- * Waits briefly for `release`, which then continues in the background. Never rejects. While an earlier
- * release is overdue it does not wait at all, so a program that leaves many `await using` blocks during
- * an outage waits once.
+ * Waits briefly for `release`, then lets it finish in the background. Never rejects. If an earlier
+ * release is still overdue, the wait is skipped. So a program that exits many `await using` blocks
+ * during an outage is delayed only once.
  */
 export function awaitDisposal(context: CallContext, release: Promise<unknown>): Promise<void> {
   const addOverdue = (count: number): void =>

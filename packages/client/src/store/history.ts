@@ -15,7 +15,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 export interface HistoryOptions extends RequestOptions {
   /** The oldest revision to list. Default: all that are kept. */
   readonly fromRevision?: number;
-  /** The newest revision to list. Default: the current one when the first change is requested. */
+  /** The newest revision to list. Default: the store's revision when reading starts. */
   readonly toRevision?: number;
   /** Maximum number of changes. Default 0: no limit. */
   readonly limit?: number;
@@ -30,19 +30,26 @@ export interface HistoryOptions extends RequestOptions {
 export interface HistoryChange extends StoredRecord {
   readonly type: "put" | "delete";
   readonly revision: number;
-  /** By the leader's clock. Null for a change from before version 0.3. */
+  /** When the change was made, by the leader's clock. Null for a change from before version 0.3. */
   readonly time: Date | null;
-  /** `(admin)` for the admin's certificate. Null without a user, as when a lease expires. */
+  /**
+   * Who made the change: a user's name, or `(admin)` if the admin's certificate was used. Null if
+   * no user did, as when a lease expires.
+   */
   readonly user: string | null;
 }
 
-/** Streams any number of changes. Its properties are 0 until the first reply. */
+/**
+ * A stream of past changes, fetched page by page. `revision` and `compactRevision` are 0 until the
+ * first page arrives.
+ */
 export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, AsyncDisposable {
   /** The store's revision when the list began. */
   readonly revision: number;
   /**
-   * The history before this revision has been compacted: of those changes, only the values that
-   * were still current at this revision are listed, in key order. 0 if nothing is compacted.
+   * The revision up to which the history has been compacted, or 0 if it has not been. An older
+   * change is listed only if it wrote a value that was still current at this revision. Such changes
+   * are listed in key order.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;

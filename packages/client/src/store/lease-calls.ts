@@ -26,7 +26,10 @@ import { limitsLeft } from "./call-scope.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** A grant that has taken this fraction of its TTL is followed by a keep-alive before it returns. */
+/**
+ * If granting a lease takes this fraction of its TTL or more, the client renews the lease before it
+ * returns it to the caller.
+ */
 const STALE_FRACTION = 1 / 2;
 
 const CHECK_INTERVAL_MS = 1000;
@@ -55,7 +58,10 @@ export class LeaseCalls {
     this.#held = held;
   }
 
-  /** Returns a view of the same leases that sends its requests through a namespace's `calls`. */
+  /**
+   * Returns a `LeaseCalls` that tracks the same leases, but sends its requests through `calls`.
+   * Used by a namespace, which is a client restricted to a key prefix.
+   */
   through(calls: ClientCalls): LeaseCalls {
     return new LeaseCalls(calls, this.#held);
   }
@@ -67,8 +73,9 @@ export class LeaseCalls {
 
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
-    // List `leaseId` as known only if it is present. Otherwise `lease`, in an options object shared
-    // with a put, would be rejected as a misspelling of it.
+    // `PassedOptions` rejects an unknown option that looks like a misspelling of a known one. A
+    // caller may reuse a put's options here, and their `lease` would look like a misspelled
+    // `leaseId`. So list `leaseId` as known only if the caller passed it.
     const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
     const known = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
     const passed = new PassedOptions(options, known, GRANT_RULES);
@@ -115,7 +122,10 @@ export class LeaseCalls {
     );
   }
 
-  /** A `ttlMs` of 0: the lease has expired. */
+  /**
+   * Sends a keep-alive for a lease that was just granted. The result's `ttlMs` is 0 if the lease
+   * has already expired.
+   */
   async #renewGranted(leaseId: LeaseId, limits: RequestLimits): Promise<Renewal> {
     const { platform } = this.#calls.context;
     let sent = { sinceMs: 0, clockGapMs: 0 };
@@ -285,7 +295,8 @@ class HeldLeases {
       due.push(lease);
     }
     for (const lease of due) {
-      // Reading the signal also ends a lease that expired while the machine was suspended.
+      // The `signal` getter also checks the lease's deadline, and so notices a lease that expired
+      // while the machine was suspended.
       if (lease.signal.aborted) continue;
       this.#leases.delete(lease.id);
       this.#leases.set(lease.id, lease);

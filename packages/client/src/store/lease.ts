@@ -24,7 +24,8 @@ const DENIED_RETRY_STEP_MS = 500;
  */
 const DENIED_RETRY_FRACTION = 1 / 16;
 /**
- * If system uptime gains this much on the monotonic clock, the machine was suspended. It exceeds a
+ * The monotonic clock stops while the machine is suspended, but system uptime does not. If uptime
+ * gets this much further ahead, the machine counts as having been suspended. The value exceeds a
  * second because some systems report uptime in whole seconds.
  */
 export const SUSPENSION_MIN_MS = 1500;
@@ -53,11 +54,12 @@ export interface Lease extends AsyncDisposable {
   /** The lease expires after this many ms without a keep-alive, by the cluster's clock. */
   readonly ttlMs: number;
   /**
-   * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
-   * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
-   * `historyChanged` after a rebuild or a restore. If the cluster did not let this client
-   * renew it in time, the reason has the denial's code, such as `unauthenticated`. Check
-   * `lease.signal.aborted` before any work that needs the lease: it is accurate even after this process was paused.
+   * Aborts when the lease has ended or may have ended. That is at the latest `ttlMs` after the last
+   * acknowledged keep-alive was sent. Check `lease.signal.aborted` before any work that needs the
+   * lease: it is accurate even after this process was paused.
+   * The abort reason is a RequestError, normally with the code `leaseNotFound`. If the cluster was
+   * rebuilt or restored, its `cause` is a `historyChanged` error. If the lease ran out because
+   * keep-alives were denied access, the code is that of the denial, such as `unauthenticated`.
    */
   readonly signal: AbortSignal;
   /**
@@ -102,8 +104,9 @@ export class ClientLease implements Lease, ClientResource {
   readonly #leases: LeaseRequests;
   readonly #controller: AbortController = expiringAbortController(() => this.#expireIfDue());
   /**
-   * Whether `end` was called. Unlike reading the signal, reading this does not expire an overdue
-   * lease, so a keep-alive reply that is processed late still renews it.
+   * Whether `end` was called. This class checks this flag rather than `signal.aborted`, because
+   * reading the signal expires an overdue lease as a side effect. A keep-alive reply that is
+   * processed late could then no longer renew the lease.
    */
   #hasEnded = false;
   #expiresAtMs = 0;
@@ -257,7 +260,8 @@ export class ClientLease implements Lease, ClientResource {
       else if (!this.#hasEnded) this.#renew({ ...sent, ttlMs });
     } catch (error) {
       this.#denial = isDenied(error) ? error : null;
-      // The expiry timer reports the loss, unless a later keep-alive succeeds first.
+      // A failed keep-alive does not end the lease: the expiry timer does, unless a later
+      // keep-alive succeeds first. Schedule the next attempt from now.
       sent = { ...sent, sinceMs: this.#nowMs() };
     }
     this.#isKeepAliveInFlight = false;

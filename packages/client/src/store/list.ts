@@ -58,7 +58,10 @@ class PageMerger {
   readonly #selection: RangeSelection;
   /** The limit plus one, to detect whether there are more records. Infinity without a limit. */
   readonly #fetchLimit: number;
-  /** Without a sort order, etcd applies the limit first and sorts only the remaining keys. */
+  /**
+   * Set if the request has a sort target but no sort order. etcd then applies the limit first, and
+   * sorts only the keys within the limit.
+   */
   readonly #sortsAfterLimit: boolean;
   readonly #compare: Compare;
   #kvs: StoredRecord[] = [];
@@ -90,20 +93,20 @@ class PageMerger {
   /** Returns the selection for the next request, or null when the list is complete. */
   add(page: RangeReply): RangeSelection | null {
     const { sortTarget, revision } = this.nextSelection;
-    // Pages that are sorted by key need no merge sort, even in descending order, because nodes then
-    // send the last page first.
+    // Pages that are sorted by key can simply be appended. That is also true in descending order,
+    // because the node then starts at the end of the range.
     const isInKeyOrder = sortTarget === "key";
     this.#count += page.count;
-    // Copy each record as soon as it is decoded, so that its temporary view of the reply dies at
-    // once. If a garbage collection finds hundreds of views alive, V8 may allocate all later ones
-    // in its old generation, which doubles the cost of a list.
+    // A decoded record holds typed-array views of the reply's buffer. Copy each record at once, so
+    // that its views are short-lived. If a garbage collection finds hundreds of views alive, V8 may
+    // allocate all later views in its old generation, which doubles the cost of a list.
     const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
     if (page.packed === undefined) for (const record of page.kvs) keep(record);
     else visitPackedRecords(page.packed, keep);
     if (this.#firstPage === null) this.#firstPage = page;
     else if (!isInKeyOrder && (page.rest === null || this.#kvs.length >= 2 * this.#fetchLimit)) {
-      // Sort only at the end, or at twice the limit. Sorting after every page would take quadratic
-      // time.
+      // Sort and trim only after the last page, or once twice the limit has accumulated. Sorting
+      // after every page would take quadratic time.
       this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#fetchLimit);
     }
     if (page.rest === null) return null;

@@ -46,7 +46,7 @@ export class MappedWatch<Change> implements Watch<Change> {
   }
 
   async #take(): Promise<IteratorResult<Change, undefined>> {
-    // Leaving the loop would end the watch, so this is not a `for await`.
+    // Do not use `for await`: returning from such a loop would close the underlying watch.
     for (;;) {
       const next = await this.#watch.next();
       if (next.done === true) return next;

@@ -141,7 +141,8 @@ export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteA
 }
 
 /**
- * A nested transaction. Its conditions also see the store as it was before the outer transaction.
+ * A nested transaction. Its conditions are evaluated against the store as it was before the outer
+ * transaction, so they do not see the changes of earlier steps.
  */
 export function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,

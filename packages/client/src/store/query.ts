@@ -11,11 +11,12 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions } from "../connection/client-options.ts";
 import { type ReadMode, readModeArgument } from "./range-options.ts";
 
-/** Options of a query of the application. */
+/** Options for querying the application, the custom state machine that the cluster runs. */
 export interface QueryOptions extends GetOptions {
   /**
-   * If the application has no answer yet, waits this long for one, through failovers and outages.
-   * `timeoutMs` comes on top of it. Default: 0. Infinity: no limit.
+   * If the application has no answer to the query yet, how long to wait for one. The wait continues
+   * through failovers and outages. The whole call may take `waitMs` plus `timeoutMs`. Default: 0.
+   * Infinity: no limit.
    */
   readonly waitMs?: number | undefined;
 }
@@ -45,15 +46,16 @@ export async function queryApplication(
   const deadlineMs = platform.stack.nowMs() + waitMs;
   const leftMs = (): number => Math.max(0, Math.ceil(deadlineMs - platform.stack.nowMs()));
 
-  // The first request does not wait, so a wrong address or an old cluster fails in the usual time.
+  // Send the first request without a wait. If the address is wrong or the cluster is too old for
+  // queries, the call then fails within `timeoutMs`, not only after `waitMs`.
   const first = queryRequest(calls, bytes, readMode, () => 0);
   let { answer } = await calls.call(bytes.byteLength, limits, first);
   while (answer === null && leftMs() > 0) {
     const request = queryRequest(calls, bytes, readMode, () =>
       Math.min(leftMs(), LONG_POLL_MAX_MS),
     );
-    // Long polls bypass the client's limit on requests in flight, because they could otherwise use
-    // it up.
+    // Long polls do not count towards the client's limit on requests in flight. Many waiting
+    // queries could otherwise block all other requests.
     ({ answer } = await calls.callUnthrottled(
       { timeoutMs: leftMs() + effectiveTimeoutMs(limits), signal: limits.signal },
       { ...request, attemptBaseMs: effectiveTimeoutMs(limits) },
@@ -62,6 +64,11 @@ export async function queryApplication(
   return answer;
 }
 
+/**
+ * Builds a query request. `holdMs` returns how long the node may wait for an answer. `minIndex`
+ * keeps the node from answering from an older state than this client has seen. Unless the read is
+ * stale, it needs a `led` node: one that knows the leader.
+ */
 function queryRequest(
   calls: ClientCalls,
   query: Uint8Array,

@@ -34,8 +34,8 @@ export interface SelectOptions extends RecordFilter {
    */
   readonly revision?: number;
   /**
-   * `ascend` or `descend`. Default `none`: key order. With `none` and `sortBy`, only the first `limit` keys are sorted, as
-   * in etcd.
+   * `ascend` or `descend`. Default `none`: key order. If `sortBy` is given with `none`, `limit` is
+   * applied first, and only the remaining records are sorted, as in etcd.
    */
   readonly order?: SortOrder;
   /** `key` (the default), `version`, `create`, `mod` or `value`. */

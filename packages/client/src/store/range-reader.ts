@@ -35,7 +35,10 @@ export interface RangeReaderOptions {
   readonly limits: RequestLimits;
 }
 
-/** A {@link RecordStream} that prefetches the next page while the program consumes the current one. */
+/**
+ * A {@link RecordStream} that prefetches the next page while the program consumes the current one.
+ * It fails if the cluster is rebuilt or restored during the read, which sets `lineage.endedBy`.
+ */
 export class RangeReader extends LoopStream<StoredRecord> implements RecordStream {
   revision = 0;
   readonly #calls: ClientCalls;
@@ -86,9 +89,9 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 }
 
 /**
- * Reads as much of a range as fits in one reply. `first` is the revision of the first page, or null
- * if this is the first. All nodes hold the same data at a given revision, so only the first page
- * needs the leader.
+ * Reads as much of a range as fits in one reply. `first` is the revision at which the first page
+ * was read, or null when requesting that page. All nodes hold the same data at a given revision, so
+ * later pages are stale reads, which do not involve the leader.
  */
 export function readPage(
   calls: ClientCalls,

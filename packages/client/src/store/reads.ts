@@ -24,7 +24,10 @@ export interface ValueResult extends GetResult {
   readonly found: StoredValue | null;
 }
 
-/** The client's read requests. */
+/**
+ * The client's read requests. A stale read may go to any node. Other reads go to a node that knows
+ * the leader (`need: "led"`).
+ */
 export class Reads {
   readonly #calls: ClientCalls;
 
@@ -39,7 +42,8 @@ export class Reads {
       passed,
       this.#calls.context.nodes,
     );
-    // Built by hand on this hot path, because `callRequest` copies a message field by field.
+    // Other requests use the `callRequest` helper, which copies a message field by field. `get` is
+    // a hot path, so it builds its message directly.
     return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passed), {
       verb: "get",
       build: (requestId) => ({

@@ -1,14 +1,17 @@
 import type { Operation, OperationAnswer } from "@quorate/wire";
 import { shareAcrossCopies } from "../runtime/shared-class.ts";
 
-/** One step of a transaction, created by a function of `op`. */
+/** One operation in a branch of a transaction, as created by `op.get`, `op.put` and the like. */
 export class Step<Answer> {
   static {
     shareAcrossCopies(this, "Step");
   }
 
   readonly operation: Operation;
-  /** Converts the node's response for the program. Returns null if it does not match this step. */
+  /**
+   * Converts the node's response into the result that the caller gets. Returns null if the response
+   * is for another kind of operation.
+   */
   readonly read: (answer: OperationAnswer) => Answer | null;
 
   constructor(operation: Operation, read: (answer: OperationAnswer) => Answer | null) {

@@ -1,8 +1,8 @@
 /*
  * A key with a time to live is attached to a lease that nobody renews. The lease is granted before
- * the put, so a crash in between leaves an empty lease and never a permanent key. No lease is ever
- * revoked, so an overwritten key needs no cleanup. Instead, keys that expire at about the same time
- * share a lease, which bounds the number of leases whatever the rate of puts.
+ * the put, so a crash in between leaves an empty lease and never a permanent key. These leases are
+ * never revoked, not even when a key is overwritten: they just expire. To bound their number
+ * whatever the rate of puts, keys that expire at about the same time share a lease.
  */
 import { type LeaseId, LIMITS } from "@quorate/wire";
 import { callRequest } from "../connection/call-request.ts";
@@ -38,7 +38,10 @@ interface WindowId {
 
 /** The keys whose deadlines lie in one short span of time. */
 interface Window {
-  /** {@link readUptimeOffsetMs} when the window began. */
+  /**
+   * System uptime minus the monotonic clock, when the window was created. If this offset has grown
+   * since, the machine was suspended.
+   */
   readonly clockGapMs: number;
   /**
    * The grant of the shared lease, which expires at the end of the window. Null until a second key
@@ -86,9 +89,10 @@ export class TtlLeases {
   }
 
   /**
-   * Runs `write` with a lease for each of `ttlsMs`. If the cluster refuses a shared lease, or one
-   * that expired while the write waited for a leader, it retries with new leases. The last attempt
-   * uses unshared leases, so no other key can make it fail.
+   * Runs `write` with a lease for each of `ttlsMs`, and retries with new leases if the cluster
+   * refuses a lease. That can happen because of other keys on a shared lease, or because a lease
+   * expired while the write waited for a leader. The last attempt uses unshared leases, so no other
+   * key can make it fail.
    */
   async write<Result>(
     ttlsMs: readonly number[],

@@ -10,7 +10,10 @@ export interface WatchOptions {
   readonly noPut?: boolean;
   /** Omit delete events. */
   readonly noDelete?: boolean;
-  /** Also yield a change without events when a node reports that only other keys have changed. */
+  /**
+   * Also yield progress notifications: a change with empty `events`, sent when the revision has
+   * advanced but no watched key has changed.
+   */
   readonly progressNotify?: boolean;
   /** Called with the node's revision each time that a node begins to serve the watch. */
   readonly onConnect?: (revision: number) => void;
@@ -20,8 +23,8 @@ export interface WatchOptions {
    */
   readonly onDisconnect?: (error: RequestError) => void;
   /**
-   * How long the watch may be without a node, in ms, before it ends with an error. By default
-   * it waits forever for a node, and for 60 s if its credentials or permissions stop working.
+   * How long the watch may stay disconnected, in ms, before it ends with an error. By default it
+   * retries forever while no node is reachable, but gives up after 60 s if access is denied.
    */
   readonly timeoutMs?: number;
   /** Aborting it ends the watch with a RequestError `canceled`. */

@@ -209,7 +209,8 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
         onDenied: (error) => this.#onDenied(error),
       });
     let stopSearch = find(this.#failedEndpoint);
-    // The lost node may have restarted, and be the only reachable one that has a leader.
+    // Stop avoiding the failed node after a while. It may have restarted, and may be the only
+    // reachable node that has a leader.
     const avoidTimer = platform.stack.after(AVOID_MS, () => {
       const stopPreviousSearch = stopSearch;
       stopSearch = find(null);
@@ -353,7 +354,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#deadline ??= atDeadline(stack, this.#options.timeoutMs, () => this.#timeOut());
   }
 
-  /** Cancels the deadline: a node serves the watch, or it no longer needs one. */
+  /** Cancels the deadline for finding a node, because one was found or the watch has ended. */
   #cancelDeadline(): void {
     this.#deadline?.cancel();
     this.#deadline = null;
@@ -405,9 +406,11 @@ export class Watches {
   }
 
   /**
-   * @param preferredNode `leader` is for locks. Such a watch prefers the leader, which applies a change before
-   * its followers learn of the commit. It also ends at the first `permissionDenied`: lease renewals
-   * may still succeed, so nothing else would stop a lock contender that can no longer read its key.
+   * Opens a watch.
+   * @param preferredNode Locks pass `leader`, which has two effects. The watch prefers the leader,
+   * which applies a change before its followers do. And the watch ends at the first
+   * `permissionDenied`. Otherwise a client that can no longer read its lock key would keep waiting,
+   * because its lease renewals may still succeed.
    * @throws RequestError `invalid` or `closed`.
    */
   watch(

@@ -72,10 +72,12 @@ interface WatchedNode {
 }
 
 /**
- * Moves watches away from a node that has stopped applying changes or falls behind, where they would
- * just go silent or late. A late probe alone does not show that the node lags: the cause may be the
- * program, its link or the whole cluster, and moving would then only resend data. So the node's
- * revision is compared with one that another node had reported earlier.
+ * Moves watches away from a node that has stopped applying changes or falls behind. On such a node,
+ * a watch would get its events late or never, without any error.
+ * Each node that serves watches is probed periodically with a linearizable read. A late reply does
+ * not prove that the node lags: this process, its network or the whole cluster may be slow, and
+ * moving the watches would then only resend data. So the node's revision is compared with a
+ * revision that another node reported earlier.
  */
 export class WatchedNodes {
   readonly #context: CallContext;
@@ -156,8 +158,9 @@ export class WatchedNodes {
   }
 
   /**
-   * Probes now unless the node replied recently, so that a reconnected mirror (a local copy of
-   * keys) learns that it is current without waiting for the next interval.
+   * Probes the node now, unless it replied recently. A mirror (a local copy of keys, updated by a
+   * watch) learns from probe replies that it is up to date. After reconnecting, it should not have
+   * to wait for the next periodic probe.
    */
   probeIfDue(endpoint: string, { firstKey }: ServedWatch): void {
     if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;
@@ -282,13 +285,14 @@ class NodeProbes {
     this.#onReply = onReply;
   }
 
-  /** @param key one that the client is permitted to read. */
+  /** Probes `endpoint` by reading `key`, which the client must be permitted to read. */
   send(endpoint: string, key: Uint8Array): void {
     if (this.#inFlight.has(endpoint)) return;
     const { nodes, platform } = this.#context;
     const sentAt = readClock(platform);
-    // `minRevision` keeps a cluster that was rolled back from confirming a mirror as current, when
-    // the mirror holds revisions that the cluster has lost.
+    // A successful probe tells mirrors that they are up to date. That would be wrong if the cluster
+    // was rolled back and has lost revisions that a mirror holds. So the read demands at least the
+    // highest revision that this client has seen.
     const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.revision };
     const probe = nodes
       .link(endpoint)

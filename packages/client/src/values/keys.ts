@@ -81,8 +81,8 @@ function rejectMisplacedFields(keys: unknown, options: unknown): void {
 }
 
 /**
- * Whether a `prefix` in the options is redundant, because the selection already lies under it. That
- * happens when a program passes its configuration as the options.
+ * Whether a `prefix` in the options is redundant, and so harmless, because the selected keys
+ * already start with it. For example, a program may call `list({ prefix: config.prefix }, config)`.
  */
 function isUnderPrefix(keys: unknown, options: unknown): boolean {
   const { prefix } = Object(options) as Fields;
@@ -112,7 +112,10 @@ function isSelection(keys: unknown): keys is Readonly<Record<"prefix" | "from" |
   return "prefix" in keys || "from" in keys || "to" in keys || isPlainObject(keys);
 }
 
-/** Lets `{}` get the error message for selections, not the one for keys. */
+/**
+ * Whether `value` is an object literal. Such an object counts as a selection even without selection
+ * fields, so that `{}` is reported as an invalid selection instead of an invalid key.
+ */
 function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;

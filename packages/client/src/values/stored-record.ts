@@ -26,12 +26,18 @@ export interface StoredRecord extends StoredValue, KeyRecord {
  */
 const CHEAP_COPY_MAX_BYTES = 64;
 
-/** Whether a program has asked for the bytes of any value that one watch delivered. */
+/**
+ * Shared by all records of one watch: whether the application has read the `value` property of any
+ * of them.
+ */
 export interface ValueAccess {
   hasReadRawBytes: boolean;
 }
 
-/** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
+/**
+ * A record with its own copy of the key and value. The receive buffer can thus be freed, and
+ * modifying one record's bytes does not affect other records.
+ */
 class CopiedRecord implements StoredRecord {
   // `declare` emits no field, so the constructor can define `value` as either a data property or a
   // getter.
@@ -46,7 +52,10 @@ class CopiedRecord implements StoredRecord {
   #copiedValue: Uint8Array | null = null;
   readonly #valueAccess: ValueAccess | null;
 
-  /** An own, enumerable property, so that the record is compared and cloned like any other. */
+  /**
+   * Defines `value` as a getter that copies the shared bytes on first use. It is an own, enumerable
+   * property, so that deep comparison, spread and cloning treat it like a plain field.
+   */
   static readonly #COPY_ON_ACCESS: PropertyDescriptor = {
     enumerable: true,
     configurable: true,
@@ -115,8 +124,8 @@ export function lazilyCopiedRecord(record: KeyRecord, valueAccess: ValueAccess):
 }
 
 /**
- * The value of a Get. Its methods are not enumerable, because programs written for 0.1 compare and
- * copy it as a plain object.
+ * Wraps the result of a `get` for the application. The result is a plain object whose methods are
+ * not enumerable, because programs written for Quorate 0.1 compare and copy it as plain data.
  */
 export function storedValue(found: KeyValue): StoredValue {
   const { createRevision, modRevision, version } = found;

@@ -20,8 +20,9 @@ import {
 } from "@quorate/wire/backup";
 
 /**
- * Read-only access to the storage location (target) of an archive. The folder `..` is the target's
- * parent. Reading an unreadable object throws a BackupError.
+ * Read-only access to an archive's target: the directory or bucket that stores it. The folder name
+ * `..` refers to the target's parent. Reading an object that exists but is unreadable throws a
+ * BackupError.
  */
 export interface ArchiveSource extends ArchiveLister {
   /** The last part of the target's path. */
@@ -33,12 +34,14 @@ export interface ArchiveSource extends ArchiveLister {
 }
 
 /**
- * One lineage of an archive (a cluster's data between restores or recoveries), as described by its
- * listing and its `head` object, which records how far archiving has got.
+ * One lineage in an archive: a cluster's history from one init, restore or recovery until the next.
+ * A lineage's id is called its origin. Its folder holds full backups, log segments, and a `head`
+ * object that records how far archiving has got.
  */
 export interface Lineage {
   readonly folder: string;
   readonly name: string;
+  /** The origins of the earlier lineages that this one has superseded. */
   readonly replaces: readonly OriginId[];
   readonly head: SegmentHeader | ArchiveProblem;
   readonly fullBackups: readonly ArchivePart[];
@@ -69,7 +72,10 @@ export async function findLineages(
   return lineages;
 }
 
-/** The lineages that came after `lineage` through restores, recoveries and forks, newest first. */
+/**
+ * The lineages that came after `lineage` through restores, recoveries and forks, newest first. A
+ * fork keeps the origin, and begins when the cluster's log diverges from the archived log.
+ */
 export function successorsOf(lineage: Lineage, allLineages: readonly Lineage[]): Lineage[] {
   const successors = new Set([lineage]);
   // A lineage lists only its last few predecessors, so compute the transitive closure. The loop
@@ -109,14 +115,16 @@ async function readLineage(
   folder: string,
   hasHead: boolean,
 ): Promise<Lineage | null> {
-  // The head is written last, so everything that it refers to is in the listings that follow.
+  // Read the head before listing the folders. The archiver writes the head last, so the listings
+  // then include everything that the head refers to.
   const head = await readHead(source, folder, hasHead);
   const fullBackups = await listFulls(source, folder);
   const groups = await listGroups(source, folder);
   if (!hasHead && fullBackups.length === 0 && groups.length === 0) return null;
   const ends = [maxPoint(fullBackups), ...("what" in head ? [] : [head])];
-  // Check the last three groups of segments, because the last group may not reach furthest: a
-  // stalled archiver may have created it after its replacement had already archived later entries.
+  // Log segments are stored in subfolders, called groups. Check the last three, because the last
+  // group may not hold the newest entries. A stalled archiver may have created that group late,
+  // when the archiver that took over had already stored later entries.
   for (const group of groups.slice(-3)) {
     ends.push(maxPoint(await listSegments(source, folder, group)));
   }

@@ -1,6 +1,8 @@
 /*
- * Reads and verifies the full backups and the log segments of one lineage (a cluster's data between
- * restores or recoveries).
+ * Reads and verifies the archived full backups and log segments of one lineage. A lineage is one
+ * unbroken history of a cluster: each restore or recovery starts a new one. Its `head` object
+ * records how far archiving has got.
+ * Damage is returned as an `ArchiveProblem`, which the code recognizes by its `what` field.
  */
 import type { LogIndex } from "@quorate/wire";
 import type {
@@ -65,8 +67,8 @@ export async function* readLog(
 ): AsyncGenerator<(Segment & { readonly name: string }) | ArchiveProblem> {
   let reachedIndex = index;
   let segmentAfterGap: ListedSegment | null = null;
-  // After a gap, list once more: a listing that runs during writes may show a segment without the
-  // one before it.
+  // If the first listing has a gap, list the segments a second time. A listing taken while the
+  // archiver is writing may include a segment but miss the preceding one.
   for (
     let listings = 0;
     listings === 0 || (listings === 1 && segmentAfterGap !== null);
@@ -97,8 +99,9 @@ export async function* readLog(
           source.get(segmentAfterGap.name),
           reachedIndex,
         );
-  // The next stored object's `previousIndex` tells whether the missing entries were lost from the
-  // archive, or were never archived.
+  // Find out why entries are missing, from the header that follows them (of the next segment, or
+  // else of `head`). Its `previousIndex` is the last index that had been archived before. Missing
+  // entries up to that index were archived and then lost. Those after it were never archived.
   const nextHeader = next === null ? head : "what" in next ? next : next.header;
   const lastLostIndex =
     "what" in nextHeader ? lastMissingIndex : Math.min(lastMissingIndex, nextHeader.previousIndex);
@@ -141,15 +144,20 @@ export async function firstMissingIndex(
     : null;
 }
 
-/** After the segments that continue the log, yields the first one beyond a gap, if there is one. */
+/**
+ * Lists the segments that continue the log after `index`. If the log has a gap, the last item is
+ * the first segment after that gap.
+ */
 async function* listLog(
   source: ArchiveSource,
   { folder }: Lineage,
   index: LogIndex,
 ): AsyncGenerator<ListedSegment> {
   const groups = await listGroups(source, folder);
-  // Start two groups of segments early, because groups can overlap: a stalled archiver may have
-  // started a group within the range that its replacement had already written.
+  // Segments are stored in groups, each named after its first log index. Start two groups before
+  // the one that should contain the next entry, because groups can overlap. That happens when an
+  // archiver stalls, another takes over, and the first then starts a group at an index that is
+  // already archived.
   const first = Math.max(0, groups.findLastIndex((group) => group <= index + 1) - 2);
   let reachedIndex = index;
   let segmentAfterGap: ListedSegment | null = null;
@@ -192,8 +200,10 @@ async function* readAhead(
 }
 
 /**
- * @param reachedIndex the last entry replayed so far, at which a problem is reported. It lies
- * inside this segment if the segment straddles the replay's full backup.
+ * Decodes a segment, and checks it against its name and its lineage.
+ * @param reachedIndex the index of the last entry replayed so far. It is used only as the position
+ * of a returned problem. It can lie inside this segment, if the replay began from a full backup
+ * taken partway through the segment.
  */
 async function checkSegment(
   lineage: Lineage,

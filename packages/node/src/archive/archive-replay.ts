@@ -18,11 +18,16 @@ import { readFullBackup, readLog } from "./archive-parts.ts";
 import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.ts";
 
 /**
- * A store that was loaded from a full backup, and applies the archived log as the members did. It
- * reads no clock, so the same archive and target revision or time always give the same bytes.
+ * Rebuilds an earlier state of the store by loading a full backup and applying the archived log
+ * after it. Both come from one lineage: the cluster's history between two restores or recoveries.
+ * The replay reads no clock, so the same archive and target revision or time always give the same
+ * bytes.
  */
 export class ArchiveReplay {
-  /** Whether an entry on either side of the stopping point has no timestamp. */
+  /**
+   * Whether the time at which the replay stopped is only an estimate, because the entry just before
+   * or after that point has no timestamp of its own.
+   */
   isApproximate: boolean;
   /**
    * False once an entry has failed to apply. The store's state then no longer matches
@@ -33,8 +38,8 @@ export class ArchiveReplay {
   /** When the keys in the full backup last changed. This replay cannot restore an earlier time. */
   readonly earliestMs: number;
   /**
-   * A time at which the cluster's keys matched the full backup. It is close to the time when the
-   * backup was taken.
+   * An estimate of when the full backup was taken. It is adjusted to lie between the last change in
+   * the backup and the first command after it.
    */
   startMs: number;
   /** The timestamp of the last applied command, or `earliestMs` before the first. */
@@ -48,12 +53,14 @@ export class ArchiveReplay {
    * last change, because clocks may go back.
    */
   #maxChangeTimeMs = 0;
+  /** The time up to which the replayed users and permissions are known to be current. */
   #accessKnownUntilMs: number;
   /**
-   * The position of the store's last state hash, and the last position whose hash matched the one
-   * that a leader recorded.
+   * The store computes its state hash at each `maintain` command, and a later one carries the
+   * leader's hash for comparison. This is the position of the latest hash computed.
    */
   #hashedPosition: ArchivePosition;
+  /** The latest position at which the replayed state's hash matched the leader's. */
   #confirmedPosition: ArchivePosition;
   #hasDiverged = false;
 
@@ -149,8 +156,8 @@ export class ArchiveReplay {
   }
 
   /**
-   * Lowers `startMs` to at most `timeMs`. It came from the backup's header, whose writer's clock
-   * may differ from the leader's.
+   * Lowers `startMs` to at most `timeMs`. `startMs` comes from the clock of the node that wrote the
+   * backup, which may be ahead of the leader's clock that timestamped the log.
    */
   #capBackupTime(timeMs: number): void {
     this.startMs = Math.max(this.earliestMs, Math.min(this.startMs, timeMs));
@@ -158,8 +165,10 @@ export class ArchiveReplay {
 
   #apply({ entry, timeMs: atMs, isApproximate }: TimedEntry): void {
     const { store } = this;
-    // Avoid approximate times where possible, so that the resulting backup does not depend on how
-    // the log was cut into segments.
+    // A command without a timestamp borrows an approximate time from the next timestamp in its
+    // archive segment, or from the segment header. That time depends on how the log was cut into
+    // segments, and the resulting backup should not. So keep the time of the previous entry
+    // instead, unless the store does not record timestamps yet.
     const keepsTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
     const timeMs = keepsTime ? this.#lastApplied.timeMs : atMs;
     const { access, revision } = store;
@@ -171,8 +180,9 @@ export class ArchiveReplay {
     if (store.revision !== revision || store.access !== access) {
       this.#maxChangeTimeMs = Math.max(this.#maxChangeTimeMs, this.lastCommandTimeMs);
     }
-    // Advance `#accessKnownUntilMs` past every access change, including revocations. A restored
-    // cluster accepts unknown certificates that were issued after that time.
+    // A restored cluster accepts a certificate that it does not know if it was issued after
+    // `#accessKnownUntilMs`. So advance that time at every change to users or permissions, or else
+    // a revoked certificate could be accepted again.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
     }

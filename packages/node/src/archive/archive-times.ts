@@ -2,6 +2,9 @@
  * Finds the log position in an archive that corresponds to a time. Like the store's history, it
  * uses the timestamps ("stamps") that leaders put on log entries. The times in object names are
  * less reliable, because they come from the clock of whichever node uploaded them.
+ * An archive has one lineage for each period between restores or recoveries of the cluster. A
+ * lineage stores its log as segments, and consecutive segments form a group. Its `head` object
+ * records how far archiving has got.
  */
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
@@ -22,11 +25,11 @@ const READ_DELAY_MS = 1000;
 
 export interface TimedEntry {
   readonly entry: LogEntry;
-  /** Null unless it is a command. */
+  /** The time of the entry. Null if the entry is not a command. */
   readonly timeMs: number | null;
   /**
-   * The entry has no stamp, so `timeMs` is the next stamp in its segment, or else the time of its
-   * archiving.
+   * True if the command has no timestamp of its own. `timeMs` is then the timestamp of the next
+   * command in the segment that has one or, failing that, the time when the segment was archived.
    */
   readonly isApproximate: boolean;
 }
@@ -50,8 +53,9 @@ export function timedEntries({ header, entries }: Segment): TimedEntry[] {
 }
 
 /**
- * Divides the log wherever its stamps cross `timeMs`. That happens more than once if a clock went
- * back, which may be anywhere in the log. Unreadable parts are left out.
+ * Splits the archived log into runs of entries that were written after `timeMs` and runs that were
+ * not. Normally there are two runs. There may be more if a leader's clock was set back, so the
+ * whole log is examined. Unreadable parts are left out.
  */
 export async function splitLogAtTime(
   source: ArchiveSource,
@@ -88,9 +92,10 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
   const { head, folder } = lineage;
   if ("what" in head) return 0;
   if (head.isLeaderTime === true) return head.timeMs;
-  // Correct the head's time for clock skew. A segment's time minus its last stamp bounds how far
-  // its archiver's clock was ahead. Several segments are sampled, because the archiving node
-  // changes.
+  // The head's time came from the archiver's clock, which may be ahead of the leader's. To estimate
+  // by how much, compare a segment's time (archiver's clock) with its last timestamp (leader's
+  // clock). Use the largest difference among several recent segments, because different nodes may
+  // have archived them.
   const group = (await listGroups(source, folder)).at(-1) ?? 0;
   const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SAMPLES);
   let aheadMs = 0;

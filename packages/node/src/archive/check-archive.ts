@@ -17,8 +17,9 @@ import { noFullBackup } from "./replay-to-goal.ts";
 type ReplayedSpan = ArchiveSpan & { readonly index: number };
 
 /**
- * Verifies every full backup. Replays each lineage (a cluster's data between restores or
- * recoveries) from its oldest full backup, and again from the next one after each break in the log.
+ * Verifies an archive's full backups and the log segments between them. Each lineage (a cluster's
+ * data between restores or recoveries) is checked separately: its log is replayed from its oldest
+ * full backup. If a segment is missing or damaged, the replay resumes from the next full backup.
  */
 export async function checkArchive(source: ArchiveSource): Promise<CheckedLineage[]> {
   const lineages = await findLineages(source);
@@ -62,8 +63,8 @@ async function checkLineage(
       ({ name, what }) => name === problem.name && what === problem.what,
     );
     problems[duplicateIndex === -1 ? problems.length : duplicateIndex] = problem;
-    // List again: the archiver may have deleted the missing object meanwhile, and written newer
-    // backups.
+    // The problem may be a file that retention deleted during this check, after newer backups were
+    // written. So list the backups again.
     fullBackups = await listFulls(source, folder);
   }
   const [oldest] = fullBackups;
@@ -71,7 +72,8 @@ async function checkLineage(
   const isKept = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
   return {
     spans: spans.filter(isKept).map(({ from, to }) => ({ from, to })),
-    // A gap is harmless only once a full backup follows it.
+    // A gap is a run of entries that were never archived. `isGap` marks it as harmless, which it is
+    // only if a later full backup let the replay get past it.
     problems: problems.filter(isKept).map(({ name, what, index, isGap = false }) => ({
       name,
       what,
@@ -89,7 +91,10 @@ function firstAfter(fullBackups: readonly ArchivePart[], name: string): ArchiveP
   return fullBackups.find((fullBackup) => fullBackup.name > name);
 }
 
-/** @param onlyVerifies An earlier replay has passed this backup, so it only needs to be verified. */
+/**
+ * @param onlyVerifies Verify the backup without replaying the log after it, because the replay from
+ * an earlier backup has already covered that log.
+ */
 async function checkFrom(
   source: ArchiveSource,
   lineage: Lineage,

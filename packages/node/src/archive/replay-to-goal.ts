@@ -1,7 +1,8 @@
 /*
- * Chooses the full backup from which one lineage (a cluster's data between restores or recoveries)
- * is replayed, and checks that the replay has reached the goal: a revision, a time, or the end of
- * the log.
+ * Replays an archive up to a goal: a revision, a time, or the end of the log. Chooses the full
+ * backup to start from, and checks that the replay has reached the goal.
+ * A replay stays within one lineage: a cluster's data between two restores or recoveries. A lineage
+ * has full backups, log segments, and a head, which records where the archived log ends.
  */
 import type {
   ArchiveGoal,
@@ -30,7 +31,10 @@ export type ReplayResult = Omit<RestoredArchive, "later"> & {
   readonly backup: Iterable<Uint8Array>;
 };
 export type BrokenArchive = Extract<ArchiveRefusal, { kind: "broken" }>;
-/** If the goal is a time, this includes that time's position in the log. */
+/**
+ * If the goal is a time, this adds that time's position in the log: `earlierIndex` is the last
+ * entry at or before the time, and `laterIndex` is the first entry after it.
+ */
 type Goal = ArchiveGoal & Partial<Crossing>;
 
 /**
@@ -73,8 +77,8 @@ export async function replayTo(
   const bypassed: ArchiveProblem[] = [];
   let broken: BrokenArchive = { kind: "broken", problems: [], newest: null };
   for (const fullBackup of candidateBackups(lineage, goal)) {
-    // After a break in the log, skip older backups, because their replay would need the same
-    // segments.
+    // If a replay has already failed at missing or damaged log entries, skip older backups. Their
+    // replay would need the same entries.
     if (broken.newest !== null && !mayBeAfterGoal(fullBackup, goal)) continue;
     const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) {
@@ -85,8 +89,9 @@ export async function replayTo(
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.reached;
     const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
-    // Accept a replay that breaks off exactly at the goal's time. Otherwise no restore option could
-    // select the changes of users and leases that follow the last intact revision.
+    // Accept a replay that fails exactly at the goal's time. Changes to users and leases do not
+    // raise the revision. So if such changes come just before the damage, giving their time is the
+    // only way to restore them.
     const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
     if (problem === "goal" || isAtGoalTime) {
       const warnings = warningsFor(fullBackup, goal, [...broken.problems, ...bypassed]);
@@ -117,8 +122,9 @@ async function finishReplay(
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
-  // Refuse a time beyond the archive's end, unless it equals the highest timestamp replayed, which
-  // selects the end of the log. That timestamp exceeds `untilMs` if a clock has gone back since.
+  // Refuse a time after `untilMs`, up to which the archive is complete. The exception is
+  // `reachedMs`, the highest timestamp replayed: asking for that time selects the end of the log.
+  // It can exceed `untilMs` if a clock was set back.
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
     return outOfRangeRefusal(source, lineage, untilMs);
   }
@@ -136,8 +142,9 @@ async function finishReplay(
 }
 
 /**
- * Warns if a clock may have gone back: entries that the archive lacks could follow the replay's
- * stopping point, and yet have timestamps before the goal.
+ * Warns if the restored state may lack changes from before the goal's time. The replay stops at an
+ * entry dated after the goal. If a clock was then set back, later entries could be dated before the
+ * goal. That cannot be ruled out if the archive lacks some of them.
  */
 async function clockSkewWarnings(
   source: ArchiveSource,
@@ -158,8 +165,8 @@ async function clockSkewWarnings(
 }
 
 /**
- * Whether the goal's time is after the time in the archive's head (its end marker), although the
- * log has later timestamps. That happens if those entries changed no key, and the leader's clock
+ * Whether the goal's time is after the archive's end as recorded in the head, although some entries
+ * are dated after the goal. That happens if those entries changed no key, and the leader's clock
  * was then set back to before the goal.
  */
 function isAfterHead(
@@ -209,7 +216,8 @@ async function firstPointAfter(
   for (const fullBackup of lineage.fullBackups.filter((backup) => backup.index > index)) {
     const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) continue;
-    // This applies no command, but reads the next timestamp, which corrects `startMs`.
+    // With this goal, the replay applies no command. It only reads the first timestamp in the log
+    // after the backup, and corrects `replay.startMs` with it.
     await replay.run({ timeMs: -Infinity });
     return { revision: fullBackup.revision, timeMs: replay.startMs };
   }

@@ -1,6 +1,7 @@
 /*
- * Chooses the lineage from which an archive's state is replayed. A lineage is a cluster's data
- * between restores or recoveries.
+ * Restores a state from an archive, which may hold several lineages. A lineage is one unbroken
+ * history of a cluster's data. A restore or recovery starts a new lineage, a successor of the old
+ * one. This file chooses which lineage to replay.
  */
 import type {
   ArchiveGoal,
@@ -63,6 +64,10 @@ function fullBackupNames(lineages: readonly Lineage[]): string {
   return lineages.flatMap(({ fullBackups }) => fullBackups.map(({ name }) => name)).join();
 }
 
+/**
+ * Finds the lineage that contains the goal. If the goal is a time, `runs` divides that lineage's
+ * log into stretches of entries written before or after that time.
+ */
 async function chooseLineage(
   source: ArchiveSource,
   lineages: readonly Lineage[],
@@ -85,8 +90,9 @@ async function chooseLineage(
       !wantsNewestState(goal) && (runs.length > 1 || includes(spanOf(lineage), goal)),
   );
   if (matching.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
-  // Object names have exact revisions but only approximate times, so a time outside every span is
-  // still tried on the current lineage.
+  // A lineage's span comes from the names of its archived objects, which give exact revisions but
+  // only approximate times. So if the goal time is outside every span, still try the current
+  // lineage.
   const fallback = candidates.find(
     ({ lineage }) => lineage === current[0] && goal.revision === undefined,
   );
@@ -124,7 +130,8 @@ async function newestBefore(
         successorsOf(left, allLineages).length - successorsOf(right, allLineages).length,
     );
   for (const other of earlier) {
-    // No log reaches this revision, so the result says how far the replay got.
+    // Replay as far as possible. The goal is unreachable, so the result is an error that reports
+    // the newest state reached.
     const result = await replayTo(source, other, { revision: Infinity });
     if (result.kind === "broken" && result.newest !== null) return result.newest;
   }

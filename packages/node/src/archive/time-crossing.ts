@@ -16,9 +16,11 @@ export interface Crossing {
 }
 
 /**
- * Finds the log position that separates all changes up to the goal time from all later ones. `runs`
- * are consecutive entries that lie on the same side of that time. If several positions qualify, it
- * takes the last, because the log may end or have a gap there.
+ * Finds the log position that separates all changes up to a restore's target time from all later
+ * ones. `runs` divides the log into stretches of entries that are either all after that time
+ * (`isLater`), or all at or before it. Normally there are at most two, but there are more if a
+ * clock went back.
+ * If several positions qualify, the last is returned, because the log may end or have a gap there.
  */
 export async function findCrossing(
   source: ArchiveSource,
@@ -33,7 +35,9 @@ export async function findCrossing(
   const outOfOrderRuns = runs.slice(start, runs.findLastIndex(({ isLater }) => !isLater) + 1);
   let crossing = crossingBefore(start);
   if (outOfOrderRuns.length === 0) return crossing;
-  // A clock went back. That does not matter for a run in which neither keys nor users changed.
+  // A clock went back, so runs from before and after the target time alternate. A run that changed
+  // neither keys nor users can go on either side of the crossing. Replay the log to find out which
+  // runs changed something.
   let state = await stateAt(source, lineage, crossing.earlierIndex);
   let revisions = [state?.revision];
   let hasLaterChange = false;

@@ -18,7 +18,10 @@ export interface Shortfall {
 /** Memory that was granted, or is being waited for. */
 export interface Reservation {
   readonly isGranted: boolean;
-  /** Changes a granted reservation to what is really held, whether or not that fits. */
+  /**
+   * Corrects a granted reservation to the number of bytes actually in use, even if that exceeds the
+   * budget.
+   */
   resize(bytes: number, use?: MemoryUse): void;
   /**
    * Ends the wait early. The `done` callback of `Account.reserve` is called now: with a grant if
@@ -44,6 +47,7 @@ export class Account implements PoolAccount {
   readonly usage: Usage = new Usage();
   readonly waiting: Set<Waiter> = new Set();
   user: User;
+  /** When the client last sent or read part of a large message. Used to detect stalled clients. */
   progressMs = 0;
   isClosed = false;
   readonly #budget: BudgetOperations;
@@ -71,8 +75,8 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * The most memory that this account can get by waiting, given that open connections and watches
-   * keep theirs.
+   * The most memory that this account can get by waiting. It excludes the memory of open
+   * connections and watches, because waiting does not free that.
    */
   get attainableBytes(): number {
     const { capacityBytes, usage: pool } = this.#pool;
@@ -115,8 +119,9 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Charges unconditionally, for memory that is already allocated. If that exceeds the pool's
-   * capacity, the largest user's largest connection is closed, which may be this one.
+   * Charges unconditionally, for memory that is already allocated. If the pool then exceeds its
+   * capacity, it finds the user who holds the most memory and closes that user's largest
+   * connection. That may be this account's connection.
    */
   charge(use: MemoryUse, bytes: number): void {
     if (this.isClosed && use !== "pending") return;
@@ -159,9 +164,12 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * For work that can wait. Unless the reservation is granted on return or released first, `done`
-   * is called once, asynchronously: with null when it is granted, or with a refusal. An account's
-   * waiters for the same use are served in order. The caller bounds their number.
+   * Reserves memory for work that can wait. If the memory is available now, the returned
+   * reservation is already granted and `done` is never called. Otherwise `done` is called once,
+   * asynchronously: with null for a grant, or with a refusal. Releasing the reservation cancels
+   * that call.
+   * An account's reservations for the same `use` are served in order. The caller must limit how
+   * many are waiting.
    */
   reserve(
     use: MemoryUse,
@@ -195,8 +203,9 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Refuses the waiters, and releases all memory except that of accepted requests (`pending`).
-   * Later releases of other uses do nothing.
+   * Refuses all waiting reservations and releases the account's memory. The exception is the memory
+   * of accepted requests (`pending`), which each request still releases itself. For any other use,
+   * `release` does nothing from now on.
    */
   close(): void {
     if (this.isClosed) return;

@@ -14,14 +14,17 @@ export const LISTED_USERS = 5;
 export interface MemoryBudgetOptions {
   readonly totalBytes: number;
   readonly clock: Clock;
-  /** A client was refused or disconnected. Called for each one, so a log must limit its rate. */
+  /**
+   * Called each time a client is refused or disconnected for lack of memory. That can be very
+   * often, so rate-limit any logging.
+   */
   readonly onShortage?: (text: string) => void;
 }
 
 /**
- * All memory that a node holds for clients, on all its ports. Clients without valid credentials
- * have a small pool of their own, so they cannot take memory from users, and users cannot keep them
- * from logging in.
+ * Limits the memory that a node holds for clients, across all its ports. Unauthenticated clients
+ * have a small, separate pool. They therefore cannot starve authenticated users, and there is
+ * memory for logins even when the users' pool is full.
  */
 export class MemoryBudget {
   readonly totalBytes: number;
@@ -55,8 +58,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Opens an account for a connection. `onEvicted` must close that connection: the budget has
-   * closed the account to free memory.
+   * Opens an account, which tracks one connection's memory. If the budget later closes the account
+   * to free memory, it calls `onEvicted`, which must close the connection.
    */
   open(owner: Owner, onEvicted: (reason: string) => void): Account {
     return new Account(this.#operations, owner, onEvicted);

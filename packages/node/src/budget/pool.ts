@@ -2,36 +2,42 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Demand, Owner, MemoryUse } from "./shares.ts";
 import { ALLOWANCE_BYTES, fits, maxRequestBytes, Usage } from "./shares.ts";
 
-/** Work that has waited this long may evict stalled or much larger clients. */
+/**
+ * Once a request has waited this long for memory, the pool may disconnect clients that are stalled
+ * or that hold much more memory.
+ */
 const EVICT_AFTER_MS = 500;
-/** Work that has waited this long is refused. This also ends any deadlock between waiters. */
+/**
+ * A request that has waited this long for memory is refused. This also ends any deadlock between
+ * waiters.
+ */
 export const WAIT_MAX_MS = 4000;
 /** A client is stalled if it has neither read a reply nor finished a request for this long. */
 const STALLED_MS = 2000;
 const SWEEP_MS = 100;
 
-/** The accounts of one owner. */
+/** One user's memory usage over all of its connections. Each connection has its own account. */
 export interface User {
   readonly owner: Owner;
   readonly usage: Usage;
   /** The user's accounts, including closed ones whose accepted requests are still pending. */
   readonly holders: Set<PoolAccount>;
   /**
-   * The part of `usage` that was granted to uploads (large incoming requests). The uploads keep it
-   * up to date themselves.
+   * The part of `usage` that was granted to uploads (large incoming requests). The code that
+   * receives uploads updates this field; the pool only reads it.
    */
   uploadBytes: number;
   /** The part of `uploadBytes` whose clients send slowly, or have stopped. */
   slowUploadBytes: number;
 }
 
-/** An account, as its pool sees it. */
+/** The memory account of one connection, with only the members that the pool needs. */
 export interface PoolAccount {
   readonly usage: Usage;
   readonly user: User;
   /** In order of arrival. */
   readonly waiting: Set<Waiter>;
-  /** When the client last read or sent some of what is buffered for it. */
+  /** When the client last made progress in reading a reply or sending a request. */
   readonly progressMs: number;
   evict(): void;
 }
@@ -143,12 +149,13 @@ export class Pool {
    */
   makeRoom(account: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
-    // Do not evict for an upload that waits behind its user's other uploads: those soon finish, or
-    // turn out to be slow and stop counting.
+    // Evict nobody for an upload that is waiting for the same user's other uploads. Those will
+    // either finish soon, or be classed as slow, which lifts the limit (see `otherUploadBytes`).
     if ((otherUploadBytes(account.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
     this.#largestUserUsage = largest(this.users.values())?.usage ?? this.#largestUserUsage;
-    // If only the requester's own user is over its share, disconnecting other users would not help.
+    // Check whether `need` would fit if all other users' memory were freed. If not, the requester's
+    // user is over its own share, and disconnecting other users would not help.
     const isBlockedByOthers = this.fits(account, need, this.usage.total - account.user.usage.total);
     while (!this.fits(account, need)) {
       const victim = isBlockedByOthers
@@ -190,7 +197,10 @@ export class Pool {
     return 4 * (user.usage.total + bytes) <= this.#largestUserUsage.total;
   }
 
-  /** The largest stalled connection of a user that holds at least as much as the requester's. */
+  /**
+   * Finds the stalled connection that holds the most memory. Only users that hold at least as much
+   * as the requester's user are considered.
+   */
   #findStalled(requester: PoolAccount, users: Iterable<User>): PoolAccount | null {
     const stallCutoffMs = this.#clock.nowMs() - STALLED_MS;
     const isStalled = (account: PoolAccount): boolean => {
@@ -206,8 +216,8 @@ export class Pool {
   }
 
   /**
-   * The largest connection of a user that holds at least twice as much as the requester's user
-   * would after the grant.
+   * Finds the largest connection of the user that holds the most memory. That user must hold at
+   * least twice what the requester's user would hold once `need` is granted.
    */
   #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
     // Evict nobody if enough memory will be freed when the pending requests finish. The exception
@@ -283,15 +293,15 @@ export class Pool {
 }
 
 /**
- * The memory of the user's other uploads, or null if the limit on uploads does not apply to `need`.
- * The limit is lifted when most of that memory belongs to slow uploads, so that they cannot block
- * the others.
+ * The bytes that the user's uploads in progress already hold, to check against the per-user limit
+ * on uploads. Returns null if the limit does not apply: either `need` is not an upload, or slow
+ * uploads hold most of those bytes and must not block new ones.
  */
 function otherUploadBytes({ uploadBytes, slowUploadBytes }: User, need: MemoryNeed): number | null {
   return need.isUpload === true && 2 * slowUploadBytes <= uploadBytes ? uploadBytes : null;
 }
 
-/** The one whose disconnect frees the most. Null if none frees anything. */
+/** The user or account whose disconnection would free the most memory. Null if none would free any. */
 function largest<T extends { readonly usage: Usage }>(candidates: Iterable<T>): T | null {
   let found: T | null = null;
   for (const candidate of candidates) {

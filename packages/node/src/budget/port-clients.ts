@@ -9,7 +9,10 @@ const SPARE_LOGINS = 8;
 
 /** An established connection of a client. */
 export interface PortClient {
-  /** Its current user. */
+  /**
+   * Who is currently using the connection: a `stranger` (not authenticated), an ordinary `user`, or
+   * a `privileged` member or administrator.
+   */
   owner(): Owner;
   disconnect(): void;
 }
@@ -84,9 +87,9 @@ export class PortClients {
  * Whether the memory budget can hold another connection of `owner`. A user with few connections may
  * use the budget's emergency reserve, because it needs a connection to renew leases or to delete
  * keys.
- * @param isForwarding A follower uses the connection to forward the user's requests. It may use the
- * reserve even a little beyond the user's share, because it may carry the lease renewals of all the
- * user's clients at that follower.
+ * @param isForwarding True if a follower opens the connection to forward this user's requests. Such
+ * a connection may carry the lease renewals of all the user's clients at that follower. So it may
+ * use the reserve even if the user is a little over its share of the budget.
  */
 export function hasMemoryToConnect(
   budget: MemoryBudget,

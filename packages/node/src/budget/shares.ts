@@ -1,11 +1,16 @@
 /*
- * The rules for sharing a memory pool between users and connections. Design decision 40 gives the
- * reasons.
+ * The rules for sharing a memory pool between users and connections. Each connection has an
+ * account, which counts the memory that the connection holds. For the reasons, see
+ * docs/internals/decisions/0040-one-memory-budget.md.
  */
 
 /**
- * What memory is held for. The first three last until the client ends them. `requests` are still
- * being received, `pending` ones were accepted, and `replies` are being built or are unread.
+ * The purposes for which memory is held.
+ * - `connections`, `watches` and `waiters` (calls that wait, as for a lock) last until the client
+ * ends them.
+ * - `requests` are still being received.
+ * - `pending` requests were accepted, and have not completed.
+ * - `replies` are being built, or the client has not read them yet.
  */
 export const USES = [
   "connections",
@@ -47,8 +52,8 @@ export class Usage {
   }
 
   /**
-   * The memory that stays in use until clients close their connections, watches or lock waits.
-   * Waiting does not free it.
+   * The long-lived memory: connections, watches and waiters. Unlike a request's memory, it is not
+   * freed when work completes, but only when the client ends them.
    */
   get lasting(): number {
     return this.connections + this.watches + this.waiters;
@@ -73,11 +78,17 @@ export interface Demand {
    * cause of a shortage.
    */
   readonly isSmallUser: boolean;
-  /** For an upload, what its user's other uploads hold. Otherwise null. */
+  /**
+   * If this request is an upload (see {@link UPLOAD_FRACTION}), the bytes that the same user's
+   * other uploads hold. Otherwise null.
+   */
   readonly uploadBytes: number | null;
 }
 
-/** A connection may always have this much in progress, so one small request never waits. */
+/**
+ * A connection may always hold this many bytes of requests and replies, so a single small request
+ * never waits for memory.
+ */
 export const ALLOWANCE_BYTES: number = 8 * 1024;
 
 /**
@@ -87,16 +98,17 @@ export const ALLOWANCE_BYTES: number = 8 * 1024;
 const RESERVE_FRACTION = 1 / 16;
 
 /**
- * An upload is a large request whose first part is buffered while it waits for memory, as in
- * HTTP/2. A user's uploads in progress get only this fraction of a pool, which leaves memory for
- * the buffers of the waiting uploads.
+ * The fraction of a pool that one user's uploads in progress may hold. An upload is a large
+ * request, as on HTTP/2, whose first bytes must be buffered before memory is granted for the rest.
+ * So even a waiting upload uses memory, and this limit leaves room for that.
  */
 const UPLOAD_FRACTION = 1 / 6;
 
 /**
- * Whether a pool with `freeBytes` can meet `demand`. The sender must leave a margin free that grows
- * with what its connection and its user hold. So the largest holder is the first to wait, and one
- * user cannot take more than three quarters.
+ * Whether a pool with `freeBytes` can grant `demand`. After the grant, a margin must remain free.
+ * The more memory the requesting connection and its user hold, the larger that margin is. So the
+ * largest holder is the first to wait, and one user cannot take more than three quarters of the
+ * pool.
  */
 export function fits(demand: Demand, capacityBytes: number, freeBytes: number): boolean {
   const { use, bytes, isEssential, account, user } = demand;
@@ -109,8 +121,9 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   }
   const reserveBytes = RESERVE_FRACTION * capacityBytes;
   if (demand.uploadBytes === 0) {
-    // For a user's first upload, leave the waiting uploads' buffers out of the margin: only serving
-    // those uploads frees them.
+    // The user has no other upload in progress. The buffers of its waiting uploads raise the
+    // margin, and are freed only when those uploads are served. Leave them out of the margin, or
+    // else no upload might ever start.
     const waivedBytes = (account.requests + user.requests) / 4;
     if (freeBytes - bytes >= margin - waivedBytes + reserveBytes) return true;
   } else if (
@@ -123,17 +136,21 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
 }
 
 /**
- * Connections, watches and waits hold memory until the client ends them, so they must leave some
- * for their user's requests.
+ * Whether the user stays within its limit for long-lived memory: connections, watches and waiters.
+ * Without this limit, they could leave no memory for the user's requests.
  */
 function fitsLongLivedLimit({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
-  // The per-user limit is half of the pool. It rises to 5/8 for additional connections, but not for
-  // a single connection that already holds much memory in keep-alive streams.
+  // The limit is normally half of the pool. For `connections` it is 5/8, so that a user at the
+  // limit can still connect. Lease keep-alive streams also count as `connections`, so a single
+  // connection that already holds over a quarter of the pool does not get the higher limit.
   const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
   return user.lasting + bytes <= share * capacityBytes;
 }
 
-/** The most that one request can get once all work in progress has ended. It follows from {@link fits}. */
+/**
+ * The most memory that one request can get by waiting until only long-lived memory remains in use.
+ * The formula is the margin rule of {@link fits}, solved for `bytes`.
+ */
 export function maxAttainableBytes(
   capacityBytes: number,
   { pool, user, account }: Readonly<Record<"pool" | "user" | "account", Usage>>,

@@ -10,8 +10,9 @@ export function connectionBytes(isEncrypted: boolean): number {
 }
 
 /**
- * A socket is not charged to the memory budget before its hello. The number of such sockets is
- * limited instead, by the size of the pool for unauthenticated clients (`strangers`).
+ * Computes how many sockets may be open without having sent their hello (first message). Such
+ * sockets are not charged to the memory budget yet. So they are limited to the number that would
+ * fit into `strangers`, the memory pool for unauthenticated clients.
  */
 export function unauthenticatedLimits(
   { strangers }: MemoryBudget,

@@ -18,7 +18,10 @@ export type CommandLine =
   | { readonly kind: "run"; readonly config: NodeConfig }
   | { readonly kind: "check"; readonly config: NodeConfig; readonly sources: SettingSources };
 
-/** Where each given setting came from: its flag, its variable, or the file's path. */
+/**
+ * Maps each given setting to its source: the name of a flag or environment variable, or the path of
+ * the configuration file.
+ */
 export type SettingSources = ReadonlyMap<string, string>;
 
 const OPTIONS = {
@@ -35,10 +38,9 @@ const OPTIONS = {
 } as const;
 
 /**
- * Reads the daemon's arguments, its variables and the configuration file that they name. Flags
- * override variables, which override the file.
- *
- * @throws ConfigError that lists every error in all three.
+ * Reads the daemon's settings from its flags, its environment variables and its configuration file.
+ * Flags override environment variables, which override the file.
+ * @throws ConfigError that lists every error in all three sources.
  */
 export function readCommandLine(
   args: readonly string[],
@@ -123,7 +125,10 @@ export function readConfigFile(path: unknown): ConfigFileResult {
   );
 }
 
-/** Resolves the paths of TLS files and `app`, so that a configuration's folder can be copied anywhere. */
+/**
+ * Resolves the paths of the TLS files and of `app` relative to `folder`, which holds the
+ * configuration file. That folder can therefore be copied anywhere.
+ */
 function resolvePaths(folder: string, settings: RawSettings): RawSettings {
   const resolved = [...TLS_FILE_SETTINGS, "app"].flatMap((key) => {
     const path = settings[key];

@@ -8,7 +8,10 @@ import type { SettingValues } from "./settings.ts";
 /** The settings that a node can derive from `initial-cluster`, as it does with `auto-join`. */
 const DERIVED: ReadonlySet<string> = new Set(["name", "listen", "advertise"]);
 
-/** A table of every setting, with its value in `config` and its source. No setting is a secret. */
+/**
+ * A table of every setting, with its value in `config` and its source. Nothing is redacted, because
+ * no setting holds a secret.
+ */
 export function describeSettings(config: NodeConfig, sources: SettingSources): string {
   const values = settingValues(config);
   const rows = [

@@ -6,8 +6,9 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "QUORATED_";
 /**
- * The variable for `--hold-upgrades` has another prefix on purpose: release 0.2.0 refuses to start
- * with an unknown `QUORATED_` variable, but ignores this one.
+ * The variable for `--hold-upgrades`. It starts with `QUORATE_`, without the D, so that it can stay
+ * set for a node that runs release 0.2.0. That release lacks the setting, and refuses to start with
+ * an unknown `QUORATED_` variable.
  */
 const HOLD_VARIABLE = "QUORATE_HOLD_UPGRADES";
 const SWITCH_WORDS = new Map([
@@ -31,7 +32,8 @@ export function variableName(key: string): string {
 
 /**
  * Reads the `QUORATED_*` variables as settings, including `config`. A blank variable counts as not
- * set. An unknown one is a fault, because a misspelt `secure` must not pass silently.
+ * set. An unknown variable is reported as an error in `faults`: otherwise a typo in
+ * `QUORATED_SECURE`, for example, would be ignored silently.
  */
 export function readEnvironment(environment: Environment): {
   readonly settings: RawSettings;
@@ -75,7 +77,10 @@ function unknownVariable(variable: string, key: string): ConfigFault {
   };
 }
 
-/** The setting that differs from `key` only in a run of up to two letters. */
+/**
+ * Finds a setting that `key` may be a typo of: the two are the same except for at most two adjacent
+ * letters.
+ */
 function nearestSetting(key: string): string | undefined {
   return Object.keys(SETTINGS).find((setting) => {
     const minLength = Math.min(key.length, setting.length);

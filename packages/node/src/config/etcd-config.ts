@@ -10,7 +10,8 @@ export interface EtcdConfig {
   readonly etcdListen?: string;
   /**
    * Where etcd's clients reach this node: `host:port`, with or without `http://` or `https://`.
-   * Default: `etcdListen`, on the host of `advertiseAddress` unless it names a host of its own.
+   * Default: `etcdListen`. If that is only a port, or listens on all interfaces, the host is taken
+   * from `advertiseAddress`.
    */
   readonly etcdAdvertise?: string;
 }
@@ -39,7 +40,10 @@ export function etcdFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[
 
 type Addresses = EtcdConfig & { readonly advertiseAddress: string };
 
-/** The host by which etcd's clients know this node. Null without the API. */
+/**
+ * The host name at which etcd's clients reach this node. Null if the node does not serve etcd's
+ * API.
+ */
 export function advertisedEtcdHost(config: Addresses): string | null {
   const { etcdListen, etcdAdvertise, advertiseAddress } = config;
   if (etcdListen === undefined) return null;

@@ -20,8 +20,8 @@ const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 const KEY_MIN_BYTES = 256;
 
 /**
- * The lowest default quota. A node whose memory limit is too small for the sizing rule still starts
- * with it, and may well fit under a light load.
+ * The lowest default quota. If the memory limit is too small for the sizing rule, the node still
+ * starts with this quota. Under a light load, it may well stay within the limit.
  */
 const QUOTA_MIN_BYTES = 8 * MIB;
 
@@ -44,16 +44,18 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
   if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
   const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / MEMORY_PER_QUOTA / MIB) * MIB;
   const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
-  // If memory is left over after the highest default quota, use it to allow more keys, by lowering
-  // the minimum average key size.
+  // Each key counts as at least `keyMinBytes` on average, so the quota also limits the number of
+  // keys. If the memory could hold more than the highest default quota, lower `keyMinBytes` to
+  // allow more keys.
   const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
   return { maxBytes, keyMinBytes };
 }
 
 /**
- * The memory that a node may hold for its clients: a base plus a quarter of the quota, both covered
- * by the sizing rule, plus half of any memory beyond that rule. Only half is used, because freed
- * buffers await garbage collection.
+ * The client budget: how much memory a node may use for its clients. It starts at a base plus a
+ * quarter of the quota, which the sizing rule already allows for. If the limit is higher than the
+ * rule requires, half of the surplus is added. The other half is left for freed buffers that await
+ * garbage collection.
  */
 export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
   const spareBytes =
@@ -63,8 +65,9 @@ export function clientBudgetFor(limitBytes: number, quotaBytes: number): number 
 }
 
 /**
- * How far V8 lets the heap and its buffers grow between full collections. It is lower under a small
- * memory limit, where garbage of three times the client budget would not fit.
+ * How far V8 lets the heap and its buffers grow between full collections, in percent. At 300,
+ * garbage can reach three times the client budget. That would not fit a small memory limit, so
+ * smaller limits get a lower percentage.
  */
 export function heapGrowthPercent(limitBytes: number): number {
   return limitBytes < 1024 * MIB ? 100 : limitBytes < 2048 * MIB ? 200 : 300;

@@ -24,8 +24,8 @@ const REQUIRED = ["name", "data-dir", "cluster-id", "initial-cluster"];
 
 /**
  * Validates the settings from the command line and the configuration file. Flags override the file.
- * The default quota fits in `memoryLimitBytes`.
- *
+ * Unless the store's size quota is set explicitly, it is chosen so that the store fits in
+ * `memoryLimitBytes`.
  * @throws ConfigError that lists all errors, not only the first.
  */
 export function parseNodeConfig(
@@ -141,6 +141,7 @@ function assemble(explicitValues: Values, memoryLimitBytes: number): NodeConfig 
   return config as NodeConfig;
 }
 
+/** The fields that may be empty with `auto-join`, because the node works them out at startup. */
 const DISCOVERED_FIELDS = ["nodeId", "listenAddress", "advertiseAddress"];
 
 function isLimits(value: unknown): boolean {
@@ -163,8 +164,8 @@ const GROUP_CHECKS: [string, Check][] = [
 
 /**
  * The validator for each field of a `NodeConfig`, in the order in which `assemble` creates the
- * fields. `storeLimits` and `security` are each validated as a whole, at the position of the first
- * store setting.
+ * fields. The nested objects `storeLimits` and `security` each have a single validator, from
+ * `GROUP_CHECKS`. That pair is emitted for every store setting, and the map drops the duplicates.
  */
 const CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {

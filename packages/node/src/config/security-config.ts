@@ -53,7 +53,7 @@ export function isCertificateHost(name: string): boolean {
   return name.length <= 253 && /^(?:\*\.)?[\w-]{1,63}(?:\.[\w-]{1,63})*$/u.test(name);
 }
 
-/** Parses `tls-names`: a list, or a text with commas. */
+/** Parses `tls-names`: an array, or a comma-separated string. */
 export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
   const listed: unknown = typeof raw === "string" ? raw.split(",") : raw;
   const names = (Array.isArray(listed) ? (listed as unknown[]) : [raw])
@@ -97,7 +97,7 @@ export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFa
   return faults;
 }
 
-/** The field `security` of a configuration, which a plaintext node does not have. */
+/** Returns `{ security }`, to be spread into a node's configuration, or `{}` for a node without TLS. */
 export function buildSecurityConfig(values: Partial<SecurityValues>): {
   security?: SecurityConfig;
 } {
@@ -112,7 +112,10 @@ function selectTlsSource(values: Partial<SecurityValues>): TlsSource | null {
   return { kind: "external", cert, key, ca, crl };
 }
 
-/** Whether a program has built a valid {@link SecurityConfig}. */
+/**
+ * Whether `value` is a valid {@link SecurityConfig}. This checks a configuration that was built in
+ * code instead of parsed from settings.
+ */
 export function isSecurityConfig(value: unknown): boolean {
   const { source, isSecure } = Object(value) as Readonly<Record<string, unknown>>;
   const { kind, path, names, cert, key, ca, crl } = Object(source) as Record<string, unknown>;

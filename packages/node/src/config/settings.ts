@@ -23,8 +23,8 @@ import type { LogLevel, ValueType } from "./value-types.ts";
 /** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig extends EtcdConfig {
   /**
-   * With `autoJoin`, this field, `listenAddress` and `advertiseAddress` are empty unless the
-   * settings determine them. The node then discovers them when it starts.
+   * The node's name. With `autoJoin`, it is empty if the settings do not determine it, and the node
+   * discovers it at startup. The same applies to `listenAddress` and `advertiseAddress`.
    */
   readonly nodeId: NodeId;
   /** An absolute path. */
@@ -36,7 +36,7 @@ export interface NodeConfig extends EtcdConfig {
   /** `host:port` for metrics and probes, or a port on the host of `listenAddress`. Default: none. */
   readonly httpListen?: string;
   readonly clusterId: ClusterId;
-  /** All members, sorted by id. Only a node with `autoJoin` may be missing from its own list. */
+  /** All members, sorted by id. The list must include this node, unless `autoJoin` is set. */
   readonly initialCluster: readonly Member[];
   /**
    * Create the data directory. Fails if it exists: a node gets its identity only once (Raft §5.2).
@@ -44,18 +44,28 @@ export interface NodeConfig extends EtcdConfig {
   readonly bootstrap: boolean;
   /** Create the data directory with no members. The node then waits to be added to a cluster. */
   readonly join: boolean;
-  /** Without data, the node waits for `quorate init`, or joins the cluster if that exists. */
+  /**
+   * If the node has no data, it joins the existing cluster. If there is no cluster yet, it waits
+   * for `quorate init`.
+   */
   readonly autoJoin?: boolean;
   /**
-   * How long a member must be silent before a node with the same name and no data replaces it. 0:
-   * never. Default: 30 seconds.
+   * When a member loses its data and restarts empty under the same name, it replaces its old
+   * membership automatically. This is how long the old member must have been silent first. 0
+   * disables the replacement. Default: 30 seconds.
    */
   readonly autoReplaceMs?: number;
   /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
   readonly holdUpgrades?: boolean;
-  /** The absolute path of an application's module, which the daemon and `startNode` load. */
+  /**
+   * The absolute path of a module that exports your own state machine. The daemon and `startNode`
+   * load it.
+   */
   readonly app?: string;
-  /** Both intervals below must be multiples of this. */
+  /**
+   * The length of a Raft tick. `heartbeatIntervalMs` and `electionTimeoutMs` must be multiples of
+   * it.
+   */
   readonly tickIntervalMs: number;
   readonly heartbeatIntervalMs: number;
   /**
@@ -63,8 +73,9 @@ export interface NodeConfig extends EtcdConfig {
    */
   readonly electionTimeoutMs: number;
   /**
-   * Runs at a speed that a person can follow: delays Raft messages, and notices a failed leader only
-   * by its silence. `parseNodeConfig` also lengthens the two intervals above, unless they are set.
+   * Runs at a speed that a person can follow. Raft messages are delayed, and followers detect a
+   * failed leader only by their election timeout, not by a closed connection. `parseNodeConfig`
+   * also uses longer defaults for `heartbeatIntervalMs` and `electionTimeoutMs`.
    */
   readonly slow?: boolean;
   /** Elects as in the paper, without PreVote and CheckQuorum. `slow` implies it. */
@@ -122,12 +133,14 @@ interface SettingSpec<T> extends ValueType<T> {
   /** `%s` stands for the default. */
   readonly help: string;
   readonly default?: T;
-  /** The object of the configuration that holds the field. Default: the configuration itself. */
+  /** The nested object of `NodeConfig` that holds the field. Absent for a top-level field. */
   readonly group?: Group;
   /**
-   * `filled`: a parsed configuration has the field even if the setting is not given. `required`:
-   * the same, and a configuration that a program builds must have it too. Leave this unset for a
-   * new setting, because existing programs do not know that setting.
+   * Whether the field is always present in a `NodeConfig`.
+   * - `filled`: `parseNodeConfig` sets the field even if the user did not give the setting.
+   * - `required`: like `filled`, and a program that builds a `NodeConfig` by hand must set it too.
+   * Leave this unset for a new setting, because the configurations of existing programs lack its
+   * field.
    */
   readonly presence?: "filled" | "required";
 }
@@ -417,7 +430,8 @@ function defaultText({ placeholder, default: value }: SettingSpec<unknown>): str
 
 /** Fills in the default of every field that `config` leaves out. */
 export function withDefaults(config: Partial<NodeConfig>): EffectiveConfig {
-  // Read by name: the spread skips the getters and inherited fields of a program's own object.
+  // The caller's `config` may have getters or inherited fields, which a spread would skip. So each
+  // field is also read explicitly.
   const { security, storeLimits = STORE_LIMITS } = config;
   const filled: Record<string, unknown> = { ...config, security, storeLimits };
   for (const { field, group, default: value } of Object.values(SETTINGS)) {

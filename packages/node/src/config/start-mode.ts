@@ -21,8 +21,9 @@ export function startModeFaults(values: Values): ConfigFault[] {
 }
 
 /**
- * The address of the node `name` according to `members`, or null. A StatefulSet that was scaled up
- * has pods beyond the list: `prod-3` is at `prod-3.DOMAIN` if `prod-0` is at `prod-0.DOMAIN`.
+ * The address of the node `name` according to `members`, or null. A pod that was added by scaling
+ * up a Kubernetes StatefulSet is not in `members`, so its address is derived from the first pod's:
+ * if `prod-0` is at `prod-0.DOMAIN`, then `prod-3` is at `prod-3.DOMAIN`.
  */
 export function ownAddressIn(members: readonly Member[], name: string): string | null {
   const listed = members.find(({ id }) => id === name);

@@ -1,4 +1,8 @@
-/* The types of value that settings have: how each is parsed, and checked if a program supplies it. */
+/*
+ * The value types of a node's settings. Each has a `parse` function, for flags, environment
+ * variables and files. Most also have a `check`, for a configuration object that is built in code
+ * and so is never parsed.
+ */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
@@ -24,8 +28,8 @@ export interface ValueType<T> {
   readonly range?: readonly [min: number, max: number];
   readonly parse: (raw: unknown) => Parsed<T>;
   /**
-   * Validates the value in a configuration that a program built itself. Such a value may lie
-   * outside `range`.
+   * Validates a value in a configuration object that was built in code. Unlike `parse`, it does not
+   * enforce `range`.
    */
   readonly check?: Check;
 }
@@ -51,7 +55,10 @@ function fault(raw: unknown, problem: string, remedy: string): Parsed<never> {
   return { kind: "fault", problem: `${show(raw)} ${problem}`, remedy };
 }
 
-/** A string setting. A value that a program supplies is valid only if parsing leaves it unchanged. */
+/**
+ * A string setting. A value that is set in code must already be in its parsed form: "n1" is valid,
+ * but " n1" is not.
+ */
 function exactText(
   placeholder: string,
   expected: string,
@@ -120,7 +127,10 @@ export const FILE: ValueType<string> = {
   check: [(value) => typeof value === "string" && value !== "", "a path"],
 };
 
-/** The path of a PEM file. If the secret contents were given instead, the error does not quote them. */
+/**
+ * The path of a PEM file. A user may pass the file's contents by mistake. They can include a
+ * private key, so the error does not quote the value.
+ */
 export const PEM_FILE: ValueType<string> = {
   ...FILE,
   parse: (raw) =>

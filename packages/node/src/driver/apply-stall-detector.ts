@@ -11,8 +11,9 @@ const STALL_GAP_FACTOR = 2;
 const STALL_MAX_MS = 60;
 
 /**
- * Detects from the timing of applied entries that a busy cluster has stalled, on a garbage
- * collection, a checkpoint or a slow sync. Background work should then yield the CPU and the disk.
+ * Detects that a busy cluster has stalled, from an unusually long gap between applied entries. The
+ * cause may be a garbage collection, a checkpoint or a slow sync. Background work should then yield
+ * the CPU and the disk.
  */
 export class ApplyStallDetector {
   readonly #startedMs: number;

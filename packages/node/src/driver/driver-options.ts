@@ -14,9 +14,12 @@ export interface RaftDriverOptions<Result> {
   readonly config: RaftConfig;
   /** Duration of one tick of `config`. */
   readonly tickIntervalMs: number;
-  /** The owner opens and closes it, and terminates the process if it fails. */
+  /**
+   * The code that creates the driver also opens and closes the storage, and terminates the process
+   * if the storage fails.
+   */
   readonly storage: Storage;
-  /** Started by the driver, closed by the owner. */
+  /** Started by the driver, but closed by the code that creates the driver. */
   readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;
@@ -26,7 +29,10 @@ export interface RaftDriverOptions<Result> {
   readonly isRestored?: boolean;
   /** Opened with `storage`. */
   readonly snapshots: SnapshotStore;
-  /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
+  /**
+   * Checks whether there is room on disk for a snapshot. If absent, every snapshot is assumed to
+   * fit.
+   */
   readonly room?: SnapshotDiskSpace | undefined;
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;

@@ -39,9 +39,9 @@ export type ProposalOutcome<Result> =
 export type ChangeOutcome = ProposalOutcome<null> | ChangeRefusal;
 
 /**
- * `ready`: the state machine contains every write that was acknowledged before the read was
- * requested (Diss. §6.4). It has applied `appliedIndex` >= `readIndex`, and any later state is
- * valid too.
+ * The outcome of a linearizable read request. `ready` means that the state machine contains every
+ * write that was acknowledged before the request (Diss. §6.4): `appliedIndex` has reached
+ * `readIndex`. The read may be served from this state or any later one.
  */
 export type ReadOutcome =
   | { readonly kind: "ready"; readonly readIndex: LogIndex; readonly appliedIndex: LogIndex }
@@ -53,7 +53,10 @@ export type ReadOutcome =
       readonly leaderId: NodeId | null;
     };
 
-/** `moved`: this node knows a leader other than itself in a later term (Diss. §3.10). */
+/**
+ * The outcome of a leadership transfer (Diss. §3.10). `moved` means that this node has learned that
+ * another node leads a later term.
+ */
 export type TransferOutcome =
   | { readonly kind: "moved"; readonly leaderId: NodeId; readonly term: Term }
   | {
@@ -102,7 +105,10 @@ export interface DriverObserver<Result = unknown> {
   onPersisted?(batch: PersistBatch, durationMs: number): void;
   /** `entry` has been applied; the result is null for a noop or configuration. */
   onApplied?(entry: LogEntry, result: Result | null): void;
-  /** A part of the next entry has been applied. The rest follows in later iterations. */
+  /**
+   * A large entry is being applied over several event loop iterations, and one more part of it is
+   * done.
+   */
   onAppliedPart?(): void;
   /** This node's own snapshot is durable, and the log up to it may be compacted (Raft §7). */
   onSnapshotTaken?(name: SnapshotName, work: SnapshotWork): void;

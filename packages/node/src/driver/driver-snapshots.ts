@@ -37,7 +37,10 @@ export interface DriverSnapshotsOptions {
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
   /** Whether chunks are still in flight to `to`. */
   readonly isDelivering: (to: NodeId) => boolean;
-  /** The core has received an input, so a step is needed. */
+  /**
+   * Called after an input was given to the Raft core, so that the driver processes the core's
+   * output.
+   */
   readonly onInput: () => void;
   /** The state machine has been restored to `point`, and later entries may be applied. */
   readonly onRestored: (point: SnapshotPoint) => void;
@@ -53,7 +56,10 @@ export class DriverSnapshots {
   /** The durable snapshot. */
   #storedPoint: SnapshotPoint;
   #storedBytes: number;
-  /** A received snapshot, to be loaded once the switch to it is durable. */
+  /**
+   * A received snapshot. It is loaded into the state machine once storage has durably recorded it
+   * as the current snapshot.
+   */
   #pendingInstall: SnapshotPoint | null = null;
   /**
    * Why the latest snapshot failed its check. For a snapshot from the leader, this is cleared once
@@ -135,8 +141,9 @@ export class DriverSnapshots {
   }
 
   /**
-   * Whether the log has reached the growth limit that applies while a snapshot is being written,
-   * and has also used up the extra `LOG_RESERVE_BYTES`.
+   * Whether the log may grow no further for now. While a snapshot is being written, the log may
+   * grow only by an allowance (`releasedBytes`), which rises as the snapshot progresses. Low-volume
+   * clients may exceed the allowance by `LOG_RESERVE_BYTES`. The log is full when both are used up.
    */
   get isLogFull(): boolean {
     const growth = this.logGrowth;
@@ -175,7 +182,7 @@ export class DriverSnapshots {
     }
   }
 
-  /** The switch to the snapshot that ends at `point` is durable. */
+  /** Call when storage has durably recorded the snapshot that ends at `point` as the current one. */
   onSnapshotDurable(point: SnapshotPoint, view: RaftView): void {
     this.#storedPoint = point;
     this.#lastRejection = null;
@@ -206,12 +213,15 @@ export class DriverSnapshots {
 
   tick(): void {
     this.#sender.tick();
-    // A snapshot may have become due while the last one was written or sent, with no write
-    // following.
+    // A snapshot may have become due while the previous one was being written or sent. If no more
+    // entries are applied, only this check starts it.
     this.#startIfDue();
   }
 
-  /** See {@link SnapshotTaker.startEarly}. */
+  /**
+   * Tries to start a snapshot before it is due. Returns false only if there is nothing new to save.
+   * See {@link SnapshotTaker.startEarly}.
+   */
   takeEarly(): boolean {
     const isBusy = this.#options.stateMachine.isMidEntry === true || this.#pendingInstall !== null;
     return isBusy || this.#taker.startEarly();

@@ -37,7 +37,7 @@ export class EntryApplier<Result> {
    */
   #awaitsSnapshot = false;
 
-  /** The state machine is at `lastApplied`, or is about to be restored to it. */
+  /** @param lastApplied the index that the state machine has reached, or is about to be restored to. */
   constructor(options: EntryApplierOptions<Result>, lastApplied: LogIndex) {
     this.#options = options;
     this.#lastApplied = lastApplied;
@@ -111,7 +111,8 @@ export class EntryApplier<Result> {
   }
 
   /**
-   * No-ops and configurations bypass the state machine. The core adopts a configuration on append.
+   * Applies a no-op or configuration entry. Neither goes to the state machine. A configuration is
+   * already in effect, because the Raft core adopted it when the entry was appended.
    */
   #applyNonCommand(entry: LogEntry, leaderId: NodeId | null): void {
     const { observer, proposals, memberChanges } = this.#options;

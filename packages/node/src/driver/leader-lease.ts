@@ -43,22 +43,29 @@ export class LeaderLease {
     readonly nowMs: number;
   }) {
     const { electionTimeoutMs, heartbeatIntervalMs, tickIntervalMs, nowMs } = times;
-    // A voter's election timer can expire early, so subtract a margin. If its event loop has
-    // stalled, it counts the overdue ticks after reading the heartbeat: up to one heartbeat
-    // interval of them, plus one tick that may be due at once.
+    // A voter's election timer can expire early, so subtract a margin. After its event loop has
+    // stalled, a voter may first read the heartbeat, which resets its timer, and then run the
+    // overdue ticks. Those ticks add up to at most one heartbeat interval, and the next regular
+    // tick may be due at once.
     const noVoteMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
     this.#durationMs = noVoteMs * DRIFT_MARGIN;
     this.#stallThresholdMs = heartbeatIntervalMs + tickIntervalMs;
     this.#lastTickMs = nowMs;
   }
 
-  /** Call on each tick. After a stall, all earlier rounds are discarded. */
+  /**
+   * Call on each tick. A long gap since the previous tick means that this process has stalled, so
+   * the lease and all earlier rounds are discarded.
+   */
   ticked(nowMs: number): void {
     if (nowMs - this.#lastTickMs > this.#stallThresholdMs) this.#reset();
     this.#lastTickMs = nowMs;
   }
 
-  /** `view` is the core's state after inputs that it received no earlier than `beforeMs`. */
+  /**
+   * Updates the lease from `view`, the Raft core's state after a batch of inputs. `beforeMs` is a
+   * time before the core received those inputs, so any new heartbeat round was sent no earlier.
+   */
   observe(view: RaftView, beforeMs: number): void {
     if (view.role !== "leader" || view.currentTerm !== this.#term) {
       this.#reset();
@@ -77,7 +84,8 @@ export class LeaderLease {
   }
 
   /**
-   * Disables the lease for this term: voters grant a transfer's target their vote (Diss. §4.2.3).
+   * Disables the lease for this term, because a leadership transfer has begun. Voters vote for the
+   * transfer's target even right after a heartbeat (Diss. §4.2.3).
    */
   revoke(term: Term): void {
     this.#revokedTerm = term;

@@ -14,10 +14,11 @@ interface PendingProposal<Result> {
 }
 
 /**
- * Accepted proposals, by index. The entry that is applied at that index decides the outcome: the
- * same term means applied, and a different term means that the proposal can never be committed
- * (State Machine Safety, Raft §5.4.3). If leadership is lost first, the wait for that outcome is
- * bounded.
+ * The proposals that are in the log and await their outcome, by index.
+ * The entry that is eventually applied at a proposal's index decides the outcome. If it has the
+ * proposal's term, it is that proposal. Otherwise the proposal can never be committed (State
+ * Machine Safety, Raft §5.4.3). If this node loses leadership first, it waits a limited time, and
+ * then reports `unknown`.
  */
 export class PendingProposals<Result> {
   /**
@@ -27,7 +28,10 @@ export class PendingProposals<Result> {
   failedCount = 0;
   readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
   readonly #timeoutTicks: number;
-  /** The term of all proposals without a deadline; null if there are none. */
+  /**
+   * The term in which this node, as the current leader, has been adding proposals. They have no
+   * deadline yet. Null once that leadership has ended.
+   */
   #leaderTerm: Term | null = null;
   #firstDeadlineTick = Number.POSITIVE_INFINITY;
 
@@ -46,14 +50,14 @@ export class PendingProposals<Result> {
     const displaced = this.#byIndex.get(index);
     this.#byIndex.set(index, { term, done, deadlineTick: null });
     this.#leaderTerm = term;
-    // The displaced proposal's entry was truncated from this log, but another server may still hold
-    // it and commit it.
+    // A proposal from an earlier term may still be waiting at this index. Its entry was truncated
+    // from this log, but another server may still hold it and commit it, so its outcome is unknown.
     this.#fail(displaced, "unknown", null);
   }
 
   /**
-   * Starts the timeout of every proposal from a term other than `leaderTerm` (null: not the
-   * leader).
+   * `leaderTerm` is the term in which this node now leads, or null if it does not lead. Starts the
+   * timeout of the proposals from any other term.
    */
   noteLeadership(leaderTerm: Term | null, nowTick: number): void {
     if (this.#leaderTerm === null || this.#leaderTerm === leaderTerm) return;
@@ -74,7 +78,10 @@ export class PendingProposals<Result> {
     }
   }
 
-  /** An entry of another kind was committed at `index`, so the proposal there has been dropped. */
+  /**
+   * A no-op or a configuration was committed at `index`, so a command that was proposed there can
+   * never be.
+   */
   dropped(index: LogIndex, leaderId: NodeId | null): void {
     this.#fail(this.#take(index), "notApplied", leaderId);
   }

@@ -11,7 +11,8 @@ interface ConfirmedRead {
 }
 
 /**
- * Linearizable reads in flight. Each waits for its read index to be confirmed, and then applied.
+ * Linearizable reads in flight. Each waits until its read index is confirmed, and then until the
+ * log is applied up to that index.
  */
 export class PendingReads {
   readonly #unconfirmed = new SequenceMap<Done>();
@@ -23,7 +24,8 @@ export class PendingReads {
   }
 
   /**
-   * The core confirmed `state.readIndex`. {@link answer} resolves the read once that is applied.
+   * Records that the Raft core confirmed a read's index. {@link answer} resolves the read once the
+   * log is applied up to that index.
    */
   confirm(state: ReadState): void {
     const done = this.#take(state.requestId);

@@ -29,7 +29,10 @@ export class PendingTransfers {
     this.#pending.push({ target, fromTerm, deadlineTick: nowTick + this.#timeoutTicks, done });
   }
 
-  /** The core has restarted the transfer. */
+  /**
+   * Call when the Raft core has restarted the transfer. Gives every pending request a full timeout
+   * again.
+   */
   extendDeadlines(nowTick: number): void {
     const deadlineTick = nowTick + this.#timeoutTicks;
     this.#pending = this.#pending.map((transfer) => ({ ...transfer, deadlineTick }));

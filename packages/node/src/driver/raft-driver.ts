@@ -121,8 +121,8 @@ export class RaftDriver<Result> {
       },
       tick: () => this.#tick(),
       sleep: {
-        // With plain elections (the teaching mode) the election timer is displayed, and would
-        // appear frozen if ticks were skipped.
+        // An idle node skips ticks that would change nothing. It must not with `plainElections`
+        // (the teaching mode): the election timer is then displayed, and would appear frozen.
         quietTicks: () =>
           config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
         onSkipped: (count) => {
@@ -136,8 +136,8 @@ export class RaftDriver<Result> {
 
   /**
    * Loads the stored snapshot into the state machine, then calls `done`; immediately if there is no
-   * snapshot. {@link RaftDriver.start} does this too. Call it directly to delay serving reads until
-   * then.
+   * snapshot. {@link RaftDriver.start} does this too. Call this method first if you need to know
+   * when the state is loaded, for example to start serving reads.
    */
   restore(done: () => void): void {
     if (this.#isRestored) {
@@ -374,20 +374,26 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * The log's growth during the current snapshot. A leader must pace its writes by it, or they
-   * outrun the snapshot that will free the log.
+   * How much the log has grown while the current snapshot is being written. A leader must throttle
+   * writes accordingly, or the log fills up before the snapshot allows it to be compacted.
    */
   get logGrowth(): LogGrowth | null {
     return this.#snapshots.logGrowth;
   }
 
-  /** Tries to begin a snapshot that is not due. Returns false if there is nothing new to save. */
+  /**
+   * Tries to begin a snapshot now, ahead of schedule. Returns false if there is nothing new to
+   * save.
+   */
   takeSnapshot(): boolean {
     this.#wake();
     return !this.#stopping && this.#snapshots.takeEarly();
   }
 
-  /** Tries to begin a snapshot in place of a lost file. Returns false once the driver is stopping. */
+  /**
+   * Tries to begin a new snapshot because the stored snapshot file was lost. Returns false once the
+   * driver is stopping.
+   */
   retakeSnapshot(): boolean {
     if (this.#stopping) return false;
     this.#wake();
@@ -523,7 +529,8 @@ export class RaftDriver<Result> {
     this.#stepScheduled = true;
     this.#clock.soon(() => {
       this.#ticks.wake();
-      // These proposals are part of this step, and need not schedule another.
+      // Run the proposers while `#stepScheduled` is still true: this step handles their proposals,
+      // so they need not schedule another.
       if (!this.#isDiskBusy()) this.#runQueuedProposers();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
@@ -628,9 +635,10 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Pauses applying during a backlog or a snapshot installation, and on a follower whose log is
-   * full. That follower soon stops acknowledging entries, which bounds its log. A leader keeps
-   * applying with a full log, to serve reads and lease renewals.
+   * Stops the core from handing out committed entries while the applier has a backlog, while a
+   * snapshot is being installed, or while this node is a follower with a full log. Such a follower
+   * soon stops acknowledging entries, which bounds its log. A leader keeps applying with a full
+   * log, to serve reads and lease renewals.
    */
   #pauseOrResumeApplying(): void {
     const isFollowerLogFull = this.#snapshots.isLogFull && this.#core.role !== "leader";

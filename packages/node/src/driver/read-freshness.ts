@@ -44,7 +44,11 @@ export class ReadFreshness {
     this.#node = node;
   }
 
-  /** Call after each step of the core. A long gap between two steps is a stall. */
+  /**
+   * Call after each step of the core. A long gap between two steps is a stall. After a stall, this
+   * starts a linearizable read to prove the state fresh. So does a new leader that no quorum has
+   * confirmed yet (`confirmedRound` is 0).
+   */
   stepped({ role, confirmedRound }: LiveView): void {
     const nowMs = this.#detectStall();
     const isNewLeader = role === "leader" && confirmedRound === 0;
@@ -100,8 +104,9 @@ export class ReadFreshness {
   }
 
   /**
-   * Returns the current time. After a stall, sockets may be read before the first timer fires, so
-   * every method that needs the time checks for a stall.
+   * Records a stall if there was one, and returns the current time. Every method reads the time
+   * this way. A timer would detect the stall too late, because old messages may be read from the
+   * sockets before it fires.
    */
   #detectStall(): number {
     const nowMs = this.#node.clock.nowMs();

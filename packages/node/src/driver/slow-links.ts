@@ -32,7 +32,10 @@ export class SlowLinks {
     this.#electionTicks = electionTicks;
   }
 
-  /** `view` may be a few ticks old. */
+  /**
+   * Call before each tick. Tells the core which silent peers are only delayed by a congested link,
+   * and tracks any leadership transfer. `view` may be a few ticks old.
+   */
   beforeTick(view: RaftView): void {
     for (const peer of this.#findSilentPeers(view)) {
       if (this.#transport.isCongested?.(peer) === true) this.#core.peerDelayed(peer);
@@ -49,8 +52,9 @@ export class SlowLinks {
   }
 
   /**
-   * Call after a tick. The core aborts a transfer after an election timeout (Diss. §3.10), which is
-   * too short for a large entry on a slow link. Returns whether the transfer was restarted.
+   * Restarts a leadership transfer that timed out while the target was still receiving entries, and
+   * returns whether it did. Call it after each tick. The core aborts a transfer after one election
+   * timeout (Raft dissertation §3.10), which is too short for a large entry on a slow link.
    */
   resumeTransfer(): boolean {
     const transfer = this.#transfer;

@@ -1,7 +1,10 @@
 import type { ContentCheck } from "../ports/snapshot-store.ts";
 import type { StateMachine, StateRestorer } from "../ports/state-machine.ts";
 
-/** Runs the state machine's check on a snapshot file, and remembers why the file failed. */
+/**
+ * Has the state machine validate a snapshot file's contents. If the file is rejected, `failure`
+ * holds the reason.
+ */
 export class SnapshotCheck implements ContentCheck {
   readonly #check: StateRestorer | undefined;
   /** Null unless {@link finish} has rejected the file. */

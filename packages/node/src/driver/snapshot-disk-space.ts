@@ -2,15 +2,18 @@
 export interface SnapshotDiskSpace {
   /** The estimated size of a snapshot of the current state. */
   readonly expectedBytes: number;
-  /** Whether a snapshot of the current state fits. If so, the caller begins it. */
+  /**
+   * Asks to take a snapshot of the current state. Returns true if it fits on disk, and the caller
+   * then starts writing it.
+   */
   tryTake(): boolean;
   /** Whether a snapshot from the leader fits. If so, the caller begins to receive it. */
   tryReceive(totalBytes: number): boolean;
   /** Reports that a snapshot ran out of disk space despite the check, and that its file was deleted. */
   ranOut(): void;
   /**
-   * Whether there is space for the log to keep some entries that a new snapshot covers, for slow
-   * followers.
+   * Whether there is space to keep trailing log entries: the last ones that a new snapshot already
+   * covers. They let a slow follower catch up without the snapshot.
    */
   readonly keepsTrailing: boolean;
 }

@@ -39,9 +39,9 @@ interface IncomingSnapshot {
 }
 
 /**
- * Stores the snapshot that the leader sends, one snapshot at a time and in order. The reply to a
- * chunk at an unexpected offset carries the expected one, which is how a leader learns where to
- * resume.
+ * Stores the chunks of the snapshot that the leader sends, in order and for one snapshot at a time.
+ * If a chunk has an unexpected offset, the reply gives the expected offset, so that the leader
+ * knows where to resume.
  */
 export class SnapshotIntake {
   readonly #options: SnapshotIntakeOptions;
@@ -79,7 +79,8 @@ export class SnapshotIntake {
       incoming.queue.push(message.data);
       incoming.queuedBytes += message.data.length;
     } else if (!incoming.isIoInFlight || incoming.storedBytes === incoming.totalBytes) {
-      // Verifying a whole file takes long. Keep replying, so that the leader does not give up.
+      // Tell the leader how much is stored. Do so even while the complete file is being verified:
+      // that takes long, and the leader would give up without replies.
       this.#options.onStored(chunk, incoming.storedBytes);
     }
     this.#advance(incoming);
@@ -104,7 +105,7 @@ export class SnapshotIntake {
     else incoming.file.abort();
   }
 
-  /** Returns null if the snapshot does not fit. */
+  /** Opens the file for an incoming snapshot. Returns null if there is not enough disk space for it. */
   #begin(chunk: SnapshotChunk): IncomingSnapshot | null {
     const { lastIncludedIndex, lastIncludedTerm, snapshotId, totalBytes } = chunk.message;
     const name = { lastIncludedIndex, lastIncludedTerm, snapshotId };

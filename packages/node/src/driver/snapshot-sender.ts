@@ -16,6 +16,7 @@ export interface SnapshotSenderOptions {
   /** Ticks without a reply after which a chunk is retransmitted. */
   readonly resendTicks: number;
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
+  /** Whether bulk data is still queued or in flight to the follower. */
   readonly isDelivering: (to: NodeId) => boolean;
   /** Whether a snapshot taken now would discard the entry at `index`. */
   readonly wouldCompact: (index: LogIndex) => boolean;
@@ -29,8 +30,8 @@ interface SnapshotRecipient {
   /** The leader's last index when the follower had received the snapshot. */
   readonly catchUpIndex: LogIndex;
   /**
-   * The follower's process has exited since, so its silence does not mean that it is busy loading
-   * the snapshot.
+   * Whether the follower's process has exited since it received the snapshot. If so, a lack of
+   * replies cannot mean that it is busy loading the snapshot.
    */
   hasExited: boolean;
 }
@@ -59,16 +60,17 @@ export class SnapshotSender {
   #nextSendMs = 0;
   #pauseTimer: Timer | null = null;
 
-  /** `onSnapshotDurable` is the durable snapshot, with index 0 if there is none. */
+  /** `stored` identifies the latest durable snapshot. Its index is 0 if there is none. */
   constructor(options: SnapshotSenderOptions, stored: SnapshotPoint) {
     this.#options = options;
     this.#storedPoint = stored;
   }
 
   /**
-   * Size of the largest snapshot that this leader is sending, or has sent to a follower that still
-   * lacks entries that a compaction would discard. Null if there is none. A silent follower counts
-   * only if it has the whole snapshot, because loading that may block its event loop.
+   * Size of the largest snapshot from which a follower is catching up, or null if no follower is. A
+   * follower is catching up while it receives the snapshot, and afterwards while it lacks entries
+   * that a compaction would discard. A follower that has stopped replying counts only if it has the
+   * whole snapshot, because loading it may be blocking the follower's event loop.
    */
   get catchUpSnapshotBytes(): number | null {
     const view = this.#view;
@@ -86,7 +88,8 @@ export class SnapshotSender {
         this.#recipients.delete(id);
         continue;
       }
-      // Entries in flight do not count: they may be lost with their connection.
+      // Go by `matchIndex`, not by what was sent: entries in flight are lost if the connection
+      // breaks.
       const isCatchingUp = hasExited
         ? peer.matchIndex < catchUpIndex && peer.silentTicks < this.#timeoutTicks
         : peer.matchIndex < catchUpIndex || this.#options.wouldCompact(peer.matchIndex + 1);
@@ -122,7 +125,10 @@ export class SnapshotSender {
     this.#pump();
   }
 
-  /** `point` is durable now. */
+  /**
+   * The snapshot at `point` is now durable, so the followers that were waiting for it can be
+   * served.
+   */
   onSnapshotDurable(point: SnapshotPoint, view: RaftView): void {
     this.#storedPoint = point;
     const waiting = [...this.#waitingPeers];
@@ -164,8 +170,8 @@ export class SnapshotSender {
         if (!transfer.isFullyStored && !this.#isUsable(transfer, view)) obsolete.push(peer);
       }
     }
-    // The oldest transfer had priority for the bandwidth and still did not finish in time, so it
-    // restarts last.
+    // Transfers get bandwidth in the order in which they start. The oldest already had priority and
+    // still became obsolete, so restart it last to give the others a turn.
     const [oldestPeer, ...newerPeers] = obsolete;
     for (const peer of newerPeers) this.request(peer, view);
     if (oldestPeer !== undefined) this.request(oldestPeer, view);
@@ -239,8 +245,9 @@ export class SnapshotSender {
 
   /**
    * Sends the next chunk, if one may be sent. The oldest transfer has priority, and the others get
-   * the rest of the rate: with round-robin, all would finish late, when the log after their
-   * snapshots may have been compacted. A transfer that has to retransmit yields to the others.
+   * the remaining bandwidth. With round-robin, all transfers would finish late, and by then the
+   * entries that follow their snapshots might have been compacted. A transfer that has to
+   * retransmit yields to the others.
    */
   #pump(): void {
     const { clock, bytesPerSecond, send, onSending } = this.#options;

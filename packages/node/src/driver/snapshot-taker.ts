@@ -43,15 +43,19 @@ const CHUNK_BYTES = 128 * 1024;
 const WRITE_SPEED_FACTOR = 16;
 const GROWN_CHUNK_MAX_BYTES = 512 * 1024;
 
-/** Past this size, a snapshot pauses while the cluster is stalled. Smaller ones finish quickly. */
+/**
+ * Once this many bytes are written, a snapshot pauses whenever the applying of entries stalls.
+ * Smaller snapshots never pause, because they finish quickly.
+ */
 const PAUSE_FROM_BYTES = 8 * 1024 * 1024;
 
 /** Approximate size of an entry without its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
 /**
- * The log is compacted even if a follower still needs it, once it reaches this multiple of the
- * snapshot threshold and is also larger than the snapshot that is being sent.
+ * A due snapshot is postponed while a follower catches up from an earlier snapshot and the log.
+ * That lasts until the log reaches both this multiple of the snapshot threshold and the size of the
+ * earlier snapshot.
  */
 const OVERDUE_FACTOR = 4;
 
@@ -63,19 +67,19 @@ const OVERDUE_FACTOR = 4;
 const STATE_SHARE = 1 / 4;
 
 /**
- * Large values whose buffers the state still shares with the log (`borrowedBytes`) do not count
- * towards the snapshot threshold: a snapshot would write them again, and free neither memory nor
- * disk. But a long log slows startup, so the log may grow only to this multiple of the threshold.
- * For a large state that is four times the snapshot's size, the factor of Diss. §5.1.3.
+ * The limit on the log's size, as a multiple of the snapshot threshold, when it holds borrowed
+ * values. These are large values whose buffers the state still shares with the log
+ * (`borrowedBytes`). They do not count towards the threshold, because a snapshot would write them
+ * again and free neither memory nor disk. The limit exists because a long log slows startup. For a
+ * large state it is four times the snapshot's size, as in Diss. §5.1.3.
  */
 const BORROWED_LOG_FACTOR = 16;
 
 /**
- * Large values that made the state grow (`grownBytes`) do not count towards the snapshot threshold
- * either, because a snapshot would free no disk space. But the log keeps its own copy of them in
- * memory, so it may grow only to this multiple of the threshold: for a large state, the size of the
- * snapshot. This applies only with the default `logBytes`, because a custom value is treated as a
- * memory limit.
+ * The same limit for large values that made the state grow (`grownBytes`). They do not count
+ * towards the threshold either, because a snapshot would free no disk space. This limit is lower,
+ * because the log keeps its own copy of them in memory. For a large state it equals the snapshot's
+ * size. A custom `logBytes` is treated as a memory limit, so these values then count in full.
  */
 const GROWN_LOG_FACTOR = 4;
 
@@ -107,10 +111,11 @@ export interface SnapshotTakerOptions {
   /** Size of the latest snapshot; 0 if there is none. */
   readonly snapshotBytes: () => number;
   /**
-   * Size of the largest snapshot that is being sent, or whose follower is still catching up on the
-   * log after it; null if there is none. Such a follower never catches up if the log is compacted
-   * faster than the snapshot is sent, so the log may grow to that size. It does so only if writes
-   * outpace the transfer, or if the follower has to wait for other transfers.
+   * The size of the largest snapshot that a follower is catching up from, or null if there is none.
+   * The follower is still receiving either the snapshot or the entries after it. It would never
+   * catch up if those entries were compacted first, so the log may grow to this size. The log gets
+   * that large only if writes outpace the transfer, or if the follower has to wait for other
+   * transfers.
    */
   readonly catchUpSnapshotBytes: () => number | null;
   /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
@@ -221,7 +226,10 @@ export class SnapshotTaker {
     if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
 
-  /** Starts a snapshot that is not due, if it fits. Returns false if there is nothing new to save. */
+  /**
+   * Starts a snapshot before it is due, if the disk has space. Returns false if there is nothing
+   * new to save.
+   */
   startEarly(): boolean {
     if (this.#job !== null) return true;
     if (this.#appliedBytes === 0 || this.#lastApplied === null) return false;
@@ -229,7 +237,10 @@ export class SnapshotTaker {
     return true;
   }
 
-  /** Starts a snapshot if it fits, even if nothing was applied since the one that ends at `stored`. */
+  /**
+   * Starts a snapshot to replace a lost snapshot file, if the disk has space. It starts even if
+   * nothing was applied since `stored`, the last entry of the lost snapshot.
+   */
   retake(stored: EntryId): void {
     if (this.#job === null) this.#start(this.#lastApplied ?? stored);
   }
@@ -273,7 +284,8 @@ export class SnapshotTaker {
     const { borrowedBytes = 0, grownBytes = 0 } = stateMachine;
     const borrowed = Math.min(borrowedBytes, (BORROWED_LOG_FACTOR - 1) * thresholdBytes);
     if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return borrowed;
-    // The maximum, not the sum, because a value may count as both.
+    // Take the maximum, not the sum, because a value may be in both `borrowedBytes` and
+    // `grownBytes`.
     return Math.max(borrowed, Math.min(grownBytes, (GROWN_LOG_FACTOR - 1) * thresholdBytes));
   }
 

@@ -75,7 +75,8 @@ export class SnapshotTransfer {
   }
 
   /**
-   * The follower had the whole snapshot and started over, so the leader's file may be corrupted.
+   * Whether the follower received the whole snapshot and then asked for it again. That suggests
+   * that it failed verification, so the leader's file may be corrupted.
    */
   get wasRejected(): boolean {
     return !this.isFullyStored && this.#highestAckedOffset === this.#options.reader.totalBytes;

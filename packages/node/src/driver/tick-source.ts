@@ -14,15 +14,21 @@ export interface TickSourceOptions {
   readonly ticksUntilElection: () => number | null;
   readonly tick: () => void;
   /**
-   * Lets the timer skip ticks that have no effect (quiet ticks). If absent, the timer fires for
-   * every tick.
+   * Lets the timer sleep through quiet ticks: those that would only advance counters, and trigger
+   * no heartbeat or timeout. If absent, the timer fires for every tick.
    */
   readonly sleep?: QuietTickReceiver;
 }
 
-/** A receiver of ticks that needs only some of them on time. */
+/**
+ * Tells a {@link TickSource} how many ticks it may skip, and is told afterwards how many it
+ * skipped.
+ */
 export interface QuietTickReceiver {
-  /** How many of the next ticks have no effect beyond being counted, unless an input comes first. */
+  /**
+   * How many of the next ticks would only advance counters. An input to the Raft core, such as a
+   * message or a proposal, invalidates the answer.
+   */
   quietTicks(): number;
   /** Called instead of `tick`, to report `count` quiet ticks that were skipped. */
   onSkipped(count: number): void;
@@ -45,8 +51,8 @@ export class TickSource {
   /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
   #quietTicks = 0;
   /**
-   * False if the next tick must be delivered on time. `sleep` then returns at once, so that a busy
-   * node calls `quietTicks` only once per tick.
+   * False once the next tick is known not to be quiet. The `sleep` method then does nothing until
+   * that tick is delivered. This spares a busy node from calling `quietTicks` after every input.
    */
   #maySleep = false;
 
@@ -69,8 +75,9 @@ export class TickSource {
   }
 
   /**
-   * Call before an input: delivers the quiet ticks whose time has passed. If it returns true, the
-   * source was asleep, and {@link sleep} must follow in this event loop iteration.
+   * Reports the quiet ticks that have been skipped so far. Call it before passing an input to the
+   * Raft core. Returns true if the timer was skipping ticks. The caller must then call
+   * {@link sleep} in the same event loop iteration, to set the timer again.
    */
   wake(): boolean {
     if (this.#quietTicks === 0) return false;
@@ -115,8 +122,8 @@ export class TickSource {
     } else if (due === 1 && !this.#startsElection(due)) {
       this.#deliver();
     } else {
-      // Two iterations, because data that arrived during the stall may only be read in the next
-      // one.
+      // Wait two event loop iterations. Data that arrived during the stall may not be read from the
+      // sockets until the second.
       clock.soon(() => {
         clock.soon(() => {
           if (this.#timer !== null) this.#deliver();

@@ -38,7 +38,10 @@ export async function claimApplication(application: AnyApplication): Promise<() 
   return () => inUse.delete(application);
 }
 
-/** Returns a claimed application to its initial state, which the first call records. */
+/**
+ * Resets a claimed application to its initial state. The first call for an object only saves its
+ * current state, which later calls restore.
+ */
 export async function resetApplication(application: AnyApplication): Promise<void> {
   const initialState = initialStates.get(application);
   if (initialState === null) {
@@ -47,12 +50,16 @@ export async function resetApplication(application: AnyApplication): Promise<voi
     );
   }
   if (initialState === undefined) {
-    // A failing `save` does not prevent the first start, because no snapshot is due yet.
+    // If `save` fails, the first node can still start, because it needs no snapshot yet. Null is
+    // recorded, so only a later reset fails.
     initialStates.set(application, await saveCopy(application, systemClock).catch(() => null));
   } else await loadCopy(application, initialState, systemClock);
 }
 
-/** @throws TypeError */
+/**
+ * Checks the application's methods and its `hashVersion`.
+ * @throws TypeError if one is invalid.
+ */
 export function validate(application: AnyApplication): void {
   const methods = Object(application) as Record<string, unknown>;
   const load = loadsChunks(methods) ? "loadChunks" : "load";

@@ -33,16 +33,15 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
 }
 
 /**
- * Checks the module's syntax, imports and default export, but runs none of it: its top level or its
- * factory may reset files that a running node uses. A CommonJS module is only checked for
- * existence.
- *
+ * Checks the module's syntax, imports and default export without running any of its code. That code
+ * might reset files that a running node is using. A CommonJS module is only checked for existence.
  * @throws ConfigError
  */
 export async function checkApplicationModule(path: string): Promise<void> {
   await requireFile(path);
-  // All imports are parsed and linked before any is evaluated. The first import then throws, so the
-  // application's module never runs.
+  // Import a generated module with two imports: first a module that only throws, then the
+  // application. JavaScript parses and links both before it evaluates either. So if the sentinel is
+  // thrown, the application was linked successfully, but never ran.
   const [throwingModule, target] = [
     moduleUrl(`throw "${LINKED_SENTINEL}";`),
     pathToFileURL(path).href,

@@ -7,7 +7,11 @@ const LEADER_WAIT_MS = 10_000;
 /** The longest delay that Node.js timers support. A timer with a longer delay would fire at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/** See `RunningNode.caughtUp`. */
+/**
+ * Waits until this node has applied every change that was acknowledged before the call. Implements
+ * `RunningNode.caughtUp`. Fails at once if the node is sealed: a recovery from quorum loss has
+ * stopped it from serving.
+ */
 export async function caughtUp(
   supervisor: NodeSupervisor,
   options?: RequestOptions,

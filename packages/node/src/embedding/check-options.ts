@@ -36,8 +36,9 @@ const CLUSTER_SPELLINGS: Spellings = {
 };
 
 /**
- * Settings that cause only a warning if they are passed as options. A program that passes its whole
- * configuration may use these names for its own log, server or app.
+ * Settings belong under `settings`, and passing one as a top-level option is normally an error.
+ * These cause only a warning, because a program that passes its whole configuration object may use
+ * the same names for its own log, server or app.
  */
 const AMBIGUOUS_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 

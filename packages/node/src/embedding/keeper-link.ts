@@ -6,9 +6,10 @@ import type { Duplex } from "node:stream";
 import { type Deferred, deferred, type KeeperReply, type KeeperRequest } from "@quorate/wire/net";
 
 /**
- * The test's connection to the keeper: the process that runs the daemons. The keeper kills them and
- * deletes their data when this connection closes, which happens even if the test gets SIGKILL. A
- * separate process is needed because a paused daemon could not notice that the test has ended.
+ * A test's connection to the keeper, a helper process that runs the test cluster's daemons. When
+ * this connection closes, the keeper kills the daemons and deletes their data. That works even if
+ * the test gets SIGKILL. The daemons cannot watch the connection themselves, because the test may
+ * have paused them.
  */
 export class KeeperLink {
   readonly #socket: Duplex;
@@ -57,7 +58,7 @@ export class KeeperLink {
     try {
       return (await reply.promise) as Result;
     } catch (error) {
-      // Points the stack at the line of the test.
+      // Replace the stack trace, so that it shows where the test made this call.
       Error.captureStackTrace(error as Error);
       throw error;
     } finally {

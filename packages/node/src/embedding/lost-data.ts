@@ -11,10 +11,9 @@ import { excludesDialer } from "../transport/copy-refusal.ts";
 const PROBE_TIMEOUT_MS = 1000;
 
 /**
- * An empty directory may mean a first start or a lost disk, and only the other members know which.
- * A cluster records its origin (its unique identity) only after every founding member has started,
- * so once it has one, no founding member can be starting for the first time.
- *
+ * Checks that a node with an empty data directory is on its first start, and has not lost its disk.
+ * Only the other members can tell. A cluster records its origin (its unique identity) only after
+ * all initial members have started. So if any member reports an origin, this node has run before.
  * @throws StorageError `notBootstrapped` if a reachable member shows that the cluster already
  * exists.
  */
@@ -38,8 +37,9 @@ export async function explainRefusal(
   dialer: Dialer,
 ): Promise<StorageError | null> {
   if (excludesDialer(refusal)) return refusedCopyError(config, peer, refusal);
-  // Nodes of separately created clusters (lineages) refuse each other. If only the peer has an
-  // origin, this node's lineage is the newer one, created after its data was lost.
+  // `otherHistory` means that the two nodes belong to separately bootstrapped clusters. If only the
+  // peer has an origin, the peer's cluster is the established one. This node must have lost its
+  // data and bootstrapped again.
   const isNewerLineage =
     refusal.code === "otherHistory" &&
     !hasOrigin &&

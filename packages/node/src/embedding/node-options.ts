@@ -5,10 +5,9 @@ export interface NodeOptions {
   /** Name of this node. Names cannot be reused within a cluster. */
   readonly id: string;
   /**
-   * Names and addresses (`host:port`) of the members, including this node. Each founder (initial
-   * member) of a new cluster lists all founders, and a node that joins lists itself and at least
-   * one member. After the first start, membership comes from the node's data and this list only
-   * supplies addresses.
+   * Names and addresses (`host:port`) of the members, including this node. For a new cluster, list
+   * all initial members. To join an existing cluster, list this node and at least one member. After
+   * the first start, membership comes from the node's data and this list only supplies addresses.
    */
   readonly members: Readonly<Record<string, string>>;
   /** Directory for the node's log and snapshots. The first start creates it. */
@@ -16,16 +15,17 @@ export interface NodeOptions {
   /** Name of the cluster, the same on all members. Default: `quorate`. */
   readonly clusterId?: string;
   /**
-   * Whether an empty directory makes this node a founder of a new cluster. Default: true, unless it
-   * joins. Set it to false once the cluster exists: a start without data is then refused.
+   * Whether this node starts as an initial member of a new cluster if its data directory is empty.
+   * Default: true, unless the node is configured to join. Set it to false once the cluster exists,
+   * so that a node that has lost its data refuses to start.
    */
   readonly bootstrap?: boolean;
   /** Whether an empty directory makes this node wait to be added to an existing cluster. Default: false. */
   readonly join?: boolean;
   /**
-   * A backup from which members without data create the cluster. Give it to at least one member,
-   * and start the others with the setting `auto-join`. A node with other data refuses to start.
-   * Remove the option after the restore.
+   * A backup from which to create the cluster, if the members have no data. Give it to at least one
+   * member, and start the others with the setting `auto-join`. A node whose existing data did not
+   * come from this backup refuses to start. Remove the option after the restore.
    */
   readonly restoreFrom?: string;
   /** Your own state machine, which all members run alongside the key-value store. */
@@ -43,14 +43,17 @@ export interface NodeOptions {
   /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
   readonly settings?: Readonly<Record<string, unknown>>;
   /**
-   * The credentials of the built-in client, or the path of their file. Default: the setting
-   * `cluster-key`, which makes it the admin. With your own CA it has none by default.
+   * The credentials of the node's built-in client, or the path of their file. By default the client
+   * uses the key from the setting `cluster-key`, and so acts as the admin. If you use your own CA
+   * instead, the client has no credentials by default.
    */
   readonly credentials?: string | Credentials;
   /**
-   * Called once when the node has stopped serving by itself: its application failed, it hit a bug, or
-   * the other members report that it has lost its data, or that a restore has replaced it. Default:
-   * the error is thrown as an uncaught exception, except that lost or replaced data is a process warning.
+   * Called once if the node stops serving without being asked to. The causes are:
+   * - Its application failed, or it hit a bug. By default, the error is thrown as an uncaught
+   * exception.
+   * - The other members report that this node has lost its data, or that a restore has replaced
+   * that data. By default, a process warning is emitted.
    */
   readonly onFailure?: (error: Error) => void;
 }

@@ -15,7 +15,10 @@ interface RestartOptions {
 export class NodeSupervisor {
   readonly #stopController = new AbortController();
   readonly #restartOptions: RestartOptions;
-  /** Between two servers, only the last status is kept, so that the old store can be freed. */
+  /**
+   * The running server. During a restart it is the stopped server's last status instead, so that
+   * the old store can be garbage-collected.
+   */
   #serverOrLastStatus: QuorateServer | NodeStatus;
   #restarting: Promise<void> | null = null;
   #failure: Error | null = null;

@@ -9,8 +9,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Daemon
   checkClusterOptions(options);
   if (options.application !== undefined) throw nodeTooOldError("the option application");
   const cluster = await startDaemons(options);
-  // Offer fault injection only with `daemons`, so that a test that passes here also passes on a
-  // newer Node.js, where the nodes would run in this process.
+  // These nodes are always daemons, but fault injection still requires the option `daemons`.
+  // Without that option, a newer Node.js runs the nodes in this process and cannot inject faults,
+  // and a test should behave the same on both.
   return options.daemons === true ? cluster : { ...cluster, ...WITHOUT_FAULTS };
 }
 

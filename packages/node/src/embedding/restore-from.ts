@@ -24,14 +24,14 @@ export interface RestoreJob {
   readonly path: string;
   readonly config: NodeConfig;
   readonly credentials: SecurityOptions;
-  /** Starts the node, which waits while it has no data. */
+  /** Starts the node. If the node has no data, this resolves only once the restore has provided it. */
   readonly launch: (signal: AbortSignal) => Promise<QuorateServer>;
 }
 
 /**
- * Starts a node whose cluster must have been created from a given backup. If the node has no data,
- * this runs the restore, as `quorate init --from` would. Several members may do that at once.
- *
+ * Starts a node that has the option `restoreFrom`. If the node has no data, this restores the
+ * cluster from that backup, as `quorate init --from` would. Several members may do that at once. If
+ * the node has data, the data must have come from that backup.
  * @throws ConfigError if the backup is unusable, or the cluster has other data.
  */
 export async function launchRestored(job: RestoreJob): Promise<QuorateServer> {

@@ -16,9 +16,10 @@ export const WITHOUT_FAULTS: object = Object.fromEntries(
 );
 
 /**
- * Starts a test cluster of daemons, which a helper process (the keeper) runs. Each element of
- * `nodes` also gets the properties of an embedded node (`client`, `stop`, and stubs that fail),
- * although its type does not declare them.
+ * Starts a test cluster of daemons, managed by a helper process (the keeper). Before Node.js 24,
+ * daemons stand in for embedded nodes. So each element of `nodes` also has an embedded node's
+ * properties, although its type does not declare them: `client` and `stop` work, while `status` and
+ * `caughtUp` fail.
  */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;

@@ -40,10 +40,9 @@ export interface RunningNode extends AsyncDisposable {
   /** The node's current status. */
   status(): NodeStatus;
   /**
-   * Resolves once this node has applied every change that any member acknowledged before the call. Its
-   * application can then be read directly (Diss. §6.4). Without `timeoutMs`, it gives up only after ten
-   * seconds without a leader.
-   *
+   * Resolves once this node has applied every change that any member acknowledged before the call.
+   * Reading the local application's state is then linearizable (Diss. §6.4). Without `timeoutMs`,
+   * the call gives up only after ten seconds without a leader.
    * @throws RequestError `timeout`, `canceled`, `noLeader` or `stopping`; or the node's `failure`.
    */
   caughtUp(options?: RequestOptions): Promise<void>;
@@ -148,7 +147,7 @@ function buildConfig(options: NodeOptions): NodeConfig {
   };
   const config = parseNodeConfig(rawSettings, {}, memoryLimitBytes());
   // A program passes the same options at every start, so ignore `bootstrap` and `join` once the
-  // directory has data.
+  // directory has data. A seal (the record of an unfinished `quorate recover`) counts as data.
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }
     : config;
@@ -167,6 +166,10 @@ interface LaunchDependencies {
   readonly tls: TlsMaterial | null;
   readonly dialer: Dialer;
   readonly signal: AbortSignal | undefined;
+  /**
+   * Called once `quorate recover` has stopped the server and frozen (sealed) its log. The handler
+   * must start the server again.
+   */
   readonly onSealed: () => void;
 }
 

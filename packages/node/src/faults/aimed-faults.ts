@@ -214,7 +214,8 @@ export class AimedFaults {
     severity: EventDraft["severity"],
     text: string,
   ): void {
-    // These events are sent under older event kinds, whose detail fields released clients expect.
+    // Injected faults are reported with event kinds that released clients already know. Those
+    // clients expect `durationMs` in a disk event, and `peer` in a network event.
     const legacyDetails =
       fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.telemetry.emit({

@@ -33,7 +33,10 @@ export class FaultyDisk implements Storage {
     return this.#storage.recovered;
   }
 
-  /** As with a real disk, a full disk is noticed only when a write is attempted. */
+  /**
+   * The resource that a write is waiting for, or null. As with a real disk, a full disk is reported
+   * only once a write has been attempted.
+   */
   get shortage(): Shortage | null {
     return this.#pendingWrite !== null && this.#fault?.trouble === "full" ? DISK_FULL : null;
   }

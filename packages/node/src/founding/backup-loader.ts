@@ -56,8 +56,9 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
-    // The state of an application that loads in chunks is not counted: it frees each chunk after
-    // loading it, and may keep its state on disk.
+    // The user's state machine (the application) normally needs extra memory to load its part of
+    // the backup. Count none if it loads in chunks: it then frees each chunk after loading it, and
+    // may keep its state on disk.
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not give the size of the application's state. That state comes last in the
     // file, so once it has begun, all remaining bytes belong to it.
@@ -72,8 +73,9 @@ export class BackupLoader {
 
   /**
    * Verifies the backup, and that this node could start from it. Once the node has become a member,
-   * it would be too late to refuse.
-   *
+   * it would be too late to refuse. Returns the restored cluster's initial state, and the chunks of
+   * its first snapshot. `origin` is the id that tells the restored cluster apart from the one that
+   * was backed up.
    * @throws BackupError, or a QuorateError whose message says what is wrong.
    */
   finish(origin: OriginId): { initialState: InitialState; chunks: Iterable<Uint8Array> } {
@@ -105,8 +107,9 @@ export class BackupLoader {
     beginLineage(state, revision, index);
     const { unrecordedSinceMs: fromMs } = this.#plan;
     if (fromMs !== undefined) {
-      // A restored cluster's first revision equals the time of the restore in microseconds, so
-      // `untilMs` is derived from it.
+      // The backup has no record of certificates that were issued after it. Keep accepting those
+      // issued between `fromMs` and the restore. The time of the restore is derived from
+      // `revision`, because a restored cluster's first revision is that time in microseconds.
       state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
     }
     const initialState = { origin, index, term, stateHash: state.digest() };
@@ -150,8 +153,8 @@ function* snapshotChunks(
   try {
     for (let chunk; (chunk = snapshot.read(CHUNK_BYTES)) !== null;) yield chunk;
   } finally {
-    // Report this state's memory as garbage, because the new member is about to load the same state
-    // again.
+    // Report this state's memory as unused, to prompt a garbage collection. The node is about to
+    // start as a member, and will then load a second copy from the snapshot.
     noteDropped(state.versions.reservedBytes);
   }
 }

@@ -49,8 +49,9 @@ export class ClusterSearch {
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
     const reachableNodes = answers.filter((answer) => "status" in answer);
-    // Ignore members of a cluster that a restore or recovery has superseded. They may still have a
-    // leader, and a higher term.
+    // Ignore members of an old cluster that a restore or recovery has superseded: they may still
+    // have a leader, and a higher term. A node's handshake (`hello`) gives the id of its cluster's
+    // history as `origin`, and the ids that this history superseded as `replaces`.
     const supersededOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
     const members = reachableNodes.filter(
       ({ hello, status }) =>

@@ -17,8 +17,8 @@ import type { WaitingPortOptions } from "./waiting-port.ts";
 import { WaitingPort } from "./waiting-port.ts";
 
 /**
- * The timeout of requests to other nodes. It is long enough for a leader to probe a joining node
- * twice before it replies.
+ * The timeout of requests to other nodes. Before a leader answers a join request, it probes the
+ * joining node. This timeout leaves time for two such probes.
  */
 const REQUEST_TIMEOUT_MS = 5000;
 
@@ -42,6 +42,10 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly budget?: MemoryBudget;
   /** The node's memory limit. Default: no limit. */
   readonly memoryLimitBytes?: number | undefined;
+  /**
+   * Present if this node survived a lost quorum and takes part in `quorate recover`: its old data,
+   * and the plan for the new cluster.
+   */
   readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
   readonly application?: AnyApplication | undefined;
@@ -54,8 +58,8 @@ export interface WaitingAssembly {
 }
 
 /**
- * Wires up a node that has no data yet. The caller runs it, and must close its port before
- * restarting it as a member.
+ * Wires up a node that has no data yet, and is waiting to form or join a cluster. The caller runs
+ * the node, and must close its port before restarting it as a member.
  */
 export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   const { identity, clock, security, initialCluster } = options;

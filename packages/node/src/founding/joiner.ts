@@ -7,7 +7,10 @@ import { PollLoop } from "./poll-loop.ts";
 
 export interface JoinerOptions {
   readonly status: () => NodeStatus;
-  /** Whether this node may replace a silent member that has the same name. */
+  /**
+   * Whether this node may replace an unresponsive member that has the same name, as it must after
+   * losing its data.
+   */
   readonly mayReplace: boolean;
   readonly staysLearner: boolean;
   readonly search: ClusterSearch;
@@ -16,10 +19,12 @@ export interface JoinerOptions {
 }
 
 /**
- * Finishes the join of a node that was admitted as a learner. The node repeats its join request,
- * because a leader forgets a pending member replacement when it steps down, and gives up on a
- * learner that is down for a while. The loop runs at every start, and ends at once if the node is
- * an initial member or already a voter.
+ * Repeats a node's join request after it was admitted as a learner, until the join is complete. One
+ * request is not enough, because the leader's work on it can be lost. A leader that steps down
+ * forgets which member the node was to replace, and a leader stops promoting a learner that is down
+ * for a while.
+ * The loop runs at every start. It ends at once if the node is already a voter, or did not join by
+ * itself. A node that did has a suffix in its id, as in `n1.3fa9c2`.
  */
 export class Joiner {
   readonly #options: JoinerOptions;

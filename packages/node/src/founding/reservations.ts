@@ -4,9 +4,12 @@ import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
 /**
- * How many reservations a node keeps. A reservation is a node's promise to `quorate init` to create
- * a cluster with a given set of initial members (founders). A node has more than one only if a disk
- * is wiped, or another backup is chosen, during an unfinished `init`.
+ * How many reservations a node keeps.
+ * A reservation is a node's promise to `quorate init` to create a cluster with a given set of
+ * initial members (founders). A reservation with a higher `ballot` supersedes it. `originOf` gives
+ * the id of the cluster that it would create.
+ * A node has several only if the plan changed during an unfinished `init`: a founder's disk was
+ * wiped, or another backup was chosen.
  */
 const RESERVATIONS_MAX = 16;
 
@@ -59,9 +62,10 @@ export function withReservation(
 }
 
 /**
- * Returns the reservation whose cluster has already been created by one of `members`, or null. An
- * older reservation qualifies only if that member is also a founder in the latest reservation. The
- * latest reservation can then never complete, because it requires that member to have no data.
+ * Finds a reservation whose cluster one of `members` has already created. Null if there is none.
+ * Normally only the latest reservation counts. An older one counts if the member that created its
+ * cluster is also a founder in the latest one. Founders must have no data, and that member now has
+ * some. So the latest reservation can never complete, and it is safe to follow the older one.
  */
 export function findStartedReservation(
   accepted: readonly Reservation[],

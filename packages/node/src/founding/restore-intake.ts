@@ -11,6 +11,7 @@ import type { RestoreStaging } from "../storage/directory/waiting-directory.ts";
 export type IntakeProgress = Omit<UploadReply, "type" | "requestId">;
 
 export interface RestoreIntakeOptions extends RestoreDependencies {
+  /** The on-disk staging area that holds the restored state until the cluster is created. */
   readonly stage: RestoreStaging;
   readonly log: Log;
   /** Called with an unexpected error from the background write. */
@@ -22,6 +23,7 @@ export interface RestoreIntakeOptions extends RestoreDependencies {
  * restart.
  */
 interface Attempt {
+  /** The unique id of the cluster that this restore creates. */
   readonly origin: OriginId;
   /** Null once every byte has arrived. */
   loader: BackupLoader | null;

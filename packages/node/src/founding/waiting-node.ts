@@ -51,7 +51,7 @@ export interface WaitingNodeOptions extends RestoreDependencies {
 
 /**
  * `member`: the node has become a member. `covered`: a volume was mounted over the data directory,
- * and the node must start again on that volume.
+ * and the node must restart to use that volume.
  */
 export type WaitOutcome = "member" | "covered";
 
@@ -99,6 +99,10 @@ export class WaitingNode {
     return this.#waitReason === "init" ? this.#options.name : this.#joiningId;
   }
 
+  /**
+   * A random id of this data directory. A node that is wiped keeps its name, but gets a new
+   * incarnation.
+   */
   get incarnation(): string {
     return this.#record.incarnation;
   }
@@ -168,7 +172,10 @@ export class WaitingNode {
     }
   }
 
-  /** Takes a chunk of the backup that the node is reserved for. */
+  /**
+   * Accepts a chunk of a backup. `quorate init --from` must first have reserved this node for
+   * restoring that backup.
+   */
   upload(request: UploadRequest): IntakeProgress | Pick<ErrorReply, "code" | "message"> {
     const [reservation] = this.#record.reservations;
     if (
@@ -243,8 +250,9 @@ export class WaitingNode {
   }
 
   /**
-   * Returns false if the plan is a restore and this node lacks the restored state. Starting with an
-   * empty log instead is unsafe, because the node could win an election.
+   * Makes this node a founder of the cluster in `plan`. The cluster's unique id (its origin) is
+   * derived from the plan. Returns false if the plan is a restore and this node lacks the restored
+   * state. Starting with an empty log instead is unsafe, because the node could win an election.
    */
   #createCluster(plan: Reservation): boolean {
     const { name, log, directory } = this.#options;

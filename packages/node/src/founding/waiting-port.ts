@@ -38,14 +38,19 @@ export interface WaitingPortOptions {
   readonly identity: Omit<NodeIdentity, "nodeId" | "incarnation">;
   readonly clock: Clock;
   readonly clients: NativeClients;
+  /**
+   * Present if `quorate recover` has sealed this node: the node has stopped running Raft, and keeps
+   * its old data for the recovery.
+   */
   readonly sealed?: SealedNode | undefined;
   readonly meter?: Meter | undefined;
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
 }
 
 /**
- * Serves the port of a node that has no data yet: its status, and the steps of `quorate init` and
- * `quorate recover`. It refuses other requests.
+ * Serves the port of a node that is waiting for a cluster, usually because it has no data yet. It
+ * answers status requests and the requests of `quorate recover` and `quorate init`, such as
+ * `Found`, which creates ("founds") the cluster. It refuses all others.
  */
 export class WaitingPort {
   readonly #options: WaitingPortOptions;
@@ -68,8 +73,8 @@ export class WaitingPort {
     if (hello.advertiseAddress !== null) node.notePeerAddress(hello.advertiseAddress);
     return {
       type: "HelloRefused",
-      // This code is used because it is the only one after which peers of every release redial
-      // soon, instead of pausing for seconds.
+      // The node does not really have too many connections. But this is the only refusal code after
+      // which peers of every release redial soon, instead of pausing for seconds.
       code: "tooManyConnections",
       message: `the node ${name} at this address has no data yet`,
       remedy: "it joins by itself; quorate status shows what it is waiting for",
@@ -77,9 +82,9 @@ export class WaitingPort {
   }
 
   /**
-   * Returns the owner to which the memory budget charges a connection. This node has no user
-   * records to check a user's certificate against, so such a client counts as unauthenticated (a
-   * `stranger`).
+   * Decides whose share of the memory budget a connection counts against. This node has no user
+   * records yet, so it cannot check a user's certificate. Such a client counts as unauthenticated
+   * (a `stranger`).
    */
   ownerOf(address: string, identity: Identity | null): Owner {
     const name = `host ${sourceKey(address)}`;

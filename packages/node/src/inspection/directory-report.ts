@@ -11,7 +11,10 @@ import type { DirectoryFile } from "./stopped-directory.ts";
  */
 export type Verdict = "intact" | "repairable" | "damaged";
 
-/** One line of the text output, and the same facts for `-o json`. */
+/**
+ * One item of the report: `label` and `text` form a line of the text output, and `fields` has the
+ * same information for `-o json`.
+ */
 export interface Fact {
   readonly label: string;
   readonly text: string;

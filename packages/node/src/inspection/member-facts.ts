@@ -43,6 +43,7 @@ export function memberFacts(log: StoredLog): Fact[] {
   ];
 }
 
+/** Reports the cluster's origin: a unique id that changes when the cluster is restored or recovered. */
 function originFact({ configuration: { origin } }: StoredLog): Fact {
   const { id = null, replaces = [] } = origin ?? {};
   const restoredNote = replaces.length === 0 ? "" : `, restored in place of ${replaces.join(", ")}`;
@@ -69,6 +70,10 @@ function membersFact({ configuration }: StoredLog): Fact {
   };
 }
 
+/**
+ * Reports the security flags. They are stored in the `peers` table, so a read-only `DurableFlags`
+ * is used to decode them.
+ */
 function securityFact({ peers }: StoredLog): Fact {
   const rows = new Map(peers);
   const { isTlsRequired, isAuthEnabled } = new DurableFlags(
@@ -83,6 +88,10 @@ function securityFact({ peers }: StoredLog): Fact {
   };
 }
 
+/**
+ * Reports the snapshot, the log and the commit index. If corruption has truncated the log,
+ * `voteFloor` is where the log ended before that.
+ */
 function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredLog): Fact[] {
   const lastIncluded = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
   const commitIndex = Math.max(hardState.commitIndex, lastIncluded.index);

@@ -82,10 +82,9 @@ export class StoppedDirectory {
   }
 
   /**
-   * Checks that no node used the directory while it was being read, since its writes would look
-   * like damage. Besides the lock, the file list is compared, because the lock does not show a
-   * starting node at once.
-   *
+   * Checks that no node used the directory while it was being read, since the node's writes would
+   * look like damage. The lock alone does not prove that, because it may still appear free while a
+   * node is starting. So this also checks that no file has changed.
    * @throws StorageError `locked`.
    */
   async requireUnchanged(): Promise<void> {

@@ -17,9 +17,9 @@ export interface StoredLog extends DirectoryContents {
 }
 
 /**
- * Opens a copy of the database with the same code as a starting node, so that both reach the same
- * result. If there is a `warning`, the result is what remains after the repair.
- *
+ * Reads a stopped node's log from a copy of its database. It uses the same code as a starting node,
+ * so it finds what that node would. That code may repair damage in the copy. The result then has a
+ * `warning`, and describes the repaired log.
  * @throws StorageError `damaged`, `newerFormat`, `full` or `io`.
  */
 export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean): StoredLog {
@@ -28,6 +28,7 @@ export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean
     entries: [],
   });
   let scan = emptyScan();
+  /** `onAgain` is called if reading starts over from the first entry. */
   const listener = {
     onSnapshot: (): void => undefined,
     onAgain: (): void => void (scan = emptyScan()),

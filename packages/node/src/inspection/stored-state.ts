@@ -29,13 +29,14 @@ export interface StoredState {
   readonly storeBytes: number;
   readonly hasApplication: boolean;
   /**
-   * Null if the log has application commands: the hash covers their replies, and the application
-   * cannot run here.
+   * Null if the replayed log has commands for a user's embedded application. The hash depends on
+   * that application's replies, and an offline replay does not run the application.
    */
   readonly stateHash: string | null;
   /**
-   * The first entry at which the leader's recorded state hash differed from the replayed one. Null
-   * if none did, or a later hash matched.
+   * The leader periodically records its state hash in the log, and the replay compares its own hash
+   * with it. This is the index of the first mismatch. Null if there was none, or if a later hash
+   * matched again.
    */
   readonly hashMismatchIndex: LogIndex | null;
 }

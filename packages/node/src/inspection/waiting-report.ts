@@ -29,6 +29,10 @@ export function waitingReport(directory: StoppedDirectory): DirectoryReport {
   return { verdict: "intact", problem: null, facts, advice: [adviceFor(reservation)] };
 }
 
+/**
+ * Describes the node's reservation, if any. That is its promise, made during `quorate init`, to
+ * create a cluster with a given set of initial members (`founders`).
+ */
 function reservationFact(reservation: Reservation | undefined): Fact {
   const founders = reservation?.founders.map(({ id }) => id) ?? [];
   const backupId = reservation?.restore?.backupId ?? null;

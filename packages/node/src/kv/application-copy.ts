@@ -8,7 +8,10 @@ import { HostedApplication } from "./hosted-application.ts";
  */
 const lastBorrows = new WeakMap<AnyApplication, Promise<unknown>>();
 
-/** Returns a copy of the whole state of an application that no running member is using. */
+/**
+ * Returns a copy of the whole state of an application (a user-defined state machine). No running
+ * member may be using the application.
+ */
 export async function saveCopy(application: AnyApplication, clock: Clock): Promise<Uint8Array[]> {
   const hosted = new HostedApplication(application);
   const chunks: Uint8Array[] = [];
@@ -24,8 +27,9 @@ export async function saveCopy(application: AnyApplication, clock: Clock): Promi
 }
 
 /**
- * Loads copies of `chunks`, so the caller keeps the originals. This works even if the application
- * has failed before.
+ * Replaces the application's state with the one saved in `chunks`. The application gets copies of
+ * the chunks, so the caller can reuse them. This works even if an earlier call into the application
+ * failed.
  */
 export function loadCopy(
   application: AnyApplication,
@@ -39,9 +43,9 @@ export function loadCopy(
 }
 
 /**
- * Lets `work` use the application of a node that is not a member, and then puts the application's
- * state back. Calls are serialized, because a recovery and a restore may need the application at
- * the same time.
+ * Saves the application's state, runs `work`, which may overwrite it, and then restores the saved
+ * state. Use it only while the node is not running as a member. Calls are serialized, because a
+ * recovery and a restore may need the application at the same time.
  */
 export function borrowApplication(
   application: AnyApplication,

@@ -18,8 +18,8 @@ const REPLY_SAMPLES = 256;
 const HASH_SHARES = { check: 1 / 10, status: 1 / 40 };
 const HASH_BURST_MS = 100;
 /**
- * Consistency checks are spaced to use half of their time budget, so that only a replay of the log
- * exhausts it.
+ * Consistency checks are spaced so that they normally use half of their time budget. The budget
+ * then runs out only when the node replays its log, which runs many checks in quick succession.
  */
 const SCHEDULED_SHARE = HASH_SHARES.check / 2;
 /** A hash that takes at most this long runs at every check. There are at most four checks a second. */
@@ -29,11 +29,11 @@ type HashUse = "check" | "status";
 export type Stopwatch = Pick<Clock, "nowMs">;
 
 /**
- * Measures an application's methods on this node. The measurements affect only when the methods
- * run, never their results.
+ * Measures the cost, on this node, of the methods of the application (the user's own state
+ * machine). The measurements affect only when the methods run, never their results.
  */
 export class ApplicationCost {
-  /** The total work measured so far, in the units of ports/work.ts. */
+  /** The total work measured so far. One unit of work is about 50 ns (see ports/work.ts). */
   work = 0;
   readonly #clock: Stopwatch;
   #commandWork = 0;
@@ -79,8 +79,9 @@ export class ApplicationCost {
 
   /**
    * Whether a new hash period has begun between the cluster times of two checks. Members can
-   * compare only hashes of the same entry, yet each member has its own period. All periods are
-   * powers of two, so whenever the slowest member hashes, so do the others.
+   * compare their hashes only if they hash at the same log entry, yet each member has its own
+   * period. This works because all periods are powers of two: whenever the member with the longest
+   * period hashes, so do the others.
    */
   isHashDue(previousMs: number, clusterTimeMs: number): boolean {
     const periodMs = this.hashPeriodMs;

@@ -23,7 +23,10 @@ interface SaveHost {
   onClosed(): void;
 }
 
-/** One call of an application's `save`. It asks for chunks only as fast as they are taken. */
+/**
+ * Reads the snapshot chunks from one call of `save` on the application (the user's state machine).
+ * It requests new chunks only after the earlier ones have been taken.
+ */
 export class ApplicationSave implements SavedChunks {
   readonly #iterator: ChunkIterator;
   readonly #host: SaveHost;

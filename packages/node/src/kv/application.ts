@@ -9,10 +9,11 @@
  */
 export interface Application {
   /**
-   * Applies a committed command and returns the reply for its sender. The node always passes
-   * exactly one context, so you can declare `apply(command, { index, timeMs })`. Your own calls may
-   * omit it. If your second parameter defaults to a boolean, a number or a string, the node passes
-   * no context, and the default applies.
+   * Applies a committed command and returns the reply for its sender. The node passes one context,
+   * so you can declare `apply(command, { index, timeMs })`. `context` is typed as a rest parameter
+   * only so that your own calls may omit it.
+   * One exception: if your second parameter defaults to a boolean, a number or a string, as in
+   * `apply(command, verbose = false)`, the node passes no context, and your default applies.
    */
   apply(command: Uint8Array, ...context: CommandContext[]): Uint8Array;
   /** Returns the whole state, for a snapshot. */
@@ -38,8 +39,9 @@ export interface CommandContext {
   /** The index of its log entry. It grows with every command, but has gaps. */
   readonly index: number;
   /**
-   * The leader's clock when it proposed the command, in ms since 1970. It goes back if that clock
-   * does, or if the next leader's is behind. It is 0 in a log from before data format 9.
+   * The leader's clock when it proposed the command, in ms since 1970. It can be lower than the
+   * previous command's time, if the clock was set back or a new leader's clock is behind. It is 0
+   * for commands logged before data format 9.
    */
   readonly timeMs: number;
 }
@@ -47,15 +49,17 @@ export interface CommandContext {
 /** An {@link Application} with a large state, which it saves and loads in chunks while the node runs. */
 export interface StreamingApplication extends Omit<Application, "save" | "load"> {
   /**
-   * Captures the state at once, and then yields it in chunks. Commands are applied between chunks,
-   * and must not change what was captured. A generator captures it before its first `yield` or
-   * `await`. Several saves may be open, and any may be abandoned, so clean up in `finally`.
+   * Takes a point-in-time view of the state immediately, and then yields it in chunks. Commands are
+   * applied between chunks, and must not change that view. If `save` is a generator, take the view
+   * before its first `yield` or `await`. Several saves may be in progress, and any may be
+   * abandoned, so clean up in `finally`.
    */
   save(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
-   * Takes the place of `load`. Replaces the whole state with the chunks that `save` yielded on any
-   * member, except empty ones. The snapshot has been verified, and no other method runs meanwhile,
-   * so it may drop the old state first. If the node stops, `chunks` throws.
+   * Replaces the whole state with the chunks that `save` yielded on any member. Implement it
+   * instead of `load`. Empty chunks are not passed on. You may drop the old state first, because
+   * the snapshot has already been verified, and no other method runs meanwhile. If the node stops,
+   * iterating over `chunks` throws.
    */
   loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }

@@ -13,10 +13,12 @@ const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity
 
 /**
  * Whether an application's `apply` can be passed the command's context as its second argument. Up
- * to version 0.3 it got only one, so a program could use the second parameter itself, as in
- * `apply(command, dryRun = false)`. Passing the context there would silently change its state. Such
- * use is detected only if the parameter's default is a boolean, a number or a string, and the
- * function reads neither `index` nor `timeMs` from it.
+ * to version 0.3, `apply` got only the command, so a program may use the second parameter for its
+ * own purpose, as in `apply(command, dryRun = false)`. Passing the context would silently turn
+ * `dryRun` on.
+ * This inspects the function's source. It returns false only if the second parameter defaults to a
+ * boolean, a number or a string, and the function reads neither `index` nor `timeMs` from that
+ * parameter.
  */
 export function takesContext(apply: object): boolean {
   const tokens = [...Function.prototype.toString.call(apply).matchAll(TOKEN)]

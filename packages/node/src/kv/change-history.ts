@@ -51,9 +51,9 @@ export class ChangeHistory {
   }
 
   /**
-   * Returns the revision that was current at `timeMs`: it was written at or before that time, and
-   * the next revision after it. The answer is unique, unless a leader's clock was set back across
-   * that time.
+   * Returns the revision that was current at `timeMs`. That revision was written at or before
+   * `timeMs`, and its successor was written later. Only one revision qualifies, unless a leader's
+   * clock was set back across that time.
    */
   revisionAt(timeMs: number): number | StoreRefusal {
     const oldest = this.#oldestTimedRevision();
@@ -87,8 +87,9 @@ export class ChangeHistory {
   }
 
   /**
-   * When `revision` was written, or null if that is unknown. A revision without a change has no
-   * time: the first one after a restore, or the one created for etcd's API.
+   * When `revision` was written, or null if that is unknown. Times are stored with changes, so a
+   * revision without a change has none. That applies to the first revision after a restore, and to
+   * revision 1 if an empty store was moved there to match etcd.
    */
   #timeOf(revision: number): number | null {
     const { versions } = this.#state;

@@ -26,8 +26,8 @@ import { countSteps } from "./transaction/transaction-check.ts";
 type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
 
 /**
- * The cost, in the units of ports/work.ts, of decoding, validating, authorizing and replying to one
- * command, or one step of a transaction.
+ * The cost of decoding, validating, authorizing and replying to one command, or one step of a
+ * transaction. It is in work units of about 50 ns (see ports/work.ts).
  */
 const STEP_WORK = 60;
 
@@ -63,8 +63,8 @@ export class ClientCommands {
   }
 
   /**
-   * Applies a batch of changes. None of them alters users or roles, so each principal's rights are
-   * resolved only once.
+   * Applies a batch of changes, but stops once the store has reached `lastRevision`. No change in a
+   * batch alters users or roles, so each principal's rights are resolved only once.
    */
   applyAll(changes: readonly ListedChange[], lastRevision: number): KvResult {
     const rightsByPrincipal = new Map<Principal | null, Rights | null>();
@@ -86,8 +86,9 @@ export class ClientCommands {
   }
 
   /**
-   * Looks up a principal's rights. Always null below store level (data format version) 5, because
-   * older snapshots cannot record the owners of sessions and leases.
+   * Looks up a principal's rights. Always null while the store's data format is below level 5.
+   * Rights would make the user the owner of new sessions and leases, and snapshots in older formats
+   * cannot record owners.
    */
   #resolveRights(principal: Principal | null): Rights | null {
     return hasFeature(this.#state, "access") ? this.#state.access.rightsOf(principal) : null;
@@ -179,8 +180,9 @@ export class ClientCommands {
   }
 
   /**
-   * Applies a change at most once per session and serial. Refusals are recorded too: otherwise a
-   * delayed duplicate could take effect after the permission is granted.
+   * Applies a change at most once per session and serial (sequence number). Refusals are recorded
+   * too. Otherwise a change could be denied, and a delayed duplicate could still take effect once
+   * the user has been granted the permission.
    */
   #applyChangeOnce(command: Change, operation: SessionOperation): KvResult {
     const { sessions, revision, clusterTimeMs } = this.#state;
@@ -208,10 +210,10 @@ export class ClientCommands {
   }
 
   /**
-   * Replies to a retry of a change that was already applied. A transaction's reply is rebuilt by
-   * reading the keys named in the retry, which may differ from the original's, so permissions are
-   * checked again. A denial has the outcome `unknown` instead of `notApplied`, because the original
-   * did take effect.
+   * Replies to a retry of a change that was already applied. A transaction's reply is not stored,
+   * but rebuilt by reading the keys that the retry names. A client could name other keys than in
+   * the original request, so permissions are checked again. A denial has the outcome `unknown`
+   * instead of `notApplied`, because the original did take effect.
    */
   #replyToRetry(stored: ChangeResult, command: Change): KvResult {
     const refusal = stored.kind === "txn" ? this.#checkAccess(command) : null;

@@ -81,8 +81,10 @@ export class HostedApplication {
   }
 
   /**
-   * Lets a typed application validate a command, and returns the bytes to propose. Does not read
-   * the state, so it may be called during a load.
+   * Validates a command before it is proposed, and returns the bytes to propose. Only typed
+   * applications (those that declare named commands, instead of taking raw bytes) have a validator.
+   * For others, `command` is returned unchanged. The state is not read, so this may be called
+   * during a load.
    */
   screen(command: Uint8Array): Uint8Array {
     const application = this.#application as {
@@ -156,8 +158,8 @@ export class HostedApplication {
     const readFailure = new AbortController();
     const feed = this.#streamChunks(chunks, new TimeSlice(clock), readFailure);
     try {
-      // The iterator has no `return` method, so the application cannot close `feed`, and the next
-      // line detects any unread chunks.
+      // Give the application an iterator without a `return` method. If the application leaves its
+      // loop early, `feed` then stays open, and the check below finds the unread chunks.
       await this.#callLoad({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
       if ((await feed.next()).done !== true) this.#fail("load", "returned before the last chunk");
     } catch (cause) {
@@ -262,9 +264,9 @@ export class HostedApplication {
 }
 
 /**
- * Whether to load the state with `loadChunks` instead of `load`. If the application has both,
- * `loadChunks` is used only if `save` is a generator: a streaming subclass may inherit a `load`,
- * and a plain application may have an unrelated method named `loadChunks`.
+ * Whether to load the state with `loadChunks` instead of `load`. An application can have both
+ * methods for two reasons: it streams its state but inherits a `load`, or it does not stream and
+ * its `loadChunks` is unrelated. In that case `save` decides: a generator means that it streams.
  */
 export function loadsChunks(application: object): application is StreamingApplication {
   const { save, load, loadChunks } = application as Record<string, unknown>;

@@ -47,8 +47,9 @@ import { NONE } from "./mvcc/version-table.ts";
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
 const HASH_VERSION = 1;
 /**
- * Flag in the hash version: the state comparison includes the application's hash. Members that lack
- * that hash skip such comparisons. Bits 2 to 6 then hold the application's `hashVersion`.
+ * A bit in `StateCheck.hashVersion` that is set if the state hash also covers the application (the
+ * user's state machine). Bits 2 to 6 then hold the application's own `hashVersion`. A member that
+ * does not hash the application has a different version, and so skips the comparison.
  */
 const WITH_APPLICATION = 0x80;
 /**
@@ -58,8 +59,8 @@ const WITH_APPLICATION = 0x80;
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
 /**
- * CPU costs, in the work units of ports/work.ts: of an entry that changes nothing, and of sorting
- * and sending one item of a list.
+ * Estimated CPU costs, in the work units of ports/work.ts. `ENTRY_WORK` is for applying an entry
+ * that changes nothing. `LIST_ITEM_WORK` is for sorting and sending one item of a list.
  */
 const ENTRY_WORK = 20;
 const LIST_ITEM_WORK = 20;
@@ -147,8 +148,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Marks the entries up to `index` as a replay. Their state comparisons were made long ago, so
-   * they do not hash the application again.
+   * Declares that the entries up to `index` are old ones being replayed. The `maintain` commands
+   * among them then skip hashing the application, because the members compared those states long
+   * ago.
    */
   replayThrough(index: number): void {
     this.#lastReplayedIndex = index;
@@ -184,7 +186,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#stopRevision = revision;
   }
 
-  /** @param partWork The work budget of one call. Tests pass a small one to reach every yield point. */
+  /**
+   * Does a bounded part of the work of applying `entry`, ahead of {@link apply}. Returns true if
+   * there may be more.
+   * @param partWork The work budget of one call. Tests pass a small one to reach every yield point.
+   */
   prepare(entry: LogEntry, partWork?: number): boolean {
     return this.#splitWork.prepare(entry, this.#retainChangesFrom, partWork);
   }
@@ -207,7 +213,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     });
   }
 
-  /** Like {@link snapshot}, but it does not replace the log, and any number may be open. */
+  /**
+   * Like {@link snapshot}, but for uses such as a backup, after which the log is not compacted. Any
+   * number of views may be open at once.
+   */
   view(content: SnapshotContent = "whole"): StateSnapshot {
     return new KvSnapshot(
       this.#state,
@@ -248,6 +257,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.borrowedBytes;
   }
 
+  /**
+   * By how many bytes large key-value pairs have grown the store since the last snapshot or
+   * restore.
+   */
   get grownBytes(): number {
     return this.#state.versions.grownBytes;
   }
@@ -448,8 +461,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The most recent epochs (each leader's random marker, for detecting diverged histories), oldest
-   * first. The array is replaced whenever they change.
+   * The most recent epochs, oldest first. An epoch is a random id that each new leader writes to
+   * the log, so that diverged histories can be detected. The array is replaced whenever they
+   * change.
    */
   get epochs(): readonly Epoch[] {
     return this.#state.epochs;
@@ -560,8 +574,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The hash of a {@link view} taken now. For `"whole"`, it differs from {@link stateHash} only
-   * while an entry is partly applied.
+   * The hash of the state that a {@link view} with this `content` would contain now. With the
+   * default `content` it equals {@link stateHash}, except while an entry is partly applied.
    */
   viewHash(content: SnapshotContent = "whole"): string {
     return this.#state.digest(content);

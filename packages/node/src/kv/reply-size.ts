@@ -8,8 +8,8 @@ import { checkRevision } from "./mvcc/revision-check.ts";
 export const RECORD_BYTES = 384;
 
 /**
- * The most keys that an estimate scans, because it must cost far less than the request. A longer
- * range is assumed to cover the whole store.
+ * The most keys that one estimate scans. Estimating must cost far less than serving the request. A
+ * range with more keys is assumed to cover the whole store.
  */
 const SCANNED_MAX = 256;
 

@@ -52,12 +52,15 @@ export class SplitWork {
     this.#createClientCommands = createClientCommands;
   }
 
-  /** The state hash after the last whole entry, if the next is partly applied. Otherwise null. */
+  /** While an entry is partly applied: the state hash from before that entry. Otherwise null. */
   get hashBeforeEntry(): string | null {
     return this.#leaseExpiry?.hashBefore ?? null;
   }
 
-  /** See `StateMachine.prepare`. Changes from position `retainFrom` on are not freed. */
+  /**
+   * Does one part of the work of applying `entry`, and returns true if there may be more (see
+   * `StateMachine.prepare`). Compacted changes from position `retainFrom` on are not freed.
+   */
   prepare(entry: LogEntry, retainFrom: number, partWork: number = PART_WORK): boolean {
     const { data } = entry;
     if (this.#sweepBacklog > 0) {
@@ -121,8 +124,9 @@ export class SplitWork {
   }
 
   /**
-   * Decodes the entry, and creates a run to evaluate its transaction in advance. The run is
-   * discarded if the permission or session check fails when the entry is applied.
+   * Decodes the entry, and creates a `TransactionRun`, which evaluates the entry's transaction in
+   * parts before it is applied. That evaluation is discarded if the permission or session check
+   * then fails.
    */
   #begin(entry: LogEntry, partWork: number): PreparedEntry {
     const state = this.#state;

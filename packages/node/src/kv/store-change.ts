@@ -16,19 +16,26 @@ import { applyConditionalWrite } from "./transaction/conditional-write.ts";
 import { type RunStart, TransactionRun } from "./transaction/transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
-/** The result of a change: what its session stores, and the reply to the waiting client. */
+/**
+ * The result of applying a change. `reply` goes to the waiting client. `storedResult` is kept in
+ * that client's session, to answer a retry.
+ */
 export interface AppliedChange {
   readonly storedResult: ChangeResult;
   readonly reply: KvResult;
 }
 
-/** A transaction, with its `TransactionRun` if evaluation began before its log entry was applied. */
+/**
+ * A transaction to apply. Its evaluation may have begun before its log entry is applied; `run` then
+ * holds the progress so far.
+ */
 export type PreparedTransaction = TransactionChange & { readonly run?: TransactionRun };
 
 /**
  * The revision and time at which a transaction would be evaluated if it were applied next. A retry
- * in a session is evaluated at the same revision as the original. Returns null if there is nothing
- * to evaluate.
+ * of an applied transaction is evaluated again at the original's revision, to rebuild its reply.
+ * Returns null for a retry if that revision is compacted, or if the session's stored result is not
+ * a transaction's.
  */
 export function findRunStart(
   state: KvState,

@@ -18,8 +18,9 @@ import { findRunStart } from "./store-change.ts";
 import { LEGACY_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
 
 /*
- * CPU costs, in the work units of ports/work.ts. docs/reference/store.md quotes `STEP_WORK` and
- * `KEY_WORK`.
+ * CPU costs, in the abstract work units defined in ports/work.ts. `STEP_WORK` is the fixed cost of
+ * each condition or operation in a transaction. If you change it or `KEY_WORK`, update
+ * docs/reference/store.md.
  */
 const STEP_WORK = 100;
 /**
@@ -30,9 +31,9 @@ const KEY_WORK = 10;
 const DELETED_KEY_WORK = 60;
 const COMPARED_BYTES_PER_WORK = 512;
 /**
- * Bytes per work unit for a put with `ignoreValue`, which copies the current value. This
- * overcharges the copy 20 times on purpose, because it changes the store and so cannot yield to the
- * event loop.
+ * Bytes per work unit for a put with `ignoreValue`, which copies the current value. The copy is
+ * deliberately charged 20 times its real cost. It runs while the store is being changed, when the
+ * node cannot yield to the event loop.
  */
 const COPIED_BYTES_PER_WORK = 4;
 
@@ -50,8 +51,8 @@ export class WorkEstimate {
   /** The revision that the transaction starts from. */
   #revision = 0;
   /*
-   * The remaining budgets of scanned and deleted keys. A transaction stops when they run out, so
-   * they bound the sum of its steps.
+   * How many more keys the transaction may scan, and how many more it may delete. The store stops a
+   * transaction at these limits, so the estimate need not count keys beyond them.
    */
   #keysLeft: number = LIMITS.scannedKeys.value;
   #deletesLeft: number;
@@ -66,6 +67,10 @@ export class WorkEstimate {
   /** The work of the scans for conditions and deletes, if no limit stops them. */
   #unlimitedScanWork = 0;
 
+  /**
+   * `scanWork` is the work that the estimate itself may spend on scanning keys to measure their
+   * values.
+   */
   constructor(state: KvState, scanWork: number) {
     this.#state = state;
     this.#scanEndWork = state.versions.work + scanWork;
@@ -76,8 +81,10 @@ export class WorkEstimate {
   }
 
   /**
-   * The part of the estimate that does not count against the limit on work, so that a range of any
-   * size can be compared and deleted: the deletions, and a few scans of the whole store.
+   * The part of the estimate that the leader ignores when it decides whether a write is too
+   * expensive. It consists of all deletions, plus the scans for conditions and deletes, up to the
+   * cost of `FREE_SCANS` scans of the whole store. This lets a client compare and delete a range of
+   * any size.
    */
   get exemptWork(): number {
     if (this.#unlimitedScanWork === 0) return 0;
@@ -173,8 +180,10 @@ export class WorkEstimate {
   }
 
   /**
-   * A scan skips deleted keys a leaf at a time, except in the two leaves at its ends and in those that
-   * have changed since `revision`. It also walks through the newer versions of each key.
+   * The cost of scanning a range of the key index. The range spans `leaves` leaf nodes with `slots`
+   * keys, of which `existing` are not deleted. A scan normally skips a leaf's deleted keys all at
+   * once. It must examine them one by one in the first and last leaf, and in leaves that have
+   * changed since `revision`. For each key, it also steps past the versions newer than `revision`.
    */
   #costOfScan(
     { leaves, slots, existing }: Extent,

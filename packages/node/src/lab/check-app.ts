@@ -16,7 +16,8 @@ const SETTLE_MS = 100;
  * running, so this runs in a child process, which sends the result to its parent and exits.
  */
 export async function checkApp(path: string, mode: string): Promise<never> {
-  // After a denied write, a failure of the read-only run says nothing about the module.
+  // The parent may run this process without permission to write files. If the module is denied a
+  // write, any failure that follows may be due to that restriction. So report no fault.
   subscribe("node:permission-model:fs", () => {
     process.send?.({ fault: null });
     process.exit(0);

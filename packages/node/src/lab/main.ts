@@ -43,7 +43,10 @@ try {
   process.exitCode = 1;
 }
 
-/** Implements `quorate snapshot status`: runs the checks of a restore, without keeping the keys. */
+/**
+ * Implements `quorate snapshot status`. Validates a backup as a restore would, but does not build a
+ * store from it.
+ */
 async function checkBackup(
   input: AsyncIterable<Uint8Array>,
 ): Promise<{ summary: BackupSummary } | { code: BackupErrorCode; message: string }> {

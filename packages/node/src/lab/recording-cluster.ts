@@ -13,13 +13,17 @@ interface Trace {
   readonly bootId: string;
   /** The trace rows recorded so far, as one flat array of values. */
   readonly cells: Cells;
-  /** Null once the checkpoint has been included in a trace page. */
+  /**
+   * The Raft core's state at the start of the trace. It is reported only with the first rows, and
+   * is null afterwards.
+   */
   checkpoint: object | null;
 }
 
 /**
- * A simulated cluster without pre-vote (`plainElections`), which records its traces and injected
- * faults as cues (events) for the CLI's playback.
+ * A simulated cluster that records a run for the CLI to play back. The recording is a list of cues,
+ * each of which is an injected fault or the nodes' latest trace rows. Elections use no pre-vote
+ * (`plainElections`).
  */
 export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;
@@ -58,8 +62,8 @@ export class RecordingCluster extends Cluster {
   }
 
   /**
-   * Starts elections at node `id` until it wins, or until it loses one in a term higher than any
-   * node had before this call. Returns whether it won.
+   * Makes node `id` start elections, and returns whether it won. A node may lose only because its
+   * term is behind, so it retries until its term exceeds every term from before this call.
    */
   override campaign(id: NodeId): boolean {
     const highestTerm = Math.max(...this.ids.map((one) => this.core(one).currentTerm));

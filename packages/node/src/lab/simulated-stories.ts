@@ -27,12 +27,16 @@ interface SimulatedStory {
   /** A Raft core that lacks the rule that this story demonstrates. */
   readonly coreWithoutRule: typeof RaftCore;
   /**
-   * The rule to omit when the story is recorded for playback, where `coreWithoutRule` is not used. Not
-   * needed for pre-vote, which recordings never use.
+   * Names the omitted rule for `recordStory`, which builds its own Raft core instead of using
+   * `coreWithoutRule`. The pre-vote story needs no value here, because recorded runs always have
+   * pre-vote off.
    */
   readonly missingRule?: MissingRule;
   prepare(cluster: Cluster): void;
-  /** Yields at each scene. */
+  /**
+   * Runs the story, and yields at each point where the nodes' state should be captured as a
+   * {@link Scene}.
+   */
   play(cluster: Cluster): Generator<void>;
 }
 
@@ -46,7 +50,8 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
     missingRule: "commit",
     prepare: (cluster) => cluster.crash("n5"),
     *play(cluster) {
-      // Deliver only heartbeats that carry no commit index.
+      // Hold back every AppendEntries from n1 that carries entries or a commit index. Only its
+      // empty heartbeats are delivered.
       cluster.shouldHold = ({ from, message }) =>
         from === "n1" &&
         message.type === "AppendEntries" &&
@@ -74,8 +79,9 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
       cluster.crash("n1");
       cluster.restart("n1");
       if (cluster instanceof RecordingCluster) {
-        // A recorded run omits the writes: the live view identifies an entry by its index and term,
-        // which the two leaders' entries would share.
+        // When recording, only start the two elections, and write nothing. The two leaders would
+        // create different entries with the same index and term, and the playback could not tell
+        // them apart.
         for (const id of ["n1", "n2"]) cluster.step(id, (core) => core.expireTimer());
         cluster.settle();
       } else {
@@ -118,8 +124,9 @@ export function simulateStory(name: string, hasRule: boolean): Scene[] {
 }
 
 /**
- * Like {@link simulateStory}, but also records playback cues: for the preparation, then for each
- * scene.
+ * Like {@link simulateStory}, but also records cues: the faults and trace rows from which the CLI
+ * animates the story. `parts[0]` has the cues of the preparation, and each later part has those
+ * that lead to one scene.
  */
 export function recordStory(
   name: string,

@@ -29,6 +29,7 @@ interface Dependencies {
   readonly clusterClock: ClusterClock;
   readonly disk: Pick<Disk, "logState">;
   readonly roster: Pick<Roster, "supportedLevel" | "anyServesEtcd">;
+  /** An operator's request not to raise the store level (data format version) automatically. */
   readonly hold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
 }
 
@@ -62,8 +63,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #lastMaintainMs = 0;
   #checkedRevision = 0;
   /**
-   * The last term for which this node proposed an epoch (a leader's random marker, for detecting
-   * diverged histories). Reset to 0 if the proposal fails.
+   * The last term for which this node proposed an epoch. An epoch is a random id that each leader
+   * writes to the log before its first write. Clients compare epochs to detect that the cluster's
+   * history was replaced, as by a restore. Reset to 0 if the proposal fails.
    */
   #epochTerm = 0;
   #applicationChecksLeft = 0;
@@ -109,7 +111,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const { store } = this.#node;
     if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
-    // The etcd API serves no requests at revision 0, so do not wait for the next periodic check.
+    // The etcd API serves no requests while the store is at revision 0. Marking the API as served
+    // creates the first revision, so do it now instead of at the next periodic check.
     if (store.revision === 0) this.#markEtcdApi();
     this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
@@ -122,8 +125,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     this.#node.clusterClock.onApplied(term);
-    // Application commands do not change the revision, so request two state checks explicitly: one
-    // computes the hashes, and the next compares them.
+    // Members normally compare state hashes after the store's revision changes. Commands of the
+    // application (the user's state machine) do not change it, so request two checks explicitly:
+    // one computes the hashes, and the next compares them.
     if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
       this.#applicationChecksLeft = 2;
       this.#lastApplicationCommandMs = this.#node.store.clusterTimeMs;
@@ -135,8 +139,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /**
-   * Whether all members have had time to hash the application since its last command. An expensive
-   * hash is computed once per period, and a slower member's period may be twice as long.
+   * Whether all members have had time to hash the application's state since its last command. If
+   * hashing is expensive, a member does it only once per `hashPeriodMs`. A slower member's period
+   * may be twice this node's, so wait for two periods.
    */
   #haveMembersHashed(): boolean {
     const { lastCheck, clusterTimeMs, applicationCost } = this.#node.store;
@@ -148,8 +153,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   /**
    * False while the disk accepts no writes, or while one entry, such as a large delete, takes many
-   * steps to apply. Lease keep-alives may get no reply then, and clients may send no more, so the
-   * cluster clock must treat that time as an outage.
+   * steps to apply. A lease keep-alive may then get no reply, and a client that awaits the reply
+   * sends no further ones. The cluster clock, by which leases expire, must therefore treat that
+   * time as an outage.
    */
   #isServingWrites({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;

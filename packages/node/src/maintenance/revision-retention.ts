@@ -21,9 +21,14 @@ interface Sample {
 }
 
 /**
- * Decides how much history a leader keeps (decision 50). A revision is kept for `history-ms`. It is
- * compacted earlier if the total size of later puts exceeds the size of the current data by a
- * margin, or if the store would exceed its quota.
+ * Decides up to which revision a leader compacts the history. A revision is normally kept for
+ * `history-ms`, and so are the last `history-revisions` revisions. Three size limits can compact it
+ * earlier:
+ * - Quota: the store, including its history, is over its quota.
+ * - Margin: the puts made since that revision are larger than the live data plus an allowance,
+ * called the margin.
+ * - Bytes limit: the old versions are larger than `history-bytes`.
+ * See docs/internals/decisions/0050-history-is-measured-in-puts.md.
  */
 export class RevisionRetention {
   readonly #store: KvStateMachine;
@@ -97,8 +102,9 @@ export class RevisionRetention {
 
   #oldestByMargin(): number {
     const { payloadBytes, keyCount, oldVersions } = this.#store;
-    // Neither `history-bytes` nor the quota counts per-version overhead, so a margin applies even
-    // if `history-bytes` is set.
+    // The margin applies even if `history-bytes` is set, because it is the only limit that counts
+    // each version's fixed overhead. Without it, many tiny puts could use far more memory than the
+    // other limits allow.
     const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
     const liveDataBytes = payloadBytes + keyCount * VERSION_BYTES;
     return this.#marginCutoff.findCutoff(
@@ -127,8 +133,9 @@ export class RevisionRetention {
 
   /**
    * The oldest revision that `history-bytes` allows keeping. If that setting is absent, a default
-   * limit applies, but only to revisions older than `history-ms`. Without the default,
-   * `history-revisions` could keep the values of a mass delete forever.
+   * limit applies, but only to revisions older than `history-ms`. The default is needed because a
+   * mass delete is a single revision. In an idle store it would stay among the last
+   * `history-revisions` forever, and its deleted values would never be freed.
    */
   #oldestByBytesLimit(): number {
     const { servesEtcd, compactRevision, oldVersions } = this.#store;
@@ -161,8 +168,8 @@ function freedBytesOf(store: OldVersions, version: number): number {
 }
 
 /**
- * The most changes that one `findCutoff` call examines. That takes about 10 ms, and is more than
- * can be written between two calls.
+ * The most changes that one `findCutoff` call examines, which takes about 10 ms. Clients cannot
+ * write this many changes between two calls, so the scan always catches up.
  */
 const STEP_CHANGES = 131_072;
 
@@ -177,8 +184,9 @@ interface Scan {
 }
 
 /**
- * Finds a compaction point by summing the sizes of the oldest changes. Revisions differ too much in
- * size for an estimate: compacting slightly too far could discard a mass delete.
+ * Finds the revision to compact to by adding up the exact sizes of the oldest changes. An estimate
+ * from the average size would not do, because one revision can be huge. Compacting one revision too
+ * far could discard all the values needed to undo a mass delete.
  */
 class CutoffFinder {
   readonly #sizeOf: SizeOf;

@@ -15,15 +15,15 @@ interface Dependencies extends ServiceDependencies {
 
 /**
  * Transfers leadership to a voter that can write, if this leader's disk is full or its application
- * is loading a snapshot. Such a member has the whole log and can be elected, but cannot serve
- * clients.
+ * is loading a snapshot. A node in that state may have the whole log and win elections, but cannot
+ * serve clients.
  *
- * The Raft core does not cover this case, because it steps down only if a log write hangs. If a
- * checkpoint or a snapshot hits the full disk first, the leader refuses writes, so no log write
- * ever hangs.
+ * The Raft core's own check is not enough: it makes a leader step down only when a log write hangs.
+ * But if a checkpoint or a snapshot discovers the full disk first, the leader refuses client
+ * writes, and so never attempts a log write.
  *
  * If every voter's disk is full, the leader stays: it still serves reads, and the voters might be
- * unable to persist an election.
+ * unable to persist their votes.
  */
 export class UnfitLeaderHandOver {
   readonly #node: Dependencies;
@@ -35,8 +35,9 @@ export class UnfitLeaderHandOver {
   constructor(node: Dependencies) {
     const { nodeId: name, address } = node.identity;
     this.#node = node;
-    // Ask as the admin, because an anonymous caller gets no status. Peers trust the principal that
-    // a member attaches to a forwarded request.
+    // This context is used to ask a voter for its status, to see whether it can write. Anonymous
+    // callers may not read the status, so ask as the admin. No credentials are needed, because
+    // peers trust the principal that a member attaches to a forwarded request.
     const principal = { kind: "admin" } as const;
     this.#context = {
       caller: { name, address, isEncrypted: true, principal, node: null, via: null },
@@ -74,8 +75,8 @@ export class UnfitLeaderHandOver {
     const { forwarder, driver } = this.#node;
     if (!this.#shouldHandOver()) return forwarder.release(this.#context);
     const { peers, configuration, transferTarget } = driver.view();
-    // Wait for the transfer in progress. A second transfer would be refused, and the rotation would
-    // skip that voter.
+    // Wait for the transfer in progress. A second transfer would be refused, and its target would
+    // lose its turn.
     if (transferTarget !== null) return;
     const voters = peers.filter(
       ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),

@@ -10,7 +10,10 @@ const NOTHING_ACKNOWLEDGED: Acknowledged = {
   commitIndex: 0,
 };
 
-/** The term, vote and log position that each peer has acknowledged as durable. */
+/**
+ * Tracks the term, vote and log position that each peer has acknowledged as durable. A peer that
+ * later reports less has lost data.
+ */
 export class Acknowledgements {
   readonly #nodeId: NodeId;
   readonly #readPersisted: (id: NodeId) => Acknowledged | null;
@@ -27,8 +30,9 @@ export class Acknowledgements {
   }
 
   /**
-   * Records what a message acknowledges. Only messages that are sent after the sender's state is
-   * durable count, so an ordinary crash never looks like data loss.
+   * Records what `message` proves about its sender's durable state. Only state that the sender
+   * stored on disk before sending is recorded. So a peer that merely crashed and restarted is never
+   * mistaken for one that lost data.
    */
   note(from: NodeId, message: RaftMessage, ownView: LiveView): void {
     const { term } = message;
@@ -72,9 +76,10 @@ export class Acknowledgements {
 }
 
 /**
- * Describes the durable state that a member has lost, or returns null. Compares its current term,
- * vote and log position (`now`) with what it acknowledged earlier (`before`). In a later term only
- * committed entries are required, because a new leader may have removed the others (Raft §5.3).
+ * Describes the durable state that a member has lost, or returns null. It compares the member's
+ * current term, vote and log position (`now`) with what the member acknowledged earlier (`before`).
+ * If the term is the same, every acknowledged entry must still be there. If the term is later, only
+ * the committed entries must be, because a new leader may have removed the others (Raft §5.3).
  */
 export function describeLoss(before: Acknowledged, now: Standing): string | null {
   if (now.term < before.term) return `it had reached term ${before.term}, and is in ${now.term}`;

@@ -17,12 +17,16 @@ export type AddressCheckResult =
 
 export interface AddressCheckInput {
   readonly answer: ProbeResult;
-  /** The identity of the member's process when it last passed a handshake, or null if it never has. */
+  /**
+   * The identity that the member's process reported in its last accepted handshake, used to check
+   * that the same server responds at the new address. Null if there was no such handshake.
+   */
   readonly known: PeerBoot | null;
   readonly force: boolean;
   /**
    * Whether the cluster has an origin: a unique id by which members tell another cluster's data
-   * from their own. Until then, a server must show that it has no data before it is added.
+   * from their own. If it has none yet, a new server must be running, and report that it has no
+   * data, before it is added.
    */
   readonly hasOrigin: boolean;
 }

@@ -31,15 +31,16 @@ interface Mismatch {
   failingSinceMs: number | null;
   nextCheckMs: number;
   /**
-   * Whether probes have confirmed the move. The update is only waiting for another membership
-   * change, so the probes need not be repeated.
+   * Whether probes have confirmed the move, but the update was refused because of a concurrent
+   * membership change. The retry then skips the probes.
    */
   isConfirmed?: boolean;
 }
 
 /**
- * On a leader, writes the new address of a member that has moved into the configuration, where new
- * members, clients and the CLI find it (docs/internals/decisions/0019-addresses-follow-members.md).
+ * Runs on the leader, and updates the configuration when a member has moved to a new address. New
+ * members, clients and the CLI look up addresses in the configuration
+ * (docs/internals/decisions/0019-addresses-follow-members.md).
  */
 export class AddressUpdater {
   readonly #node: Dependencies;
@@ -67,8 +68,9 @@ export class AddressUpdater {
   }
 
   /**
-   * An operator may set a member's address before the member moves. That address is not overwritten
-   * until the member restarts.
+   * Keeps this class from undoing an operator's address change. The operator may set the new
+   * address before the member moves, while the member still advertises the old one. So that member
+   * is not checked again until it restarts.
    */
   #keepChosenAddresses(before: RaftView, view: RaftView): void {
     const { roster } = this.#node;
@@ -146,7 +148,10 @@ export class AddressUpdater {
     });
   }
 
-  /** What this node or an admitted peer advertises. Null if the peer is not connected. */
+  /**
+   * The boot id and address that `id` advertises. For a peer, `callOf` supplies them from the Hello
+   * of its inbound connection. Null if the peer is not connected.
+   */
   #advertisementOf(id: NodeId): Pick<Hello, "bootId" | "advertiseAddress"> | null {
     const { identity, transport } = this.#node;
     if (id !== identity.nodeId) return transport.callOf(id);

@@ -6,8 +6,9 @@ import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * How long a restarted peer stays on probation. This gives it time to contact the other members,
- * any of which may know that it runs on a copy of its data directory.
+ * How long a restarted peer stays on probation: it is admitted, but its new boot id is not
+ * persisted yet. This gives the peer time to contact the other members, any of which may know that
+ * it runs on a copy of its data directory.
  */
 const PROBATION_MS = 2000;
 const RETRY_MS = 100;
@@ -41,8 +42,8 @@ export class CopyCheck {
   }
 
   /**
-   * Whether the term, vote or log position in `hello` is behind what its sender has acknowledged,
-   * which means that it lost data.
+   * Whether the sender of a hello has lost data. It has if its `standing` (its reported term, vote
+   * and log position) is behind what it acknowledged earlier.
    */
   showsDataLoss({ from, standing }: Hello): boolean {
     return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
@@ -99,9 +100,9 @@ export class CopyCheck {
     const loss = standing === undefined ? null : describeLoss(this.acknowledgedBy(from), standing);
     if (loss !== null) return loss;
     const refusedCopy = readRefusedCopy(this.#node.directory, from);
-    // A reverted disk can bring back an old release, which does not report its term and log
-    // position, and forgets that it was refused. So once a copy has been refused, also refuse a
-    // hello without that report.
+    // Reverting a disk can also bring back an old Quorate release. Such a process does not remember
+    // being refused, and sends no `standing` that would reveal its data loss. So once a copy has
+    // been refused, also refuse a hello without `standing`.
     if (
       standing === undefined &&
       recordedBootNumber > 0 &&

@@ -1,7 +1,9 @@
 /*
  * Persistent records about nodes that were started from a copy of a data directory (a clone, a
- * backup or a reverted disk). The records are rows in the table of peers, under ids that no node
- * can have, so that earlier releases still open the directory (docs/internals/disk-format.md).
+ * backup or a reverted disk).
+ * Earlier releases must still be able to open the directory, so the records reuse its table of
+ * known peers (docs/internals/disk-format.md). Each record is a row with an id that no node can
+ * have, such as "(copy of n2)". The row's `incarnation` field holds the record's text.
  */
 import type { Acknowledged, NodeId } from "@quorate/wire";
 import type { NodeDirectory } from "./replica.ts";
@@ -14,9 +16,10 @@ export interface RefusedCopy {
   /** The term, vote and log position that the member had acknowledged at the time of the refusal. */
   readonly acknowledged: Acknowledged;
   /**
-   * The member's recorded boot number at the time of the refusal. Until a later boot is recorded,
-   * each hello from the member must report its term and log position. 0 if the original member was
-   * seen to run a release too old to report them.
+   * The member's boot number (the count of its starts), as recorded at the time of the refusal.
+   * Until a later start is recorded, the member's handshakes must report its term and log position,
+   * to show that they do not come from the copy. 0 turns that requirement off, for an original
+   * member whose release is too old to report them.
    */
   readonly bootNumber: number;
 }

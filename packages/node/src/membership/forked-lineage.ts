@@ -4,13 +4,17 @@ import { describeCopy } from "../transport/copy-refusal.ts";
 import type { Participation } from "./participation.ts";
 import type { Replica } from "./replica.ts";
 
-/** Time for a working cluster to finish an election. */
+/**
+ * How long to wait for a quorum to confirm this node's leader. It gives a healthy cluster time to
+ * finish an election.
+ */
 const QUORUM_WAIT_MS = 3000;
 const QUORUM_RETRY_MS = 100;
 
 /**
- * How far a node has applied: its revision, and its epochs (the random markers that successive
- * leaders commit).
+ * The history that a node has applied: its epochs and its current revision. Each new leader begins
+ * an epoch by committing a random id. Epochs are numbered consecutively, so two nodes with
+ * different ids for the same number have diverged.
  */
 export interface AppliedRevisions {
   readonly epochs: readonly Epoch[];
@@ -22,9 +26,10 @@ interface Dependencies extends Replica {
 }
 
 /**
- * Refuses connections between two members whose lineages (committed histories) have diverged. Raft
- * would let the longer log or the higher term win, although neither shows which lineage has a
- * quorum (docs/internals/decisions/0038-a-copy-excludes-itself.md).
+ * Refuses connections between two members whose committed histories have diverged, as when one runs
+ * on a copied data directory. If they connected, Raft would let the longer log or the higher term
+ * win, even if that is the history without a quorum
+ * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class ForkCheck {
   readonly #node: Dependencies;
@@ -37,8 +42,8 @@ export class ForkCheck {
   }
 
   /**
-   * The refusal for a peer whose lineage forks from this node's, or null. The refusal itself does
-   * not permanently ban either node.
+   * Returns a refusal if the peer's history has forked from this node's, or else null. The refusal
+   * only rejects this connection: it does not tell the peer to withdraw from Raft.
    */
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
@@ -59,14 +64,18 @@ export class ForkCheck {
     };
   }
 
-  /** Stops this node if the peer's lineage has a leader, and its own has no quorum. */
+  /**
+   * Stops this node if the peer's side of the fork has a leader, and this node's side has no
+   * quorum.
+   */
   #stopIfSuperseded({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
     const own = driver.view();
     const peerConfigAheadBy = (configurationIndex ?? 0) - own.configurationIndex;
     const { voters, votersOutgoing } = own.configuration;
-    // A node whose disk was reverted to when it was the only voter is its own quorum. A quorum
-    // check would always pass, so the node excludes itself at once.
+    // This node believes that it is the only voter, but the peer has a newer configuration. So this
+    // node's disk was reverted to before the cluster grew. A quorum check would always pass for a
+    // sole voter, so the node withdraws from Raft without one.
     if (
       peerConfigAheadBy > 0 &&
       [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)
@@ -84,9 +93,11 @@ export class ForkCheck {
 
 /**
  * Returns the last revision that this node shares with the peer if their histories have forked, or
- * null if one is a prefix of the other. It compares epochs, because comparing terms misses two
- * kinds of fork: one hidden by a snapshot that ends beyond this node's log, and one in a term that
- * was used twice. This runs for every message, and takes constant time unless there is a fork.
+ * null if one is a prefix of the other. This runs for every message, and takes constant time unless
+ * there is a fork.
+ * It compares epochs, because Raft's comparison of terms misses a fork in two cases:
+ * - The peer's snapshot ends beyond this node's log, so there is no entry to compare.
+ * - Both sides have used the same term number for different entries.
  */
 export function findForkRevision(
   own: AppliedRevisions,
@@ -123,8 +134,9 @@ function firstEpochFrom(epochs: readonly Epoch[], number: number): Epoch | undef
 }
 
 /**
- * Reports whether a quorum confirms this node's leader soon. Knowing a leader is not enough: a node
- * that was paused or cut off still names its old one.
+ * Reports whether a read index request succeeds within `QUORUM_WAIT_MS`, which proves that this
+ * node's leader has a quorum. Knowing a leader is not enough: a node that was paused or cut off
+ * still names its old leader.
  */
 function confirmQuorum(
   { driver, clock, config }: Replica,

@@ -18,11 +18,16 @@ import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /**
- * A Hello to a client lists at most this many peers. To fit in a frame, it lists none once it
- * carries `EPOCHS_BESIDE_PEERS_MAX` epochs (one marker per leader). By then, clients identify the
- * cluster by its origin (the unique id of its history), and do not need the peers.
+ * The most peers that a hello (handshake message) to a client lists. A client normally recognizes
+ * its cluster by the origin, the unique id of the cluster's history. It needs the peers only while
+ * it knows no origin.
  */
 const PEERS_FOR_CLIENTS_MAX = 16;
+/**
+ * A hello also lists epochs: one marker for each leader, by which two histories can be compared.
+ * With this many epochs, it omits the peers, so that it fits in a frame. A cluster that has had so
+ * many leaders has an origin.
+ */
 const EPOCHS_BESIDE_PEERS_MAX = 32;
 
 interface HandshakeCallbacks {
@@ -32,8 +37,8 @@ interface HandshakeCallbacks {
    */
   readonly onReplaced: (replacement: Replacement) => void;
   /**
-   * Called if a peer's lineage (committed history) has a leader, but lacks changes that this node
-   * has applied.
+   * Called if this node is on the losing side of a fork: a peer's committed history ("lineage")
+   * lacks changes that this node has applied, and the peer's side has a leader.
    */
   readonly onContradicted: (evidence: string) => void;
 }
@@ -41,7 +46,16 @@ interface HandshakeCallbacks {
 interface Dependencies extends Replica {
   readonly roster: Roster;
   readonly guard: UpgradeGuard;
+  /**
+   * Keeps the data format at its current version until an operator finishes the upgrade. Members
+   * pass this on in their hellos.
+   */
   readonly hold: UpgradeHold;
+  /**
+   * Decides whether this node may exchange Raft messages. Its `standing` is the node's term, vote
+   * and log position. Its `exclusion` is set if the node is barred for running on a stale copy of a
+   * data directory.
+   */
   readonly participation: Participation;
 }
 
@@ -73,8 +87,9 @@ export class Handshakes {
    */
   #isReportedRetired = false;
   /**
-   * Whether this node may still adopt a leader's lineage: at the last check, its log was empty and
-   * it had adopted none.
+   * A new node with an empty log adopts the lineage of the first leader that sends it entries. This
+   * turns false once the node is seen to have entries or a lineage, so that later messages skip the
+   * check.
    */
   #mayAdoptLineage = true;
   #isClusterSuperseded = false;
@@ -116,9 +131,9 @@ export class Handshakes {
     );
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;
-    // A node that is excluded (barred because of its data directory) still dials, to learn of its
-    // removal. It omits its incarnation (data directory id), so that peers of every release refuse
-    // it.
+    // An excluded node still dials its peers, so that it finds out when it has been removed from
+    // the cluster. But they must not admit it. So it omits its incarnation (the id of its data
+    // directory), which makes peers of every release refuse it.
     if (exclusion !== null) return { ...hello, incarnation: null };
     return trimToFit({
       ...hello,
@@ -139,11 +154,12 @@ export class Handshakes {
     const isPeer = hello.role === "peer" && hello.clusterId === this.#node.identity.clusterId;
     if (isPeer) this.#checkSuperseded(hello.from, hello);
     const { exclusion } = this.#node.participation;
-    // Change the code: `wrongIncarnation` would make the peer conclude that its own data directory
-    // was refused.
+    // This node is excluded, so it refuses every peer. The exclusion's own code,
+    // `wrongIncarnation`, would tell the peer that the peer's data directory is at fault. Send
+    // `wrongNode` instead.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
-    // Check for a fork before admission, because what a node knows about members is valid only
-    // within its own lineage.
+    // Check for a fork first. Admission uses this node's records of the members, and those say
+    // nothing about a peer whose history has diverged.
     const forkRefusal = isPeer ? this.#forkCheck.check(hello) : null;
     if (forkRefusal !== null) {
       this.#events.refusesInbound(hello.from, forkRefusal, true);
@@ -266,8 +282,9 @@ export class Handshakes {
         from === hello.from && incarnation === hello.incarnation;
       this.#node.transport.recheck((known) => (isSameServer(known) ? refusal : null));
     }
-    // Every refusal of a peer lists the origins that this cluster has superseded, because a former
-    // member may not have sent its own origin.
+    // Tell the refused peer which origins this cluster has superseded, so that a node from before a
+    // restore or recovery finds out that it is obsolete. Always include them, because the peer's
+    // hello may not say which origin it has.
     const { replaces } = this.#admission.lineage;
     return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
   }
@@ -284,6 +301,10 @@ export class Handshakes {
     return heldLevel === 0 ? {} : { heldLevel };
   }
 
+  /**
+   * Calls `onReplaced` if the peer `witness` says that its cluster has superseded this node's
+   * origin.
+   */
   #checkSuperseded(witness: NodeId, { replaces }: Hello | HelloRefused): void {
     if (replaces === undefined || this.#isClusterSuperseded) return;
     const { origin } = this.#admission.lineage;
@@ -293,9 +314,10 @@ export class Handshakes {
   }
 
   /**
-   * The data directory id that this node has recorded for `peer`, to send in the hello. If the peer
-   * has since started a new cluster on a new directory, the mismatch tells it not to record this
-   * node as a member. Otherwise it would later refuse the node that replaces this one.
+   * The data directory id that this node has recorded for `peer`, to send in the hello.
+   * The peer may have been wiped since, and be bootstrapping a new cluster with the same member
+   * names. The outdated id shows it that this node belongs to the old cluster. Without it, the peer
+   * would record this node as a member, and later refuse the new cluster's node of the same name.
    */
   #expectedIncarnation(peer: NodeId | null): readonly Founder[] | null {
     const start = peer === null ? null : this.#node.directory.peerIdentity(peer);

@@ -17,16 +17,20 @@ interface Dependencies extends Replica {
 
 type JoinStatus = Omit<JoinReply, "type" | "requestId">;
 
-/** Why a join cannot proceed. A plain string is expected to clear without an operator. */
+/**
+ * Why a join cannot proceed. A plain string is a temporary reason, which should go away by itself.
+ * `forOperator` is a reason that needs an operator to act.
+ */
 type Blocker = string | { readonly forOperator: string };
 
 /** A change to propose, the reason why the join is blocked, or null if there is nothing to do. */
 type JoinStep = MembersChange | Blocker | null;
 
 /**
- * The leader's side of Join. Each request advances the join by one ordinary membership change. That
- * change is chosen from the current configuration alone, so any leader can continue what another
- * began.
+ * Handles Join requests on the leader. A node that joins by itself uses its name plus a suffix as
+ * its id, such as `n1.3fa9c2`. If a silent member has the same name, the new node replaces it.
+ * Each request advances the join by one ordinary membership change. That change is chosen from the
+ * current configuration alone, so any leader can continue what another began.
  */
 export class JoinHandler {
   readonly #node: Dependencies;
@@ -68,8 +72,9 @@ export class JoinHandler {
    */
   #removeAbandoned(): void {
     const { configuration } = this.#node.driver.view();
-    // A learner that an operator added is kept, unless the original member is back at the learner's
-    // address.
+    // Whether the original `member` is back, so that `learner` is no longer needed. A provisional
+    // learner (one that no operator has confirmed) is then always removed. Any other is removed
+    // only if `member` has the same address.
     const displaces = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||
@@ -146,7 +151,8 @@ export class JoinHandler {
     }
     const responsive = sameNameIds.find((one) => !this.#isSilent(one));
     if (responsive !== undefined) return this.#describeReplacementWait(responsive);
-    // A disk that was wiped again during its replacement has left a learner behind.
+    // If the node's disk was wiped again while it was replacing the old member, the learner from
+    // that earlier attempt is still in the configuration. Remove it first.
     const leftover = otherSameNameIds.find((one) =>
       driver.view().configuration.learners.includes(one),
     );
@@ -223,8 +229,8 @@ export class JoinHandler {
   }
 
   /**
-   * Only a committed configuration counts, because the node creates its data directory based on
-   * this reply.
+   * The status to report to the joining node. It is `waiting` while the configuration is
+   * uncommitted, because the node creates its data directory based on this reply.
    */
   #joinStatus({ id, staysLearner }: JoinRequest, blocker: string): JoinStatus {
     const { configuration, configurationIndex, commitIndex } = this.#node.driver.view();
@@ -264,9 +270,9 @@ function membersWithSameName(id: NodeId, { voters, learners }: Configuration): N
 }
 
 /**
- * Whether `id` is a permanent learner: one that is never meant to vote. Only an operator adds one,
- * so its id lacks the suffix that automatic joins append. A learner with a suffix counts only if it
- * has replaced the member without the suffix. Otherwise it has just not finished joining.
+ * Whether `id` is a permanent learner: one that is never meant to vote. Only an operator adds such
+ * a learner, so it has a plain id such as `n4`. A learner with a join suffix, such as `n4.3fa9c2`,
+ * is permanent only if it has replaced `n4`. Otherwise it has just not finished joining.
  */
 function isPermanentLearner(id: NodeId, { learners, staging, retired }: Configuration): boolean {
   const name = nameOfMember(id);

@@ -5,7 +5,10 @@ import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 
 /** How a requested change is carried out, given the current configuration. */
 export interface MemberPlan {
-  /** What the leader proposes first. */
+  /**
+   * The configuration that the leader proposes first. Its `staging` lists the learners that are
+   * promoted automatically once they have caught up.
+   */
   readonly target: ConfigurationTarget;
   /** The voters once the whole change is done. */
   readonly finalVoters: readonly NodeId[];
@@ -32,7 +35,10 @@ export interface Replacement {
 export interface NewAddress {
   readonly id: NodeId;
   readonly address: string;
-  /** Whether the member is being added. If so, it may be started later. */
+  /**
+   * Whether the member is being added. A new member need not be running yet when its address is
+   * probed.
+   */
   readonly isNewcomer: boolean;
   /** The member that currently has this address, or null. */
   readonly takenBy: NodeId | null;
@@ -41,7 +47,7 @@ export interface NewAddress {
 export type Addresses = ReadonlyMap<NodeId, string>;
 
 /**
- * Plans `change`, or returns the reason why it is invalid. `knownAddresses` holds every member's
+ * Plans `change`, or returns the reason why it is invalid. `options.known` holds every member's
  * address.
  */
 export function planChange(
@@ -96,6 +102,10 @@ function planAdd(
   };
 }
 
+/**
+ * Plans the promotion of a learner, or the confirmation of a provisional voter. A voter is
+ * provisional if it replaced a member of the same name and no operator has confirmed that yet.
+ */
 function planPromote(
   configuration: Configuration,
   id: NodeId,
@@ -174,8 +184,11 @@ function planAddress(
 }
 
 /**
- * @param facts `hasCaughtUp`: the new member recently had every committed entry. Under continuous
- *   writes it may never be observed to have the very latest.
+ * Plans the next step of a replacement: add `withId` as a learner, or, once it has caught up, swap
+ * it for `id`.
+ * @param facts `known` holds every member's address. `hasCaughtUp` says that the new member
+ * recently had every committed entry. That is enough, because under continuous writes it may always
+ * be slightly behind the commit index.
  */
 export function planReplace(
   view: RaftView,

@@ -35,7 +35,10 @@ export interface MemberProbeOptions {
   readonly nodeId: NodeId;
   readonly bootId: string;
   readonly dialer: Dialer;
-  /** Knows which links an injected fault cuts. Absent before the node has started. */
+  /**
+   * Used to check whether fault injection has cut the link to a node. Absent before this node has
+   * started.
+   */
   readonly transport?: TcpTransport;
   /**
    * Timeout of one probe in ms, covering name lookup, connection and hello. Default: two seconds.
@@ -49,9 +52,10 @@ const TIMEOUT_MS = 2000;
 const PROBES_MAX = 16;
 
 /**
- * Finds out what listens at an address before the address is proposed. It connects as a client,
- * because every node accepts clients and tells them its identity. So it works the same for a
- * member, a server that is waiting to be added, and a server of another cluster.
+ * Finds out which server listens at an address, before that address is used in a membership change.
+ * It connects as a client, because every node accepts clients and tells them its identity. So it
+ * works the same for a member, a server that is waiting to be added, and a server of another
+ * cluster.
  */
 export class MemberProbe {
   readonly #options: MemberProbeOptions;

@@ -34,8 +34,8 @@ export type MembersOutcome =
 
 interface Precondition {
   /**
-   * Returns why an automatic change must not proceed, or null. The function is null for an
-   * operator's request.
+   * For an automatic change: a function that returns why the change must stop, or null if it may
+   * proceed. For an operator's request, there is no function.
    */
   readonly obstacle: (() => string | null) | null;
 }
@@ -62,10 +62,11 @@ export class Membership {
   }
 
   /**
-   * Calls `done` once, now or later. A change with `obstacle` is automatic, not an operator's.
-   * It never confirms a provisional member (an automatic replacement that an operator has yet to
-   * approve), and a replacement is abandoned if `obstacle` returns a reason before its second
-   * step.
+   * Changes the membership, and calls `done` once, now or later.
+   * Pass `obstacle` only for a change that the cluster makes automatically. If it returns a reason
+   * before a replacement's second step, the replacement is abandoned. A member that automatically
+   * replaced another is provisional until an operator confirms it, so an automatic change leaves it
+   * provisional.
    */
   change(
     changeRequest: ChangeMembersRequest,
@@ -117,7 +118,10 @@ export class Membership {
     this.#node.clock.soon(() => this.#runSecondStep());
   }
 
-  /** Plans again: the membership or the leader may have changed during the probe. */
+  /**
+   * Continues a change after probing the member's new address. It plans again, because the
+   * membership or the leader may have changed during the probe.
+   */
   #onProbeResult(
     request: ChangeMembersRequest & Precondition,
     id: NodeId,
@@ -215,15 +219,19 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // Mark `id` as confirmed, unless it is provisional and the change is automatic. An unconfirmed
-    // member counts as provisional if another current or former member has its name. So mark even
-    // the first one, or it would become provisional as soon as another node joined under that name.
+    // Mark `id` as confirmed, unless it is provisional and the change is automatic. Members that
+    // join automatically get ids like `n1.3fa2c9`: a name and a suffix. An unconfirmed member is
+    // provisional if another current or former member has the same name. So even the first `n1`
+    // needs the mark, or it would become provisional when a second `n1` joined.
     const isAutomatic = request.obstacle !== null;
     if (isAutomatic && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
 
-  /** A dry run gets only these checks. The core validates a real change again, more strictly. */
+  /**
+   * Checks that the change keeps a quorum, and proposes it unless it is a dry run. The Raft core
+   * then applies stricter checks, so a change can fail although its dry run passed.
+   */
   #execute(
     {
       dryRun,

@@ -28,9 +28,10 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * Do not add to this list: a connection appends `bulk` or `tls`, and released decoders refuse more
- * than 16 capabilities. Announce a new request by raising `REQUEST_LEVEL`, and a new log command by
- * raising the store level (data format version).
+ * Do not add to this list. Released versions refuse a hello (handshake message) with more than 16
+ * capabilities, and two places are needed for `bulk` and `tls`, which a connection may append.
+ * Instead, announce a new request by raising `REQUEST_LEVEL`, and a new log command by raising the
+ * store level (data format version).
  */
 const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   ORIGIN_CAPABILITY,
@@ -56,7 +57,10 @@ export interface HelloSender {
    * empty log, or null.
    */
   readonly joinedOriginId: OriginId | null;
-  /** The nodes to list in the hello, each with its incarnation (data directory id), or null. */
+  /**
+   * Nodes whose incarnation (data directory id) the sender knows and announces in the hello. Null
+   * if it announces none.
+   */
   readonly acquaintances: readonly Founder[] | null;
 }
 
@@ -89,9 +93,10 @@ export function createHello(
 }
 
 /**
- * Drops the oldest epochs (one marker per leader, used to detect diverged histories) until the
- * hello fits in a frame. A hello is too large only if names and addresses are very long. The
- * receiver then compares fewer epochs, as if the sender had discarded them already.
+ * Drops the oldest `epochs` until the hello fits in a frame. An epoch marks one leader's tenure,
+ * and the receiver compares epochs to detect diverged histories. Dropping some is harmless: the
+ * receiver compares fewer, as if the sender had discarded them already. It is needed only if names
+ * and addresses are very long.
  */
 export function trimToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;
@@ -127,8 +132,8 @@ function baseHello(identity: NodeIdentity): Hello {
     newestLevel: NEWEST_LEVEL,
     requestLevel: REQUEST_LEVEL,
     ...(isSlow(identity) ? { isSlow: true } : {}),
-    // A node without data reports no boot number, or a client would mistake its restart for a
-    // restore from a backup.
+    // The boot number counts the starts on a data directory, so a node without data reports none.
+    // Otherwise a client would mistake that node's restart for a restore from a backup.
     bootNumber: null,
     configurationIndex: 0,
   };

@@ -27,8 +27,8 @@ export async function probeWithOrigin(
 
 /**
  * Fills in `isEmpty` for early 0.1 nodes, which report an empty log only in their status, not in
- * their hello. The status request needs no credentials: those nodes have no TLS, so a probe reaches
- * one only while plaintext is allowed.
+ * their hello. The status is requested without credentials. Those nodes do not support TLS, so the
+ * probe that got this hello must have used plaintext too.
  */
 async function addIsEmpty(hello: Hello, address: string): Promise<Hello> {
   if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;

@@ -5,11 +5,19 @@ import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
+/**
+ * The dependencies of {@link OriginKeeper}, which gives the cluster its origin: a unique id for its
+ * history.
+ */
 export interface OriginKeeperOptions {
   readonly nodeId: NodeId;
+  /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
   readonly random: Random;
-  /** A member's hello on the current outbound connection to it, or null. */
+  /**
+   * The handshake message that a member sent on this node's current connection to it, or null if
+   * there is none.
+   */
   readonly outboundHelloOf: (
     id: NodeId,
   ) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
@@ -20,10 +28,11 @@ export interface OriginKeeperOptions {
 }
 
 /**
- * Assigns the cluster its origin as soon as every member supports origins. An origin is a random id
- * for the cluster's history, plus the founders (the members at that time, with their data directory
- * ids). An early 0.1 member would drop the origin from its snapshots and from membership changes
- * that it leads, so the cluster has none until every member is upgraded and connected.
+ * Makes the leader propose an origin if the cluster has none. An origin is a random id for the
+ * cluster's history, plus its `founders`: the members at that time, with their data directory ids.
+ * Early builds of version 0.1 do not know origins. They would drop the origin when they take a
+ * snapshot or lead a membership change. So the leader waits until every member is connected and has
+ * declared support for origins.
  */
 export class OriginKeeper implements DriverObserver {
   readonly #options: OriginKeeperOptions;
@@ -55,8 +64,8 @@ export class OriginKeeper implements DriverObserver {
       founders.push({ id, incarnation: memberIncarnation });
       existingOriginId ??= hello?.origin ?? null;
     }
-    // Reuse an origin that a member still has. That happens if it was down while all others were
-    // downgraded to early 0.1, which drops the origin.
+    // Reuse the origin id if a member still has one. That member was down while all the others were
+    // downgraded to an early 0.1 build and lost the origin.
     return { id: existingOriginId ?? randomOriginId(this.#options.random), founders };
   }
 }

@@ -33,8 +33,9 @@ export class Participation {
   }
 
   /**
-   * This node's term, vote and last log index. The index includes entries lost to detected
-   * corruption, because the node still votes as if it had them (the vote floor).
+   * The term, vote and last log index that this node reports in its hello, so that peers can detect
+   * data loss. If detected corruption has truncated the log, the index is the log's former end
+   * (`voteFloor`), because the node still votes as if it had those entries.
    */
   get standing(): Standing {
     const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#node.driver.view();
@@ -56,9 +57,10 @@ export class Participation {
   }
 
   /**
-   * Excludes this node if its term, vote or log is behind what it once acknowledged to the peer.
-   * The peer cannot check this itself: a virtual machine restored from a memory snapshot keeps its
-   * boot id, so to the peer its hello looks merely delayed.
+   * Checks a peer's reply to our hello, which states what this node once acknowledged to that peer.
+   * If this node's term, vote or log is now behind that, it has lost data, and excludes itself. The
+   * peer cannot decide this. A virtual machine restored from a memory snapshot keeps its boot id,
+   * so the peer could not tell our outdated hello from a delayed one.
    */
   checkReply({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);

@@ -1,8 +1,10 @@
 /*
- * An empty data directory may mean a lost disk, or a volume that is not mounted. In the second case
- * the replacement member stores its data on the root disk. Mounting the volume later hides that
- * data, and brings back the data of a removed member. So a replacement is provisional until it is
- * confirmed (docs/internals/decisions/0029-founding-is-an-act.md).
+ * A node that starts with an empty data directory can join as a new member, replacing its former
+ * self. That is right if its disk was lost. But its volume may just not be mounted, and the new
+ * member then stores its data on the root disk. Mounting the volume later hides that data, so the
+ * new member vanishes, and the removed member's data is back. A replacement is therefore
+ * "provisional" until an operator confirms it
+ * (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 import type { Configuration, NodeId } from "@quorate/wire";
 import { isProvisional, nameOfMember } from "@quorate/wire";
@@ -55,8 +57,9 @@ export function checkShrinkRisk(
 }
 
 /**
- * The `confirmed` list with `id` added. Only an id with the suffix that an automatic join appends
- * needs an entry.
+ * Returns the configuration change that marks `id` as confirmed. Only a member that joined
+ * automatically can be provisional, and its id has a suffix, as in `n1.3fa9c2`. For any other id,
+ * the change is empty.
  */
 export function withConfirmed(
   id: NodeId,

@@ -5,7 +5,10 @@ import type { LagMonitor } from "../reports/lag-monitor.ts";
 
 /** How a change of voters affects the number of failures that the cluster tolerates. */
 export interface QuorumArithmetic {
-  /** The votes before, during and after the change, for the operator. */
+  /**
+   * Text for the operator: how many voters respond, and how many may fail, before, during and after
+   * the change.
+   */
   readonly lines: readonly string[];
   /** The description of the votes after the change: the last of `lines`, without its label. */
   readonly votesAfterText: string;
@@ -14,9 +17,10 @@ export interface QuorumArithmetic {
 }
 
 /**
- * Counts the votes that remain after a change to `voters`, from a leader's `view`. A voter counts
- * as failed if it is lagging, or has not replied for an election timeout. A new member does not,
- * because it votes only once it has caught up.
+ * Works out how many failures the cluster would tolerate with `voters` as its new voters. `view` is
+ * the leader's. A voter counts as failed if it is lagging, or has not replied for an election
+ * timeout. A member that is being added counts as healthy, because it becomes a voter only once it
+ * has caught up.
  */
 export function describeQuorum(
   view: RaftView,
@@ -33,8 +37,9 @@ export function describeQuorum(
   const after = countVotes(voters, live, lagging, newcomers);
   const votersChange = !sameVoters(view.configuration.voters, voters);
   if (!votersChange) {
-    // A change that keeps the same voters is not refused because of lag: correcting an address may
-    // be what fixes the lag.
+    // The voters stay the same, so count lagging voters as healthy. Otherwise their lag could get
+    // the change refused, although the change, such as a corrected address, may be what fixes the
+    // lag.
     const toleranceAfter = before.tolerance + lagging.length;
     return { lines: [`votes: ${before.text}`], votesAfterText: before.text, toleranceAfter };
   }

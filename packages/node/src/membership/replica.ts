@@ -18,7 +18,7 @@ import type { TcpTransport } from "../transport/tcp-transport.ts";
 
 /** A node's durable state. */
 export interface NodeDirectory extends Storage {
-  /** `bootNumber` counts the starts on this directory. */
+  /** `bootNumber` counts how often a node has started with this directory. */
   readonly identity: { readonly bootNumber: number };
   readonly snapshots: SnapshotStore;
   /** The member addresses that this node was started with. */
@@ -45,9 +45,10 @@ export interface NodeDirectory extends Storage {
   /** Calls `onLost` once if a file is lost beyond repair. No write completes after that. */
   whenLost?(onLost: (loss: string) => void): void;
   /**
-   * Calls `onChange` with a description if the snapshot file, and nothing else, is lost. Calls it
-   * with null once a snapshot at the same or a later index has durably replaced that file. Writes
-   * complete meanwhile, but must not be acknowledged.
+   * Reports the loss and repair of the snapshot file. If only that file is lost, `onChange` gets a
+   * description of the loss. It gets null once a snapshot at the same or a later index has durably
+   * replaced the file. Between the two calls, writes still complete, but the node must not
+   * acknowledge them.
    */
   whenSnapshotLost?(onChange: (loss: string | null) => void): void;
 }
@@ -72,9 +73,9 @@ export interface NodeEnvironment {
 }
 
 /**
- * The lowest-level components of a running node. Higher-level components receive this object and
- * call them directly. While a component is being constructed, it may use only those that
- * `NodeAssembly` has already created.
+ * The lowest-level components of a running node, which the higher-level ones call directly.
+ * `NodeAssembly` creates them one by one. A constructor that receives this object may therefore use
+ * only the fields that were created before it.
  */
 export interface Replica extends NodeEnvironment {
   readonly security: PortSecurity;

@@ -31,7 +31,7 @@ export class Roster {
     return allMembers(this.#node.driver.live.configuration);
   }
 
-  /** The member's address in the configuration, or else its startup address. */
+  /** The member's address in the Raft configuration, or else in this node's startup options. */
   addressOf(id: NodeId, { configuration }: LiveView = this.#node.driver.live): string | null {
     return addressIn(configuration, id) ?? this.#startupAddressOf(id);
   }

@@ -6,9 +6,9 @@ import type { Log } from "../reports/log.ts";
 const LOG_THRESHOLD_MS = 1000;
 
 /**
- * Reports when a restarted node has applied the entries that it knew to be committed. Until then
- * its store shows an older state, from which neither the node nor its peers could detect that their
- * histories have diverged.
+ * Reports when a restarted node has reapplied the entries that it knew to be committed. The node
+ * waits for this before it connects to its peers. Connecting nodes compare their stores' histories
+ * to detect divergence, and a partly replayed store could hide a divergence.
  */
 export class StartupReplay {
   readonly #clock: Clock;

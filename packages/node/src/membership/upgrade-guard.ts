@@ -6,9 +6,9 @@ import type { PersistBatch } from "../raft/index.ts";
 import type { NodeEnvironment } from "./replica.ts";
 
 /**
- * Prevents an `upgrade` entry, even an uncommitted one, from reaching releases that do not support
- * its store level (data format version). Those releases would apply it as a no-op, and diverge from
- * every node that applies or replays it in a later release.
+ * Keeps an `upgrade` entry, even an uncommitted one, away from peers whose release is too old for
+ * it. Such an entry raises the store's level (its data format version). An old release would apply
+ * it as a no-op, and so diverge from the nodes that do upgrade.
  */
 export class UpgradeGuard {
   readonly #node: NodeEnvironment;
@@ -16,7 +16,10 @@ export class UpgradeGuard {
   /** The highest `upgrade` level in the log, and the index of the first entry with that level. */
   #highestUpgrade = { index: 0, level: 0 };
 
-  /** `onLevelRaised` must disconnect the peers that lack {@link UpgradeGuard.level}. */
+  /**
+   * `onLevelRaised` must disconnect the peers whose release does not support
+   * {@link UpgradeGuard.level}.
+   */
   constructor(node: NodeEnvironment, onLevelRaised: () => void) {
     this.#node = node;
     this.#onLevelRaised = onLevelRaised;
@@ -28,7 +31,10 @@ export class UpgradeGuard {
     return Math.max(this.#node.store.level, this.#highestUpgrade.level);
   }
 
-  /** Call before a message is sent: a leader sends its entries before it stores them. */
+  /**
+   * Call before a message is sent. Watching the storage is not enough, because a leader sends its
+   * entries before it stores them.
+   */
   beforeSend(message: RaftMessage): void {
     if (message.type === "AppendEntries" && this.#scanForUpgrades(message.entries)) {
       this.#onLevelRaised();

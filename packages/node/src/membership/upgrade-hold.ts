@@ -6,8 +6,9 @@ import type { NodeEnvironment } from "./replica.ts";
 import type { Roster } from "./roster.ts";
 
 /**
- * The hold is stored as a row in the table of peers, under an id that no node can have, so that
- * earlier releases ignore it.
+ * The id of the fake peer under which an {@link UpgradeHold} is persisted in the table of peers.
+ * The row's `bootNumber` stores the held level. No real node can have this id, so earlier releases
+ * ignore the row.
  */
 const HOLD_ROW = "(hold)";
 
@@ -18,10 +19,10 @@ interface Dependencies extends NodeEnvironment {
 /**
  * An upgrade hold keeps the store at its current level (data format version) until an operator
  * finishes the upgrade (decision 45).
- *
  * The hold cannot be a log entry, because the previous release must be able to apply the whole log.
- * Instead members pass it on in their hellos, and each persists it. A hold applies to one target
- * level, so it ends once the store has reached that level.
+ * Instead members tell each other about it in their handshakes (`Hello`), and each persists it. A
+ * hold names the level that it blocks, and ends once the operator has raised the store to that
+ * level.
  */
 export class UpgradeHold {
   readonly #node: Dependencies;
@@ -37,16 +38,17 @@ export class UpgradeHold {
 
   get isHeld(): boolean {
     const { store, config } = this.#node;
-    // A new cluster is never held. It starts at level 1, and stays at level 2 while an initial
-    // member is down. Data from release 0.1 also has level 2, so that level counts as new only with
-    // `auto-join`, which 0.1 lacks.
+    // A new cluster is never held, so it must be told apart from an upgraded one. A new store
+    // starts at level 1, and may stay at level 2 while an initial member is down. But a store from
+    // release 0.1 is also at level 2. That release has no `auto-join`, so level 2 counts as new
+    // only if `auto-join` is set.
     const isNew = store.level <= (config.autoJoin ? 2 : 1);
     return !isNew && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
   }
 
   /**
-   * The level that the store is about to have. Requests wait for an automatic upgrade, but not for
-   * one that needs an operator.
+   * The level that the store will reach without an operator. A request that needs a higher level
+   * than the current one waits for the upgrade only if this level is enough.
    */
   get expectedLevel(): StoreLevel {
     return this.isHeld ? this.#node.store.level : this.#node.roster.supportedLevel();

@@ -8,8 +8,8 @@ import { sourceKey } from "../service/access/source-key.ts";
 import type { Log } from "../reports/log.ts";
 
 /**
- * The limit on open HTTP connections. They use the file descriptors that the node reserves for its
- * own use.
+ * The limit on open HTTP connections. It is low because their file descriptors come out of the
+ * reserve that the node keeps for itself.
  */
 export const HTTP_CONNECTIONS_MAX = 32;
 /** Covers a connection's whole lifetime: its single request and the reply. */
@@ -38,10 +38,7 @@ export class HttpPort implements Listener {
   readonly connections: Listener["connections"] = new Set();
   readonly #options: HttpPortOptions;
   readonly #servers: Http.Server[] = [];
-  /**
-   * The open sockets, oldest first. `source` identifies the remote host. `isBuildingReply`: a reply is
-   * being built.
-   */
+  /** The open sockets, oldest first. `source` identifies the remote host. */
   readonly #sockets = new Map<Socket, { readonly source: string; isBuildingReply: boolean }>();
   #isClosed = false;
 
@@ -84,8 +81,8 @@ export class HttpPort implements Listener {
   }
 
   /**
-   * Accepts a connection. At the limit, an existing one is evicted. Otherwise idle connections
-   * could block a liveness probe and get the node restarted.
+   * Accepts a connection, evicting an existing one if the limit is reached. If new connections were
+   * refused instead, idle ones could lock out a liveness probe and get the node restarted.
    */
   #admit(socket: Socket): void {
     const victim =

@@ -37,22 +37,29 @@ export interface MonitorOptions {
  */
 export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
   const { default: library } = await import("@prometheus-io/client");
-  // A dynamic `import()` of a built-in module would remain in the bundle, and Jest cannot run
-  // dynamic imports.
+  // Get `node:http` with `getBuiltinModule`, not `import()`. The bundler leaves an `import()` of a
+  // built-in module in its output, which would then fail under Jest.
   return new Monitor(options, process.getBuiltinModule("node:http"), library);
 }
 
-/** A node's metrics and probes. Available from before the node has data until it has stopped. */
+/**
+ * Serves a node's Prometheus metrics and health probes over HTTP. It runs for the node's whole
+ * life, including while the node loads its data or waits to join.
+ */
 export class Monitor {
   /** The node's lifecycle phase. The monitor's owner must keep it up to date. */
   phase: NodePhase = { kind: "loading" };
-  /** The owner calls `listen` on it. */
+  /** The HTTP server. The monitor's owner starts it by calling `listen`. */
   readonly port: HttpPort;
+  /**
+   * The metrics that the node updates as events happen. State metrics, in contrast, are read at
+   * each scrape.
+   */
   readonly meter: EventMetrics;
   readonly #options: MonitorOptions;
   /**
-   * Not the global registry, because a process may embed several nodes, and have metrics of its
-   * own.
+   * This node's own registry. Prometheus's global registry is not used, because the host
+   * application may embed several nodes, or keep its own metrics there.
    */
   readonly #registry: Prometheus.Registry;
   readonly #probes: Probes;

@@ -12,7 +12,10 @@ export interface MonitoredNode {
   readonly roundTripsMs: () => ReadonlyMap<string, number>;
 }
 
-/** `waiting`: for `quorate init`, or to be admitted. `loading`: reading its data directory. */
+/**
+ * A node's lifecycle phase. In `waiting`, it has no data and waits for `quorate init` or to be
+ * admitted to a cluster. In `loading`, it is reading its data directory.
+ */
 export type NodePhase =
   | { readonly kind: "waiting" | "loading" }
   | { readonly kind: "serving" | "stopping"; readonly node: MonitoredNode };

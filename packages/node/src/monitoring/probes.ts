@@ -76,7 +76,11 @@ export class Probes {
     return { status: 200, text: `${query.has("verbose") ? lines.join("") : ""}ok\n` };
   }
 
-  /** Probes share a read, so that they cannot pile up on a node that does not catch up. */
+  /**
+   * Runs a linearizable read. Concurrent probes share one read, so that reads cannot pile up on a
+   * node that does not catch up. If the cluster runs in slow motion (`slow`), the deadline is
+   * longer.
+   */
   #read(node: MonitoredNode, slow: boolean): Promise<Failure> {
     const waitMs = pacedMs(READ_DEADLINE_MS, slow);
     return new Promise((resolve) => {

@@ -97,7 +97,10 @@ function cpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
-/** Null without `/proc`, or without a descriptor to read it with. */
+/**
+ * The number of open file descriptors, not counting the one that lists them. Null if there is no
+ * `/proc`, or the process has run out of descriptors.
+ */
 function openDescriptors(): number | null {
   try {
     return readdirSync("/proc/self/fd").length - 1;

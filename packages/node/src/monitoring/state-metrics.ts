@@ -12,7 +12,10 @@ export type StateMetric<Source> = readonly [
   ...labelNames: string[],
 ];
 
-/** Registers `table`. Returns a function that replaces all its samples; null removes them. */
+/**
+ * Registers the metrics in `table`. Returns a function that replaces all their samples with values
+ * read from `source`, or removes the samples if `source` is null.
+ */
 export function registerState<Source>(
   { Counter, Gauge }: typeof Prometheus,
   registry: Prometheus.Registry,
@@ -25,8 +28,8 @@ export function registerState<Source>(
   return (source) => {
     for (const { read, metric } of metrics) {
       metric.reset();
-      // Also remove the zero sample that `reset` leaves. It would wrongly report that a node that
-      // is not a member yet has no leader and an empty store.
+      // `reset` leaves a sample with the value 0, so remove that too. A node that is not a member
+      // yet has no values to report, and zeros would wrongly mean "no leader" and "empty store".
       metric.remove({});
       const samples = (source === null ? null : read(source)) ?? [];
       for (const [labels, value] of typeof samples === "object"

@@ -1,10 +1,9 @@
 import { isUint8Array } from "node:util/types";
 
 /**
- * Checks that a value that a program passes in for the log is a Uint8Array. The length of other
- * typed arrays counts elements, not bytes, so with one of those every member would store the wrong
- * data.
- *
+ * Checks that a value that the application wants to put in the Raft log is a Uint8Array. Other
+ * typed arrays are refused because their `length` counts elements, not bytes, so every member would
+ * store the wrong data.
  * @throws TypeError that names the argument.
  */
 export function checkPassedBytes(name: string, value: unknown): void {

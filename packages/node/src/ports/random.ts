@@ -1,5 +1,5 @@
 /**
- * The random source is defined in the core's folder, because the core may not import from outside
- * it.
+ * Re-exports the interface of the random number source. Unlike the other ports, it is defined in
+ * raft/, because the Raft core may not import from outside that folder.
  */
 export type { Random } from "../raft/index.ts";

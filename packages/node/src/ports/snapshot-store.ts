@@ -78,11 +78,11 @@ export interface SnapshotReader {
 }
 
 /**
- * Snapshot files (Raft §7). A file becomes valid when the storage batch that switches to it is
- * durable. Older files, and files that were never switched to, are deleted.
- *
- * An implementation must not block the event loop on the disk, and must bound its memory. It
- * reports a failed write or sync as the storage does: once, to its owner, as a permanent failure.
+ * Stores snapshot files (Raft §7). A finished file becomes the current snapshot only when the log
+ * storage has durably recorded the switch to it. Older files, and files that never became current,
+ * are deleted.
+ * An implementation must not block the event loop on the disk, and must bound its memory. As in the
+ * log storage, a failed write or sync is permanent, and is reported once, to the store's owner.
  * Running out of space is not a failure. Either `done` is called once there is space, or the
  * unfinished file is deleted and `onDiscarded` is called instead.
  */

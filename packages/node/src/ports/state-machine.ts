@@ -17,7 +17,8 @@ export interface StateSnapshot {
    */
   fill?(clock: Clock): Promise<void> | null;
   /**
-   * Releases the view, whether or not it was fully read, so that it need no longer be preserved.
+   * Lets the state machine discard the old state that it kept for this snapshot. Call it whether or
+   * not the snapshot was fully read.
    */
   release(): void;
 }
@@ -56,9 +57,10 @@ export interface StateMachine<Result> {
    */
   apply(entry: LogEntry): Result;
   /**
-   * Does a bounded part of the work that applying `entry` would do. Returns true if there may be
-   * more. Call it until it returns false, yielding in between, then call {@link apply}. The outcome is
-   * the same without it. Absent: no work can be split off.
+   * Does a bounded part of the work of applying `entry`, so that a large entry does not block the
+   * event loop. Returns true if work may remain. Call it until it returns false, yielding in
+   * between, then call {@link apply}. `apply` gives the same result whether or not `prepare` was
+   * called. If this method is absent, `apply` does all the work.
    */
   prepare?(entry: LogEntry): boolean;
   /** Whether {@link prepare} has applied a part of an entry. No snapshot may begin then. */
@@ -79,9 +81,9 @@ export interface StateMachine<Result> {
    */
   readonly borrowedBytes?: number;
   /**
-   * Bytes of large values that were added since the last snapshot began or was loaded. A new
-   * snapshot gains little for these: replaying them from the log costs little more than copying
-   * them. Default: 0.
+   * Bytes of large values that were added to the state since the last snapshot began or was loaded.
+   * Used to postpone the next snapshot, which would not help with these values: replaying them from
+   * the log costs little more than loading them from a snapshot. Default: 0.
    */
   readonly grownBytes?: number;
   /**

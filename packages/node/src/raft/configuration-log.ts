@@ -15,8 +15,11 @@ interface IndexedConfiguration {
 }
 
 /**
- * The state of a {@link ConfigurationLog} as plain data: the configuration at the start of the log,
- * those in later entries, and the cluster's origin (history id) if it is known to be committed.
+ * The state of a {@link ConfigurationLog} as plain data.
+ * - `base`: the configuration at the start of the log.
+ * - `placed`: the configurations in later entries.
+ * - `proven`: the cluster's origin, if it is known to be committed. The origin is the unique id of
+ * the cluster's history, and is stored in its configurations.
  */
 export type ConfigurationsImage = readonly [
   base: IndexedConfiguration,
@@ -33,9 +36,9 @@ export class ConfigurationLog {
   #base: IndexedConfiguration;
   #logConfigurations: IndexedConfiguration[] = [];
   /**
-   * The cluster's origin (the unique id of its history), set once the configuration that contains
-   * it has a successor. A leader appends a configuration only after the previous one is committed,
-   * so the origin is then committed, even if the successor is later truncated.
+   * The cluster's origin, once the log alone proves it committed. Suppose that configuration A
+   * contains the origin, and B is appended after it. A leader appends B only after A is committed,
+   * so the origin is committed, even if B is later truncated.
    */
   #committedOrigin: Origin | null = null;
 
@@ -56,9 +59,9 @@ export class ConfigurationLog {
   }
 
   /**
-   * The cluster's origin if it is known to be committed, given `commitIndex`; otherwise null. A
-   * later membership change also proves the origin committed, because a leader starts a change only
-   * after the previous configuration is committed.
+   * The cluster's origin, or null if it is not known to be committed. It is known if a
+   * configuration that contains it is at or below `commitIndex`, or was followed by another
+   * configuration.
    */
   originAt(commitIndex: LogIndex): Origin | null {
     return this.at(commitIndex).configuration.origin ?? this.#committedOrigin;

@@ -2,8 +2,9 @@ import type { EntryId, NodeId } from "@quorate/wire";
 import type { RaftState } from "./raft-state.ts";
 
 /**
- * The leader lacks entries that this server knows to be committed. Raft rules that out (§5.4.3)
- * unless the leader's voters have lost data, so this server may have the only copy. It must stop.
+ * Thrown when the leader lacks entries that this server knows to be committed. Raft rules that out
+ * (§5.4.3), unless the nodes that elected the leader have lost data. This server may then have the
+ * only copy of those entries, so it must stop.
  */
 export class ContradictionError extends Error {
   override readonly name = "ContradictionError";
@@ -21,9 +22,10 @@ export function requireAgreement(state: RaftState, leaderId: NodeId, entry: Entr
 }
 
 /**
- * Terms never decrease along a log. So an entry after the commit index cannot have a lower term
- * than the committed one, and a compacted entry cannot have a higher term than the last compacted
- * one.
+ * Whether an entry with this index and term is consistent with the committed log. Where the terms
+ * cannot be compared directly, it uses the fact that terms never decrease along a log:
+ * - After the commit index, the term must be at least that of the last committed entry.
+ * - In the compacted part, the term must be at most that of the last compacted entry.
  */
 function agreesWithCommitted({ log, commitIndex }: RaftState, { index, term }: EntryId): boolean {
   if (index > commitIndex) return term >= (log.termAt(commitIndex) ?? 0);

@@ -6,11 +6,14 @@ import { Progress, type ProgressImage } from "./progress.ts";
 import type { ForwardedRead, LeaderState, RaftState } from "./raft-state.ts";
 
 /**
- * A core's entire state except its entries, as JSON-serializable data. It shares objects with the
- * core, so serialize it before the next input.
+ * The entire state of the Raft core except its log entries, as JSON-serializable data. The image
+ * shares objects with the live core, so serialize it before the core handles another input.
  */
 export interface CoreImage {
-  /** Every plain-data field, including those that this type does not list. */
+  /**
+   * The fields of `RaftState` that need no conversion for JSON. At run time the object holds all
+   * such fields, although the type names only some.
+   */
   readonly plain: Pick<
     RaftState,
     | "config"

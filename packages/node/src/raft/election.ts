@@ -13,8 +13,8 @@ import {
 import { hasRecentLeader } from "./request-vote.ts";
 
 /**
- * The number of elections that use short timeouts after the leader's process exits, before the
- * usual timeouts apply again. `state.hurriedElections` counts how many are left.
+ * After the leader's process exits, this many elections use short timeouts. Then the usual timeouts
+ * apply again. `state.hurriedElections` counts how many of them are left.
  */
 const SHORT_TIMEOUT_ELECTIONS = 3;
 
@@ -142,9 +142,9 @@ export function handleRequestVoteReply(
 }
 
 /**
- * The first refusal suggests a split vote, so a candidate that uses short timeouts retries soon.
- * The time that the refusal took shows how slow the disks are, and so how long the other replies
- * may still take.
+ * Brings the next election forward at the first refused vote, which suggests a split vote. This
+ * applies only while short timeouts are in use. The new timeout is scaled by how long the refusal
+ * took: a slow reply means slow disks, so the outstanding replies need more time too.
  */
 function shortenRetryTimeout(state: RaftState): void {
   if (state.hurriedElections === 0 || [...state.votes.values()].includes(false)) return;
@@ -173,7 +173,7 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
 }
 
 /**
- * The process of `peer` has exited, so its followers need not wait for the election timeout. Voters
+ * Speeds up the election if `peer`, whose process has exited, was this follower's leader. Voters
  * start PreVote in a fixed order, the first at once and the others after staggered, jittered
  * delays, so that they rarely split the vote.
  */
@@ -208,8 +208,9 @@ function startImmediatePreVote(state: RaftState): void {
 }
 
 /**
- * Steps down and never campaigns again. This must be explicit, because the leader's quorum check
- * would never depose a server that believes itself the only voter.
+ * Steps down and never campaigns again, because this server's data can no longer be trusted. Merely
+ * cutting it off from its peers would not do: a leader that believes itself the only voter always
+ * passes its quorum check.
  */
 export function withdraw(state: RaftState): void {
   if (state.role !== "follower") state.observer?.changes("withdrawn");

@@ -33,7 +33,10 @@ export function handleInstallSnapshot(
   else state.outbox.snapshotChunks.push({ from, message });
 }
 
-/** The configuration need not include this server: a new member may be sent an older snapshot. */
+/**
+ * Checks that the message is consistent in itself. Its configuration need not include this server,
+ * because the snapshot may have been taken before this server joined.
+ */
 function isWellFormed(message: InstallSnapshot): boolean {
   return (
     message.lastIncludedTerm <= message.term &&
@@ -145,9 +148,10 @@ export function handleInstallSnapshotReply(
   if (reply.installed) {
     const wasAwaitingSnapshot = progress.state === "snapshot";
     progress.snapshotInstalled(reply.lastIncludedIndex);
-    // The logs match at the snapshot's index, so skip probing, which would send the next entries
-    // twice: in the probe, and after the next heartbeat's reply. Revision 1 of the core, kept for
-    // replaying old traces, did probe.
+    // The follower's log now matches up to the snapshot's index, so go straight to replicating.
+    // Probing would send the next entries twice: in the probe, and after the next heartbeat's
+    // reply. `state.revision` is the version of this Raft core's behaviour. Version 1 still probes,
+    // so that its traces can be replayed.
     if (wasAwaitingSnapshot && state.revision > 1) progress.state = "replicate";
     advanceCommitIndex(state);
   } else if (progress.state === "snapshot") {
@@ -165,7 +169,9 @@ function logCoversSnapshot(state: RaftState, message: InstallSnapshot): boolean 
 }
 
 /**
- * The log covers the last included entry, which is committed. Acknowledges that once it is durable.
+ * Tells the leader that this server has everything in the snapshot. The reply waits until the
+ * snapshot's last entry is durable here. A snapshot holds only committed entries, so the commit
+ * index advances too.
  */
 function acknowledgeInstalled(state: RaftState, from: NodeId, message: InstallSnapshot): void {
   const { lastIncludedIndex, totalBytes } = message;

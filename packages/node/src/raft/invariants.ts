@@ -17,7 +17,11 @@ export function checkState(core: RaftCore, view: RaftView = core.view()): void {
   checkTail(core, view);
 }
 
-/** Checks the invariants that relate an earlier and a later state of one process. */
+/**
+ * Checks the invariants that relate an earlier and a later state of one process. One of them
+ * concerns the vote floor: the position where a server's log ended before it was damaged, which is
+ * only ever set at startup.
+ */
 export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.currentTerm >= before.currentTerm, "currentTerm decreased (Raft §5.1)");
   assert(after.commitIndex >= before.commitIndex, "commitIndex decreased (Raft Figure 2)");
@@ -53,8 +57,9 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
 }
 
 /**
- * A membership change can be undone only until it is committed. After that, the ids of the servers
- * that it removed stay retired.
+ * Checks that committed membership is never undone. The configuration is not rolled back, removed
+ * servers stay in `retired`, and the origin (the unique id of the cluster's history) does not
+ * change.
  */
 function checkMembersTransition(before: RaftView, after: RaftView): void {
   const keepsOrigin = before.origin === null || before.origin.id === after.origin?.id;

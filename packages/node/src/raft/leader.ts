@@ -45,11 +45,13 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Whether this is a leader that has lost contact with a majority but does not step down, as in the
- * Raft paper (`plainElections`). Its clients are told that there is no leader. With lease reads it
- * does step down, because its followers would otherwise refuse to vote for another server.
- * `revision` is the version of the core's behavior, and is below 3 only when an old trace is
- * replayed.
+ * Whether this is a leader that has lost contact with a majority, but stays leader. That happens
+ * only with `plainElections`, which turns off CheckQuorum to match the Raft paper. Its clients are
+ * told that there is no leader.
+ * There are two exceptions, in which the leader does step down:
+ * - With lease reads, because its followers would otherwise refuse to vote for another server.
+ * - When an old trace is replayed. Only then is `revision`, the version of the core's behavior,
+ * below 3.
  */
 export function isCutOff(state: RaftState): boolean {
   const { leader, config, revision } = state;
@@ -58,10 +60,11 @@ export function isCutOff(state: RaftState): boolean {
 }
 
 /**
- * If only a follower's replies are lost, the leader's heartbeats would keep that follower from
- * campaigning. So a leader without a majority pauses its heartbeats for three of every four
- * election timeouts. It cannot stop them for good, because not every follower is allowed to
- * campaign.
+ * Whether a leader without a majority should now skip its heartbeats to this follower. The link may
+ * have failed in one direction only, so that a silent follower still gets heartbeats and never
+ * campaigns. The leader therefore pauses them for three of every four election timeouts. It does
+ * not stop for good: some followers are not allowed to campaign, and only a heartbeat restores
+ * contact with them.
  */
 function areHeartbeatsPaused(
   { config: { electionTicks } }: RaftState,
@@ -144,10 +147,10 @@ export function handleAppendEntriesReply(
 }
 
 /**
- * Handles a rejection of entries that the follower has already acknowledged. Either the reply is
- * late, or the follower's disk has lost them. To tell which, the leader starts a new heartbeat
- * round, and records it in `doubtedFromRound`: only a follower that has lost its log can reject
- * messages of that round or a later one.
+ * Handles a rejection of entries that the follower has already acknowledged. Either the rejection
+ * is older than the acknowledgement and arrived late, or the follower's disk has lost the entries.
+ * To tell which, the leader starts a new heartbeat round, and records it in `doubtedFromRound`. A
+ * rejection from that round or a later one cannot be old, so it proves the loss.
  */
 function checkForLostLog(
   state: RaftState,
@@ -202,8 +205,8 @@ function isQuorumActive(state: RaftState, leader: LeaderState): boolean {
 
 /**
  * Whether `reply` can belong to a request that this leader sent in this term. The reply's term does
- * not prove that: a follower also puts the current term in its rejection of a request that this
- * server sent in an earlier term. Such a rejection is recognized by its missing conflict hint.
+ * not prove that. If a request from term 3 reaches a follower in term 5, the rejection carries term
+ * 5. Such a rejection is recognized by its `conflictIndex` of 0.
  */
 function isValidReply(state: RaftState, leader: LeaderState, reply: AppendEntriesReply): boolean {
   const { lastIndex } = state.log;

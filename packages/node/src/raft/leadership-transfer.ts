@@ -59,8 +59,8 @@ export function handOverOnRetirement(state: RaftState, leader: LeaderState): voi
 }
 
 /**
- * Aborts the transfer after an election timeout, and counts the failure in the target's
- * `vainTransfers`. The leader then accepts proposals again.
+ * Aborts the transfer after an election timeout, so that the leader accepts proposals again.
+ * Increments `vainTransfers`, the number of transfers to that target that have timed out.
  */
 export function tickTransfer(state: RaftState, leader: LeaderState): void {
   const { transfer } = leader;
@@ -73,9 +73,10 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * The recently active voter with the longest matching log. Among those that could win an election
- * now, voters that failed an earlier transfer come last: their disk may be stalled or their log
- * damaged.
+ * Picks a transfer target among the recently active voters. Prefers those that have every committed
+ * entry, because they could win an election now. Of these, it takes the voter with the fewest
+ * timed-out transfers, since a timeout suggests a stalled disk or a damaged log. Otherwise, and in
+ * a tie, the longest matching log decides.
  */
 function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
   const active = [...leader.progress.values()]

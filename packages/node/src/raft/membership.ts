@@ -12,8 +12,8 @@ import { becomeFollower } from "./raft-state.ts";
 const CATCH_UP_ROUNDS_MAX = 10;
 
 /**
- * Election timeouts without a reply after which a staging learner's promotion is abandoned, since
- * its address may be wrong.
+ * A staging learner's promotion is cancelled if it does not reply for this many election timeouts.
+ * Its address may be wrong.
  */
 const CATCH_UP_SILENCE_ELECTIONS = 20;
 
@@ -24,8 +24,9 @@ export interface ConfigurationTarget {
   readonly staging: readonly NodeId[];
   readonly addresses: readonly MemberAddress[];
   /**
-   * The automatically joined members that count as permanent rather than provisional. Default: as
-   * in the current configuration.
+   * The members that joined automatically and are confirmed as permanent. Without confirmation, one
+   * that replaced another member is only provisional, because it may have booted without its data
+   * volume. Default: as in the current configuration.
    */
   readonly confirmed?: readonly NodeId[];
 }
@@ -47,8 +48,9 @@ export interface ChangeRefusal {
 }
 
 /**
- * `accepted`: in this leader's log and in force, but not committed. A joint change completes
- * automatically.
+ * The result of asking for a membership change. `accepted` means that the new configuration is in
+ * this leader's log and in force, but not yet committed. If it is a joint configuration, the final
+ * one follows automatically.
  */
 export type ChangeResult =
   | { readonly kind: "accepted"; readonly index: LogIndex; readonly term: Term }
@@ -88,10 +90,11 @@ export function changeMembers(
 }
 
 /**
- * Permanently sets the cluster's origin (the unique id of its history), with a configuration entry
- * that changes no member. Every member must support origins
- * (docs/internals/decisions/0009-a-lineage-has-an-origin.md), so `origin.founders` must list all
- * current members, each with the id of its data directory.
+ * Permanently sets the cluster's origin, a unique id that tells its history apart from any other
+ * cluster's. It appends a configuration entry that changes no member. Older releases do not support
+ * origins, so the caller lists the members known to support them in `origin.founders`, each with
+ * the id of its data directory. That list must be exactly the current members
+ * (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
@@ -158,8 +161,9 @@ function checkLeaderState(
     return { kind: "refused", code: "conflict", reason };
   }
   if (state.commitIndex < leader.noopIndex) {
-    // Until an entry of this term is committed, an unknown change may be in progress (the bug in
-    // Raft's membership changes that was reported in 2015).
+    // Until this leader commits an entry of its own term, other nodes may hold an earlier leader's
+    // uncommitted configuration that could still take effect. Starting a change now is the bug in
+    // Raft's membership changes that was reported in 2015.
     const reason = `the leader has not committed an entry in term ${state.currentTerm} yet`;
     return { kind: "refused", code: "notReady", reason };
   }
@@ -278,9 +282,9 @@ function appendConfiguration(
 
 /**
  * One tick of a learner's catch-up. A round ends when the learner has every entry that the leader
- * had when the round began. The learner is promoted after a round that took at most an election
- * timeout. Such a round also resets the round count, so a learner that only waits for another
- * membership change to finish never reaches the limit.
+ * had when the round began. If the round took at most an election timeout, the learner is promoted.
+ * The promotion is refused while another membership change runs, so such a round also resets the
+ * round count. Otherwise the wait alone could use up `CATCH_UP_ROUNDS_MAX`.
  */
 function tickStaging(state: RaftState, progress: Progress): void {
   const { catchUp } = progress;

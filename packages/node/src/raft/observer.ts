@@ -12,7 +12,11 @@ export type Refusal =
 
 /** Why a server starts, advances or ends a campaign, or stops leading. */
 export type Transition =
-  /** The leader's process has exited, but this server must wait for its timer. */
+  /**
+   * The first three reasons mean that the leader's process has exited. With `leaderDown`, this
+   * server must still wait out its election timer. With `timerShortened`, it will campaign early.
+   * With `firstInOrder`, it campaigns at once, because it is first in the voters' fixed order.
+   */
   | "leaderDown"
   | "timerShortened"
   | "firstInOrder"

@@ -8,7 +8,7 @@ import type {
   SnapshotPoint,
 } from "./output.ts";
 
-/** Collects the effects of a group of inputs until the driver takes them. */
+/** Collects the Raft core's output until the driver, which performs the I/O, takes it. */
 export class Outbox {
   messages: Envelope[] = [];
   readStates: ReadState[] = [];
@@ -17,6 +17,7 @@ export class Outbox {
   snapshotChunks: SnapshotChunk[] = [];
   snapshotsToSend: NodeId[] = [];
   snapshotAcks: SnapshotAck[] = [];
+  /** Messages that may be sent only once the write batch numbered `afterSequence` is durable. */
   deferred: DeferredEnvelope[] = [];
 
   /**
@@ -62,9 +63,9 @@ export class Outbox {
   }
 
   /**
-   * The log was truncated from `index` onwards. Drops the acknowledgements of truncated entries
-   * that are in no batch up to `submittedSequence`, because those entries will never reach the
-   * disk.
+   * Call when the log was truncated from `index` onwards. Drops an acknowledgement if it covers
+   * truncated entries and its write batch has not been submitted yet, because those entries will
+   * never reach the disk.
    */
   dropAcknowledgements(index: LogIndex, submittedSequence: number): void {
     this.deferred = this.deferred.filter(

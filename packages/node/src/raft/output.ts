@@ -38,10 +38,10 @@ export interface RecoveredState {
    */
   readonly entries: readonly LogEntry[];
   /**
-   * The end of the log before corruption truncated it; null if it is intact. Until the log is at
-   * least as up to date again, this server may lack entries that it acknowledged. To keep the
-   * election restriction of Raft §5.4.1, it votes only for candidates whose logs reach this point,
-   * and does not campaign.
+   * The id of the log's last entry before corruption truncated the log; null if the log is intact.
+   * This server may have acknowledged the entries that it lost. So until its log is at least that
+   * up to date again, it does not campaign, and votes only for candidates whose logs are. This
+   * keeps the election restriction of Raft §5.4.1.
    */
   readonly voteFloor: EntryId | null;
 }
@@ -100,7 +100,10 @@ export interface Envelope {
   readonly message: RaftMessage;
 }
 
-/** A message that promises something which is not durable yet. */
+/**
+ * A message that must wait for a disk write, such as a granted vote or an acknowledgement of
+ * entries.
+ */
 export interface DeferredEnvelope extends Envelope {
   /**
    * Send only after the batch with this sequence is durable. That batch is already in flight, or is

@@ -4,9 +4,9 @@ import type { HardState, PersistBatch, SnapshotSwitch } from "./output.ts";
 import type { RaftLog } from "./raft-log.ts";
 
 /**
- * Ticks by which the commit index on disk may lag the one in memory. It is then written, with the
- * next batch or by itself, because a server that restarts without its peers has no other way to
- * know what was committed.
+ * A new commit index may stay unwritten for this many ticks. After that it is written, even if
+ * there is nothing else to write. It must reach the disk, because a server that restarts without
+ * its peers has no other way to know what was committed.
  */
 const COMMIT_INDEX_LAG_TICKS = 10;
 
@@ -17,6 +17,7 @@ interface InFlightBatch {
   lastIndex: LogIndex;
 }
 
+/** The state of a {@link Persistence} as plain data, so that it can be saved and loaded again. */
 export interface PersistenceImage {
   readonly durableIndex: LogIndex;
   readonly durable: HardState;
@@ -100,8 +101,9 @@ export class Persistence {
   }
 
   /**
-   * Makes the next batch remove the vote floor (the recorded end of a log that corruption
-   * truncated).
+   * Makes the next batch remove the vote floor. The vote floor records where the log ended before
+   * corruption truncated it. While it is set, this server votes only for candidates whose logs
+   * reach that point.
    */
   clearVoteFloor(): void {
     this.#clearsVoteFloor = true;
@@ -117,8 +119,8 @@ export class Persistence {
   }
 
   /**
-   * The batch that must be durable before sending a message that promises `hardState` and the log
-   * up to `index`; 0 if both are already durable.
+   * The sequence number of the batch that a message must wait for, if it needs `hardState` and the
+   * log up to `index` to be durable. 0 if both already are.
    */
   sequenceFor(hardState: HardState, index: LogIndex): number {
     return Math.max(this.#sequenceForHardState(hardState), this.#sequenceForIndex(index));
@@ -164,7 +166,8 @@ export class Persistence {
   }
 
   /**
-   * Like {@link take}, at shutdown: writes the commit index without waiting for its lag to expire.
+   * Like {@link take}, but for shutdown: a new commit index is written at once, without waiting for
+   * {@link COMMIT_INDEX_LAG_TICKS}.
    */
   takeLast(hardState: HardState, log: RaftLog): PersistBatch | null {
     const isBehind = hardState.commitIndex > this.#submittedHardState.commitIndex;

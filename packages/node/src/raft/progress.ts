@@ -6,7 +6,10 @@ interface InFlight {
   readonly bytes: number;
 }
 
-/** The catch-up rounds of a learner that is staged for promotion (Diss. §4.2.1). */
+/**
+ * Tracks a learner that must catch up before it becomes a voter. Each round replicates the entries
+ * that the leader had when the round began (Diss. §4.2.1).
+ */
 interface CatchUp {
   /** The round ends when the follower has this entry. */
   readonly targetIndex: LogIndex;
@@ -14,8 +17,12 @@ interface CatchUp {
   elapsedTicks: number;
 }
 
+/** A {@link Progress} as JSON-serializable data. */
 export interface ProgressImage {
-  /** Every public field, including those that this type does not list. */
+  /**
+   * The public fields of `Progress`. At run time the object holds all of them, although the type
+   * names only some.
+   */
   readonly plain: Pick<Progress, "id" | "nextIndex" | "ackedRound">;
   readonly inFlight: readonly InFlight[];
 }
@@ -46,9 +53,10 @@ export class Progress {
   /** Whether it has ever replied to this leader. */
   hasAnswered = false;
   /**
-   * Set to a new heartbeat round when the follower rejects entries that it had acknowledged. That
-   * rejection may just be a late reply, but another one for this round or a later one proves that
-   * it has lost the entries.
+   * Non-null while the leader suspects that the follower has lost its log, because the follower
+   * rejected entries that it had acknowledged. That rejection may just be a delayed reply, so the
+   * leader starts a new heartbeat round and stores its number here. A rejection in that round or a
+   * later one proves the loss.
    */
   doubtedFromRound: number | null = null;
   /**
@@ -61,14 +69,17 @@ export class Progress {
    * replies wait for the follower's disk.
    */
   sentRound = 0;
-  /** Whether it was in the quorum that confirmed the last reads, with no tick since. */
+  /**
+   * Whether the follower was in the quorum that confirmed leadership for the latest reads. The
+   * leader prefers these fast followers when it confirms the next reads. Reset on every tick.
+   */
   confirmedLastReads = false;
   /** Highest `leaderCommit` sent. */
   sentCommit: LogIndex = 0;
   catchUp: CatchUp = { targetIndex: 0, rounds: 0, elapsedTicks: 0 };
-  /** Number of leadership transfers to it that timed out. */
+  /** Number of leadership transfers to this follower that timed out. */
   vainTransfers = 0;
-  /** Ticks since it was removed; null for a member. */
+  /** Ticks since the follower was removed from the configuration; null while it is a member. */
   departedTicks: number | null = null;
   #inFlight: InFlight[] = [];
   #inFlightBytes = 0;
@@ -120,7 +131,10 @@ export class Progress {
     this.#inFlightBytes += bytes;
   }
 
-  /** The entries that it needs are compacted. It gets only heartbeats until it has the snapshot. */
+  /**
+   * Enters the `snapshot` state, because the follower needs compacted entries. The follower gets
+   * only heartbeats until it has the snapshot.
+   */
   awaitSnapshot(): void {
     this.probeFrom(this.matchIndex + 1);
     this.state = "snapshot";
@@ -175,8 +189,8 @@ export class Progress {
   }
 
   /**
-   * Raises `matchIndex`, and clears the suspicion of a lost log: the follower may have rightly
-   * rejected these entries before it stored them.
+   * Raises `matchIndex`, and resets `doubtedFromRound`. A delayed rejection of the newly matched
+   * entries would not prove a lost log, because the follower may have sent it before storing them.
    */
   #raiseMatch(index: LogIndex): void {
     if (index <= this.matchIndex) return;

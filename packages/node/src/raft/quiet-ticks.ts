@@ -27,8 +27,8 @@ function leaderTicks(state: RaftState, leader: LeaderState): number {
   const { config, configuration } = state;
   const isWaiting = leader.transfer !== null || leader.waitingReads.length > 0;
   if (isWaiting || configuration.staging.length > 0) return 0;
-  // An uncommitted entry may be a new configuration, which the leader's quorum check must see at
-  // once.
+  // Do not sleep while an entry is uncommitted. It may be a new configuration, and the leader must
+  // then check without delay that it still has a quorum.
   if (state.commitIndex < state.log.lastIndex) return 0;
   let ticks = config.heartbeatTicks - leader.heartbeatElapsedTicks - 1;
   for (const progress of leader.progress.values()) {
@@ -40,6 +40,7 @@ function leaderTicks(state: RaftState, leader: LeaderState): number {
   return ticks;
 }
 
+/** How many more ticks can pass while a peer's silence stays below half an election timeout. */
 function ticksBelowHalfTimeout({ config }: RaftState, silentTicks: number): number {
   return Math.ceil(config.electionTicks / 2) - 1 - silentTicks;
 }

@@ -35,9 +35,9 @@ export interface RaftConfig {
    */
   readonly leaseReads: boolean;
   /**
-   * Elections as in Figure 2 of the Raft paper: there are no pre-votes, failures are detected only
-   * by timeouts, and only a voter's later term deposes the leader. This is equally safe, but a
-   * voter that was cut off causes an election when it returns.
+   * Elections as in Figure 2 of the Raft paper, without PreVote and CheckQuorum. Failures are
+   * detected only by timeouts, and a leader steps down only when it sees a higher term from a
+   * voter. This is equally safe, but a voter that was cut off causes an election when it returns.
    */
   readonly plainElections?: boolean;
   /** Maximum bytes of committed entries in one output of the core. A single entry may exceed it. */

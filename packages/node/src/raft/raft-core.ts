@@ -75,7 +75,10 @@ export interface PeerView {
   readonly silentTicks: number;
   /** Whether `silentTicks` is less than an election timeout. */
   readonly recentlyActive: boolean;
-  /** Catch-up rounds of a staging learner so far. */
+  /**
+   * For a learner that is to become a voter: how many catch-up rounds it has had so far (Diss.
+   * §4.2.1).
+   */
   readonly catchUpRounds: number;
   /**
    * The peer has been removed from the cluster. It is still sent entries, so that it learns of its
@@ -109,7 +112,10 @@ export interface RaftView {
   readonly snapshotIndex: LogIndex;
   /** Whether one batch has been in flight to the disk for at least an election timeout. */
   readonly isStalled: boolean;
-  /** The end of the log before corruption truncated it, or null. See {@link RecoveredState}. */
+  /**
+   * Where the log ended before a corrupt part was cut off; null if the log is intact. This server
+   * votes only for candidates whose logs reach that point. See {@link RecoveredState}.
+   */
   readonly voteFloor: EntryId | null;
   /**
    * The leader's newest heartbeat round. `confirmedRound` is the newest that a quorum has
@@ -127,8 +133,8 @@ export interface RaftView {
 }
 
 /**
- * The fields that every request needs, read without copying. They change with the core's next
- * input.
+ * The fields of {@link RaftView} that are needed to serve every request. They are read directly
+ * from the core, without a copy, so they may change with its next input.
  */
 export type LiveView = Pick<
   RaftView,
@@ -172,8 +178,9 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * How many of the next ticks have no output, unless an input comes first. The driver may sleep
-   * through them, and give them to {@link passQuietTicks} before the next input.
+   * How many of the next ticks will produce no output, unless another input comes first. The driver
+   * may sleep through these ticks. It then reports how many have elapsed to {@link passQuietTicks},
+   * before the next input.
    */
   get quietTicks(): number {
     return countQuietTicks(this.#state);
@@ -219,7 +226,10 @@ export class RaftCore implements LiveView {
     return changeMembers(this.#state, target, options);
   }
 
-  /** Sets the cluster's origin, once. Every member must be able to read it. */
+  /**
+   * Proposes the cluster's origin (the unique id of its history), which can be set only once. Every
+   * member must run a release that supports origins.
+   */
   mintOrigin(origin: Origin): ChangeResult {
     return mintOrigin(this.#state, origin);
   }
@@ -236,8 +246,10 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Compacts the log, now that the state at `index` is in a durable snapshot. Returns null if the
-   * snapshot is unusable: not newer than the last one, or from before this server knew the members.
+   * Compacts the log, now that the state at `index` is in a durable snapshot. With `keepsTrailing`,
+   * some entries before `index` are kept for lagging followers. Returns null if the snapshot is
+   * unusable: it is not newer than the last one, or this server joined later and does not know the
+   * configuration at `index`.
    */
   snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
     return compactLog(this.#state, index, keepsTrailing);
@@ -261,8 +273,9 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Withholds committed entries while the state machine is busy. To load a snapshot, call it after
-   * the output with `installed`, before taking the next output.
+   * Stops or resumes handing out committed entries, for when the state machine is busy. When an
+   * output has `installed` set, the driver has a snapshot to load, and must pause before it takes
+   * the next output.
    */
   pauseApplying(isPaused: boolean): void {
     this.#state.applyingIsPaused = isPaused;
@@ -290,8 +303,8 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The link to `peer` is congested. If `peer` would time out at the next tick, it gets one more
-   * tick.
+   * Reports that the link to `peer` is congested, so its messages may be late. If this server's
+   * timeout for hearing from `peer` would expire at the next tick, it is extended by one tick.
    */
   peerDelayed(peer: NodeId): void {
     const state = this.#state;
@@ -309,7 +322,7 @@ export class RaftCore implements LiveView {
     withdraw(this.#state);
   }
 
-  /** The batch of this sequence is durable. */
+  /** Reports that the {@link PersistBatch} with this sequence number is durable. */
   persisted(sequence: number): void {
     const state = this.#state;
     state.persistence.persisted(sequence);
@@ -432,7 +445,10 @@ export class RaftCore implements LiveView {
     };
   }
 
-  /** Its entire state, except the entries and any output that has not been taken. */
+  /**
+   * Captures the core's entire state, except the log entries and any output that has not been
+   * taken.
+   */
   image(): CoreImage {
     return captureImage(this.#state);
   }
@@ -526,7 +542,10 @@ export class RaftCore implements LiveView {
     }
   }
 
-  /** Builds a leader's messages once for the whole group of inputs. */
+  /**
+   * Builds a leader's messages. This is done when output is requested, not after each input, so
+   * that one message can cover several inputs.
+   */
   #buildLeaderMessages(): void {
     const state = this.#state;
     if (state.leader === null) return;

@@ -4,7 +4,7 @@ import { assert } from "./assert.ts";
 /** Assumed size of an entry without its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
-/** Bytes that an entry counts for in windows and batches. */
+/** The size of an entry for flow control and batch limits: its data plus a fixed overhead. */
 export function entrySizeBytes(entry: LogEntry): number {
   return entry.data.byteLength + ENTRY_OVERHEAD_BYTES;
 }
@@ -15,8 +15,8 @@ export function isAsUpToDate(end: EntryId, other: EntryId): boolean {
 }
 
 /**
- * The log above the last snapshot, in memory (Raft §5.3). Indexes are contiguous and terms never
- * fall along it.
+ * The part of the log that has not been compacted, in memory (Raft §5.3). Indexes are contiguous,
+ * and terms never decrease.
  */
 export class RaftLog {
   #entries: LogEntry[] = [];
@@ -107,7 +107,10 @@ export class RaftLog {
     return this.#entries.slice(fromIndex - this.firstIndex, toIndex + 1 - this.firstIndex);
   }
 
-  /** The size of the entries after `index`, up to `toIndex`. 0 unless the log has both. */
+  /**
+   * The total size of the entries after `index`, up to and including `toIndex`. Returns 0 if either
+   * index is not in the log.
+   */
   bytesAfter(index: LogIndex, toIndex: LogIndex): number {
     const [from, to] = [
       this.#cumulativeBytes[index - this.firstIndex],
@@ -153,14 +156,14 @@ export class RaftLog {
     return isAsUpToDate(last, { index: this.lastIndex, term: this.lastTerm });
   }
 
-  /** First index of the run of entries of one term that `index` belongs to. */
+  /** The first index in the log whose entry has the same term as the entry at `index`. */
   firstIndexOfTermAt(index: LogIndex): LogIndex {
     const term = this.termAt(index);
     assert(term !== null, `no entry at ${index}`);
     return this.#firstIndexAbove(term - 1);
   }
 
-  /** Last index whose entry is of `term`, or null: the log has none. */
+  /** The index of the last entry with this term, or null if the log has none. */
   lastIndexOfTerm(term: Term): LogIndex | null {
     const index = this.#firstIndexAbove(term) - 1;
     return this.termAt(index) === term ? index : null;
@@ -178,7 +181,10 @@ export class RaftLog {
     return runs.reverse();
   }
 
-  /** First index whose term is above `term`, or lastIndex + 1: binary search, terms never fall. */
+  /**
+   * The first index whose term is above `term`, or `lastIndex + 1` if there is none. Binary search
+   * works because terms never decrease.
+   */
   #firstIndexAbove(term: Term): LogIndex {
     let low = 0;
     let high = this.#entries.length;

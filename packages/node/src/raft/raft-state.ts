@@ -25,7 +25,7 @@ import type { Random } from "./random.ts";
 /** A read that a leader has accepted (Diss. §6.4). */
 export interface PendingRead {
   readonly requestId: RequestId;
-  /** The follower that asked, or null: this node's own. */
+  /** The follower that forwarded the read, or null if it was requested at the leader itself. */
   readonly from: NodeId | null;
 }
 
@@ -60,11 +60,11 @@ export interface LeaderState {
   transfer: { readonly target: NodeId; elapsedTicks: number; timeoutNowSent: boolean } | null;
   uncommittedBytes: number;
   /**
-   * Whether lease reads are allowed. False once a TimeoutNow was sent: it may arrive late, and
-   * voters then elect its target without waiting for the lease to expire.
+   * Whether lease reads are allowed. False once a TimeoutNow was sent. That message may arrive
+   * late, and its recipient can then be elected before this leader's lease expires.
    */
   mayLease: boolean;
-  /** Whether a transfer was already attempted because the disk stalled. */
+  /** Whether this leader has already tried to transfer leadership because its disk stalled. */
   triedToYield: boolean;
   /**
    * How many more times a new commit index may be sent to followers at once, instead of at the next
@@ -89,8 +89,9 @@ export class RaftState {
   readonly persistence: Persistence;
   observer: Observer | null = null;
   /**
-   * The version of the core's behavior. It is 1 when replaying a trace of release 0.3 or earlier,
-   * and 2 for 0.4.
+   * The version of the Raft core's behavior, unrelated to store revisions. A running node has 3.
+   * Replaying an older release's trace needs that release's behavior: 1 for 0.3 or earlier, and 2
+   * for 0.4.
    */
   readonly revision: 1 | 2 | 3 = 3;
 
@@ -101,8 +102,9 @@ export class RaftState {
   readonly configurations: ConfigurationLog;
   snapshot: SnapshotPoint;
   /**
-   * The end of the log before corruption truncated it (see {@link RecoveredState}). Null once the
-   * log has caught up again.
+   * The last entry that the log had before corruption truncated it (see {@link RecoveredState}).
+   * The lost entries may be committed, so this server votes only for candidates whose logs are at
+   * least that up to date. Null if the log is intact or has caught up again.
    */
   voteFloor: EntryId | null;
 
@@ -198,9 +200,10 @@ export class RaftState {
   }
 
   /**
-   * Whether this server may campaign. Voters may, including one that is being removed, until it
-   * knows that the change is committed (Diss. §4.2.2). It may not with a stalled disk or a damaged
-   * log, or if its term is too large to increment, which only a forged message can cause.
+   * Whether this server may campaign. It must be a voter. A voter that is being removed still
+   * counts, until it knows that its removal is committed (Diss. §4.2.2). A stalled disk, a damaged
+   * log or outdated data rules out a campaign. So does a term too large to increment, which only a
+   * forged message can cause.
    */
   get mayCampaign(): boolean {
     if (this.isStalled || this.voteFloor !== null) return false;
@@ -279,7 +282,8 @@ export function adoptTerm(state: RaftState, term: Term): void {
 
 /**
  * Restores the normal election timeout on entering a later term. That term already has a candidate,
- * and a short timeout could expire while its vote requests still wait for its disk.
+ * which sends its vote requests only after a disk write. A short timeout could expire before they
+ * arrive, and disrupt that election.
  */
 function restoreNormalTimeout(state: RaftState): void {
   const { electionTicks } = state.config;
@@ -327,8 +331,9 @@ export function becomeLeader(state: RaftState): void {
 }
 
 /**
- * Whether `from` can be the leader that its message names: it names itself, and no other server has
- * led this term. A second leader of a term would be a forgery (Raft §5.2).
+ * Whether to believe a message from `from` that names `leaderId` as the leader. The two must be the
+ * same server, and no other server may be known to lead this term. A term has only one leader, so a
+ * message from a second one must be forged (Raft §5.2).
  */
 export function isPlausibleLeader(state: RaftState, from: NodeId, leaderId: NodeId): boolean {
   return leaderId === from && (state.leaderId === null || state.leaderId === from);
@@ -368,8 +373,9 @@ export function drawShortTimeout({ config, random }: RaftState): number {
 
 function drawElectionTimeout(state: RaftState): number {
   const { config, random, hurriedElections } = state;
-  // A candidate always uses the normal timeout: unlike a pre-vote, a vote needs two disk writes in
-  // sequence, which may outlast a short one.
+  // A candidate always uses the normal timeout. Unlike a pre-vote, an election needs two disk
+  // writes in sequence, the candidate's and then the voter's. They may take longer than a short
+  // timeout.
   const awaitsDisks = state.role === "candidate" && state.revision > 1;
   if (hurriedElections > 0 && !awaitsDisks) return drawShortTimeout(state);
   return config.electionTicks + random.below(config.electionTicks);

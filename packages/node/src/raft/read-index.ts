@@ -40,9 +40,9 @@ export function tickForwardedReads(state: RaftState): void {
 }
 
 /**
- * Aborts reads that have waited an election timeout for the leader's no-op to commit, as when a
- * majority's disks are stalled. The leader stays in office as long as heartbeats are acknowledged,
- * so nothing else would end their wait or bound their number. Followers time out their forwarded
+ * Aborts reads that have waited an election timeout for the leader's no-op to commit. This happens
+ * if a majority's disks are stalled. Those followers still acknowledge heartbeats, so the leader
+ * does not step down, and reads would otherwise pile up forever. Followers time out their forwarded
  * reads themselves.
  */
 export function tickWaitingReads(state: RaftState, leader: LeaderState): void {
@@ -89,9 +89,11 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * In back-to-back rounds, only the quorum that replied fastest is asked again, because further
- * replies would come too late to matter. The others are asked at the next tick if the round is
- * still open (decision 0020).
+ * Sends the heartbeats that confirm leadership for `reads`. If the previous round finished within
+ * this tick, they go only to the followers that formed its quorum. Those are the fastest, and other
+ * replies would come too late to matter. The other followers get a heartbeat at the next tick if
+ * the round is still unconfirmed. See
+ * docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md.
  */
 function sendRound(state: RaftState, leader: LeaderState, reads: readonly PendingRead[]): void {
   const knowsFastestQuorum = hasQuorum(

@@ -22,10 +22,11 @@ export function replicate(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Sends a new commit index before the next tick, so that watchers at followers need not wait for
- * the tick. This happens only after the entries were output for applying, so their writers get a
- * reply first. A busy leader soon exhausts its budget of early announcements, but its next entries
- * carry the commit index anyway.
+ * Sends a new commit index in an extra heartbeat, so that watchers at followers need not wait for
+ * the next tick. It first waits until all entries have been handed to the state machine, so that
+ * the clients that wrote them get their replies first. Each announcement uses up one of
+ * `announcementsLeft`. A busy leader soon has none left, but its next AppendEntries carries the
+ * commit index anyway.
  */
 export function announceCommit(state: RaftState, leader: LeaderState): void {
   const { announcementsLeft = 0 } = leader;
@@ -37,7 +38,11 @@ export function announceCommit(state: RaftState, leader: LeaderState): void {
   }
 }
 
-/** Refills the budget of early announcements by one, if every entry is committed. */
+/**
+ * Allows {@link announceCommit} one more announcement on each tick at which every entry is
+ * committed. `state.revision` is the version of the core's behavior: it is below 3 only when
+ * replaying a trace from a release that made no announcements.
+ */
 export function tickAnnouncements(state: RaftState, leader: LeaderState): void {
   if (state.commitIndex < state.log.lastIndex || state.revision < 3) return;
   leader.announcementsLeft = Math.min(ANNOUNCEMENTS_MAX, (leader.announcementsLeft ?? 0) + 1);
@@ -86,9 +91,9 @@ function sendNextEntries(state: RaftState, leader: LeaderState, progress: Progre
 }
 
 /**
- * Sends `entries`, which follow `nextIndex - 1`. Without entries it carries only the commit index
- * and the round. If the preceding entry is compacted, the message uses index 0, which matches any
- * log.
+ * Sends an AppendEntries whose `entries` start at `nextIndex`. Without entries it carries only the
+ * commit index and the number of the heartbeat round, which is used to confirm reads. If the
+ * preceding entry is compacted, `prevLogIndex` is 0, which matches any log.
  */
 function sendAppend(
   state: RaftState,
@@ -115,7 +120,7 @@ function sendAppend(
   };
   progress.sentCommit = state.commitIndex;
   if (entries.length === 0) progress.sentRound = leader.round;
-  // The leader sends entries before its own disk has them. It counts toward their quorum only once
-  // they are durable (Diss. §10.2.1).
+  // The leader sends entries before its own disk has them. This is safe because the leader counts
+  // itself toward their quorum only once its own copy is durable (Diss. §10.2.1).
   state.send(progress.id, request);
 }

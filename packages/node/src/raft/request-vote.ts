@@ -11,16 +11,19 @@ import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
  */
 export function hasRecentLeader(state: RaftState): boolean {
   if (state.role === "leader") return true;
-  // With lease reads, the voter waits out the whole timeout even if it no longer knows a leader.
+  // With lease reads, an old leader's lease may still rely on this voter. So the voter waits out
+  // the whole timeout, even if it no longer knows a leader.
   const mayHaveLeader = state.leaderId !== null || state.config.leaseReads;
   return mayHaveLeader && state.leaderSilenceTicks < state.config.electionTicks;
 }
 
 /**
  * Whether a vote request from a later term is ignored, to protect the current leader (Diss.
- * §4.2.3). Without pre-votes (`plainElections`), ignoring a campaigning voter is pointless: its
- * next reply to the leader would carry the higher term anyway. Requests are then ignored only if
- * they come from non-voters, such as removed servers, or if lease reads are on.
+ * §4.2.3).
+ * If pre-votes are off (`plainElections`), ignoring a candidate that is a voter would not help.
+ * That candidate has already raised its term, so its next reply to the leader deposes the leader
+ * anyway. In that mode, requests are ignored only if they come from non-voters, such as removed
+ * servers, or if lease reads are on.
  */
 export function ignoresCandidate(state: RaftState, from: NodeId, request: RequestVote): boolean {
   if (request.leadershipTransfer || !hasRecentLeader(state)) return false;
@@ -32,8 +35,8 @@ export function ignoresCandidate(state: RaftState, from: NodeId, request: Reques
 export function handlePreVote(state: RaftState, from: NodeId, request: PreVote): void {
   const refusal = preVoteRefusal(state, from, request);
   if (refusal !== null) state.observer?.refuses(refusal, false);
-  // The reply's term updates a candidate that is behind. A pre-vote promises nothing, so the reply
-  // need not wait for the disk.
+  // The reply carries this node's term, so that a candidate with an older term learns of it. A
+  // pre-vote promises nothing, so the reply need not wait for the disk.
   state.send(from, {
     type: "PreVoteReply",
     term: state.currentTerm,
@@ -70,9 +73,9 @@ function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refu
 }
 
 /**
- * Whether a leader's lease may rely on this voter withholding its vote. This is checked even in the
- * request's own term, because the voter may have learned of that term from a reply that overtook
- * the request (Diss. §6.4.1).
+ * Whether a leader's lease may rely on this voter withholding its vote (Diss. §6.4.1).
+ * {@link ignoresCandidate} covers only requests from a later term. But the voter may already be in
+ * the request's term, having learned of it from a reply that arrived before the request.
  */
 function isBoundByLease(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
   return state.config.leaseReads && !leadershipTransfer && hasRecentLeader(state);
@@ -87,6 +90,11 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
   resetElectionTimer(state);
 }
 
+/**
+ * Why the candidate's log is not up to date enough for a vote, or null. If this node has lost
+ * entries to disk damage, `voteFloor` is where its log ended before, and the candidate's log must
+ * be at least as up to date as that too.
+ */
 function logRefusal(state: RaftState, request: PreVote | RequestVote): Refusal | null {
   const last = { index: request.lastLogIndex, term: request.lastLogTerm };
   if (!state.log.isUpToDate(last)) return "logBehind";

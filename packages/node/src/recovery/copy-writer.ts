@@ -31,9 +31,10 @@ export interface CopyWriterOptions {
 }
 
 /**
- * Applies the whole log of a node that is sealed (stopped for a recovery) to a new store, and saves
- * that as a backup. The uncommitted tail is included, because the lost leader may have acknowledged
- * it.
+ * Writes a surviving node's copy of its data for a recovery. The node is sealed: it has left its
+ * old cluster and set its data aside. Its whole log is applied to a new store, which is saved as a
+ * backup file. Entries not known to be committed are included, because the lost leader may have
+ * acknowledged them.
  */
 export class CopyWriter {
   readonly #options: CopyWriterOptions;

@@ -21,9 +21,8 @@ const CHUNK_BYTES = 1024 * 1024;
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
 /**
- * The running node that hosts a {@link SealedNode}. "Sealed" means stopped as a member, with its
- * data preserved, for a recovery from quorum loss. Meanwhile the node is "waiting": it belongs to
- * no cluster.
+ * The running node that owns a {@link SealedNode}. During the recovery it is not a member of any
+ * cluster: it keeps its port open, and waits for the new cluster to be created.
  */
 interface WaitingNodeHandle {
   readonly status: WaitingStatus;
@@ -45,8 +44,10 @@ export interface SealedNodeOptions {
 }
 
 /**
- * The recovery state of a member that survived a lost quorum: its old data, and the plan for
- * founding the new cluster (docs/internals/decisions/0032-recovery-is-a-restore.md).
+ * Serves recovery requests on a node that survived its cluster's loss of quorum. The node is
+ * "sealed": it no longer takes part in Raft, and its data is frozen, so that a new cluster can be
+ * restored from that data. The seal is the record of this on disk, and includes the recovery plan
+ * (docs/internals/decisions/0032-recovery-is-a-restore.md).
  */
 export class SealedNode {
   readonly #options: SealedNodeOptions;
@@ -66,8 +67,9 @@ export class SealedNode {
   }
 
   /**
-   * The stored upgrade hold, which keeps the old data format until an operator finishes the
-   * upgrade. A recovery must preserve it, even if the members that set it are lost.
+   * The stored records of the `hold-upgrades` setting, which keeps the old data format until an
+   * operator finishes the upgrade. The new cluster must inherit them, even if the members that had
+   * the setting are lost.
    */
   get upgradeHoldRows(): PeerRows {
     return this.#options.sealedData.seal.hold ?? [];
@@ -75,8 +77,9 @@ export class SealedNode {
 
   /**
    * Whether the node may accept this reservation (a promise to be an initial member of a new
-   * cluster). It must be a restore with exactly the planned survivors, because an empty cluster
-   * must never replace the node's data.
+   * cluster). The new cluster must be restored from a backup, because an empty cluster must never
+   * replace the node's data. Its initial members (`founders`) must be exactly the survivors in the
+   * recovery plan.
    */
   allows({ founders, restore }: Reservation): boolean {
     const names = this.#options.sealedData.seal.plan.survivors.map(({ name }) => name);
@@ -138,8 +141,8 @@ export class SealedNode {
   }
 
   /**
-   * Replaces the recovery plan. The node keeps its reservations, which decide whether it may still
-   * create a cluster with other survivors.
+   * Replaces the recovery plan. A reservation made under the old plan stays in force, and may
+   * prevent the node from creating a cluster with a different set of survivors.
    */
   #reseal(plan: RecoverRequest["plan"]): Refusal | null {
     const { sealedData, log } = this.#options;
@@ -153,8 +156,8 @@ export class SealedNode {
   }
 
   /**
-   * Cancels the recovery. That is safe only if the node has no reservation: to its old cluster, it
-   * was then merely down for a while.
+   * Cancels the recovery, so that the node can rejoin its old cluster as if it had merely been
+   * down. Refused if the node has a reservation, because the new cluster may already exist.
    */
   #unseal(node: WaitingNodeHandle): Refusal | null {
     const { sealedData, log } = this.#options;

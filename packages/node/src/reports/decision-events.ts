@@ -16,12 +16,16 @@ export interface DecisionEventsOptions {
 type Reason = Transition | FollowReason;
 
 /**
- * Emits an event for each decision of the Raft core, with the reason that the core gives. One step
- * of the driver may contain many decisions, so each is reported before the next message or decision
- * changes the state.
+ * Emits an event for each decision of the Raft core, such as a vote or a role change. The core
+ * announces its reason just before it acts, so the reason is saved until the new state is visible.
+ * One step of the driver may contain many decisions. Each is therefore reported before the next
+ * message or decision changes the state again.
  */
 export class DecisionEvents implements Observer {
-  /** Why the node has withdrawn from elections, which the core does not know. */
+  /**
+   * Why the node has stopped standing for election, for example "it has lost its files". The code
+   * that withdraws the node sets this, because the Raft core is not told the reason.
+   */
   withdrawal: string | null = null;
   readonly #options: DecisionEventsOptions;
   readonly #grantedBy = new Set<NodeId>();
@@ -42,16 +46,20 @@ export class DecisionEvents implements Observer {
     this.#options = options;
   }
 
-  /** The core is about to change its role or its campaign. */
+  /** Called just before the core changes its role, or starts, advances or abandons an election. */
   changes(reason: Transition): void {
-    // When the leader's process exits, the core shortens its timer (`timerShortened`), and may then
-    // campaign at once (`firstInOrder`). That is one decision, so nothing is reported in between.
+    // When the leader's process exits, a follower shortens its election timer (`timerShortened`).
+    // The follower that is first in line to succeed it then campaigns at once (`firstInOrder`).
+    // These two calls are one decision, so nothing is reported in between.
     if (reason !== "firstInOrder") this.#report();
     if (reason === "timerShortened") this.#downLeader = this.#options.view().leaderId;
     this.#pendingReason = reason;
   }
 
-  /** The core is about to adopt a later term, follow a leader or grant a vote. */
+  /**
+   * Called just before the core defers to another node: it adopts a later term, follows a leader or
+   * grants a vote.
+   */
   defers(reason: FollowReason): void {
     this.#downLeader = null;
     if (this.#pendingReason !== null) return;
@@ -59,6 +67,10 @@ export class DecisionEvents implements Observer {
     this.#pendingReason = reason;
   }
 
+  /**
+   * Called just before the core refuses a vote or pre-vote. `isSilent` means that it sends no
+   * reply.
+   */
   refuses(reason: Refusal, isSilent: boolean): void {
     const request = this.#lastVoteRequest;
     if (isSilent || request === null) return;

@@ -6,8 +6,9 @@ export type EntryOutcome = "applied" | "duplicate" | "refused" | "mixed";
 const CAPACITY = 1024;
 
 /**
- * The outcomes of the most recently applied commands. The log alone cannot tell a write from its
- * retry.
+ * Remembers the outcomes of the most recently applied commands, for showing next to log entries.
+ * The log does not record outcomes: for example, a write and its deduplicated retry look the same
+ * there.
  */
 export class EntryOutcomes {
   readonly #indexes = new Float64Array(CAPACITY);
@@ -41,8 +42,8 @@ function classifyResult(index: LogIndex, result: KvResult): EntryOutcome {
     if (result.original !== undefined) return "duplicate";
     return (readReplyStatus(result.answer) ?? "ok") === "ok" ? "applied" : "refused";
   }
-  // Report a failed condition as refused, because an entry's description shows only the success
-  // branch, which did not run.
+  // A transaction whose condition failed counts as refused. Users see only its success branch in
+  // the entry's description, so "applied" would wrongly suggest that this branch ran.
   if (result.kind === "txnAnswer" && !result.answer.succeeded) return "refused";
   return REFUSALS.has(result.kind) ? "refused" : "applied";
 }

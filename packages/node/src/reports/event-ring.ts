@@ -1,6 +1,9 @@
 import type { NodeEvent } from "@quorate/wire";
 
-/** The events after a reader's position, and how many of them were already overwritten. */
+/**
+ * The buffered events after a given sequence number. `lost` counts the events after that number
+ * that were overwritten before they could be read.
+ */
 export interface EventsSince {
   readonly events: readonly NodeEvent[];
   readonly lost: number;
@@ -22,7 +25,10 @@ export class EventRing {
     return this.#newestSequence;
   }
 
-  /** Sequence number just before the newest `count` events that are still buffered. */
+  /**
+   * The sequence number to pass to `since` to get the newest `count` events, or all buffered events
+   * if there are fewer.
+   */
   sequenceBefore(count: number): number {
     return this.#newestSequence - Math.min(count, this.#newestSequence, this.#capacity);
   }

@@ -13,7 +13,7 @@ import type { FollowReason, RaftView, Refusal, Transition } from "../raft/index.
 export interface EventDraft {
   readonly kind: EventName;
   readonly severity: EventSeverity;
-  /** A sentence whose subject, the node, is omitted. */
+  /** A sentence about the node, without its subject. For example, "voted for n2". */
   readonly text: string;
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }
@@ -39,7 +39,7 @@ interface DecisionContext {
   readonly after: RaftView;
   /** Time since a leader was last heard. */
   readonly silenceMs: number | null;
-  /** The leader whose exit shortened the election timer. */
+  /** The leader that was detected to be down, if that made this node time out early. */
   readonly downLeader: NodeId | null;
   /** Why the node has withdrawn from elections, or null. */
   readonly withdrawalReason: string | null;

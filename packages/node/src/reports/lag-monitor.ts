@@ -11,8 +11,9 @@ const LAG_LIMIT_MIN_MS = 1000;
 const LAG_LIMIT_ELECTIONS = 3;
 
 /**
- * A follower may take this many times longer for an uncommitted entry. A quorum has not stored that
- * entry either, so the likely cause is a large entry on a slow network, not this follower.
+ * The time limit is multiplied by this factor for an uncommitted entry. No quorum has stored such
+ * an entry yet, so the delay is more likely due to a large entry on a slow network than to this
+ * follower.
  */
 const UNCOMMITTED_FACTOR = 10;
 

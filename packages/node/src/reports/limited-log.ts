@@ -39,8 +39,8 @@ export function limitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
 }
 
 /**
- * A line's kind is its event or code, or else its first two words, which precede any variable names
- * and numbers.
+ * A line's kind is its `event` or `code` field. Without those, it is the first two words of the
+ * text, because the parts that vary, such as names and numbers, come later.
  */
 function kindOf({ event, code }: Fields, text: string): string {
   const kind = event ?? code;

@@ -96,8 +96,8 @@ export class LogFile implements DestinationStream {
   }
 
   /**
-   * A crash between the rename and the truncation duplicates every line: see
-   * {@link removeInterruptedRotation}.
+   * Copies the log to `<path>.1`, then truncates it. A crash in between leaves every line in both
+   * files, which {@link removeInterruptedRotation} repairs at the next start.
    */
   #rotate(): void {
     const { path, maxBytes } = this.#options;
@@ -154,7 +154,10 @@ const FULL_PIPE_STEP_MS = 5;
 /** Writes lines to a descriptor. After a partial write, the next line starts with a newline. */
 class LineWriter {
   #isLastLinePartial = false;
-  /** The last write timed out on a full pipe, so writes do not wait until one succeeds again. */
+  /**
+   * Whether the last write timed out on a full pipe. While true, lines that do not fit are dropped
+   * at once. A successful write resets it.
+   */
   #isPipeStuck = false;
 
   /** Returns how many bytes were written. */

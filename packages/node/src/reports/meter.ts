@@ -9,7 +9,10 @@ import type { DriverObserver } from "../driver/driver-outcomes.ts";
 export type MeteredType = ClientRequest["type"] | `etcd.${string}` | "none";
 export type MeteredCode = RequestErrorCode | "ok" | "cancelled";
 
-/** Receives a node's measurements. Only a node with `http-listen` has one, so others pay nothing. */
+/**
+ * Receives a node's measurements, for its metrics. A node has a meter only if `http-listen` is set,
+ * which spares other nodes the cost of measuring.
+ */
 export interface Meter extends DriverObserver {
   /** A client request has ended. `durationMs` is null if it was not timed. */
   onRequest(type: MeteredType, code: MeteredCode, durationMs: number | null): void;

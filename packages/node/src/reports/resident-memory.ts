@@ -20,7 +20,8 @@ export class ResidentMemory {
       try {
         this.#bytes = process.memoryUsage.rss();
       } catch {
-        // Reading it opens a file. Without a free descriptor, keep the last value.
+        // `rss()` opens a file, so it throws if the process has run out of file descriptors. Keep
+        // the last value.
       }
     }
     return this.#bytes;

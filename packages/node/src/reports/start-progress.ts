@@ -6,15 +6,15 @@ import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts"
 /** Exists in the data directory during a startup that takes longer than {@link INTERVAL_MS}. */
 export const START_PROGRESS_FILE = "starting.json";
 
-/** Interval between updates. A shorter startup writes no file. */
+/** Interval between updates. A startup that finishes within the first interval writes no file. */
 const INTERVAL_MS = 250;
 
 /** Every update is padded to this size, so that it overwrites the previous one completely. */
 const TEXT_BYTES = 127;
 
 /**
- * The CPU time per interval that progress reporting itself may use. If the process uses more,
- * startup counts as making progress.
+ * Startup counts as making progress if the process uses more than this much CPU time in an
+ * interval. The threshold is above 0 because the progress reports themselves use some CPU.
  */
 const IDLE_CPU_MS = 5;
 
@@ -59,7 +59,10 @@ export class StartProgress {
   readonly #bytesRead: Record<StartPart, number> = { log: 0, snapshot: 0 };
   #totals: Bytes | null = null;
   #percent = 0;
-  /** Counts the updates, which shows progress even in phases that count no bytes. */
+  /**
+   * The number of updates so far, written as `moves`. It makes the file change even while the
+   * percentage stands still.
+   */
   #updateCount = 0;
   #lastByteCounts = "0,0";
   readonly #usage: () => ResourceUsage;

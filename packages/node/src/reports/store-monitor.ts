@@ -31,6 +31,11 @@ export class StoreMonitor {
     this.#node = node;
   }
 
+  /**
+   * Acts only on the leader's periodic maintenance entries, whose result is "maintained". Such an
+   * entry may carry the leader's state hash: `isConfirmed` means that this node's hash matched it,
+   * and `difference` is set if it did not.
+   */
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
     this.#reportFullness();
@@ -55,9 +60,9 @@ export class StoreMonitor {
   }
 
   /**
-   * Clears the divergence alarm. A leader always matches its own hash, so this also clears the
-   * alarm of a diverged member that has become the leader. The same entry then raises the alarm on
-   * the other members, which report that they differ from this leader.
+   * Clears the divergence alarm, because this node's state hash matched the leader's. That also
+   * happens when a diverged node becomes the leader itself. The divergence is still reported then,
+   * because the other members now differ from their leader and raise the alarm.
    */
   #clearAlarm(index: number): void {
     if (this.differsFrom === null) return;

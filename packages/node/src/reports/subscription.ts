@@ -130,8 +130,8 @@ export class Subscription implements TelemetryListener {
   }
 
   #sendDelta(before: NodeStatus): void {
-    // A slightly stale cached status is fine: every tick of the node triggers another delta, which
-    // carries any change missed here.
+    // A slightly stale cached status is fine: every Raft tick triggers another delta, which carries
+    // any change missed here.
     const changed = changedFields(before, this.#takeStatus(this.#stateIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });
@@ -185,11 +185,15 @@ function changedFields(before: NodeStatus, after: NodeStatus): Partial<NodeStatu
   return changed;
 }
 
-/** Returns a status that is younger than `maxAgeMs`; a new one for 0. */
+/**
+ * Returns the node's status, from the cache if that is younger than `maxAgeMs`. Pass 0 to force a
+ * rebuild.
+ */
 export type SharedStatus = (maxAgeMs: number) => NodeStatus;
 
 /**
- * Caches the status for all streams, because building it is most of a dashboard's cost to a node.
+ * Caches the status for all streams. Building the status is most of the work that a connected
+ * dashboard causes on a node.
  */
 export function shareStatus(assemble: () => NodeStatus, clock: Clock): SharedStatus {
   let last: { readonly status: NodeStatus; readonly atMs: number } | null = null;

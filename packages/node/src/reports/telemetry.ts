@@ -23,13 +23,19 @@ import {
 } from "./snapshot-events.ts";
 import type { Storage } from "../ports/storage.ts";
 
-/** Is notified of changes, and fetches them when it is ready. */
+/**
+ * A subscriber to a node's status and events. Notifications carry no data: the subscriber fetches
+ * it when ready.
+ */
 export interface TelemetryListener {
   onStateChanged(): void;
   onEvents(): void;
 }
 
-/** The status fields that are counted here: writes when applied, reads when served. */
+/**
+ * The status fields that `Telemetry` provides. A write is counted when it is applied, and a read
+ * when it is served.
+ */
 export type TelemetryCounters = Pick<
   NodeStatus,
   | "subscribers"
@@ -90,7 +96,7 @@ export class Telemetry implements DriverObserver<KvResult> {
     this.#listeners.delete(listener);
   }
 
-  /** Publishes an event to the ring, the log and the listeners. */
+  /** Adds an event to the ring buffer `events`, logs it, and notifies the listeners. */
   emit(draft: EventDraft): NodeEvent {
     const { log, clock, driver, wallMs } = this.#node;
     const event = this.events.append({

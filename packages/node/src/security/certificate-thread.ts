@@ -8,14 +8,17 @@ import {
 } from "@quorate/wire/pki";
 import type { CertificateRequest } from "./issue-on-thread.ts";
 
-/** Exported so that tests can reuse the thread. */
+/**
+ * Handles one request, and posts the result to `port`. A string is the id of a cluster to create a
+ * key for. Exported so that tests can serve several requests on one thread.
+ */
 export function serve(port: MessagePort, request: CertificateRequest | string): void {
   const result: Promise<unknown> =
     typeof request === "string"
       ? createClusterKey(request).then(serializeClusterKey)
       : issueNodeCertificate(parseClusterKey(request.clusterKey), request.options);
-  // No top-level await: V8 aborts the process if such a thread is ended at the wrong moment, as
-  // `process.exit` may do (nodejs/node#62114).
+  // Avoid top-level await. V8 can abort the whole process if a worker that uses it is terminated at
+  // the wrong moment, for example by `process.exit` (nodejs/node#62114).
   result.then(
     (issued) => {
       port.postMessage(issued);

@@ -3,8 +3,9 @@ import type { PeerBoot } from "../transport/peer-admission.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /**
- * The security flags are stored as a row in the table of peers, under this id, which no node can
- * have (docs/internals/disk-format.md). The row's `incarnation` holds "tls" or "auth", and its
+ * The id of the row that stores the security flags in the on-disk table of peers
+ * (docs/internals/disk-format.md). No real node can have this id. The row reuses a peer's columns:
+ * `incarnation` holds "tls" (TLS is required) or "auth" (authentication is enabled too), and
  * `bootNumber` holds the flags' revision.
  */
 const FLAGS_ROW_ID = "(security)";

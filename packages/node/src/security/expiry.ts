@@ -25,8 +25,8 @@ export function expiryWarnings(expiring: readonly ExpiringCredential[], nowMs: n
     if (nowMs < validFromMs) {
       return `${subject} is valid only from ${formatTime(validFromMs)}; correct the clock`;
     }
-    // Warn only in the last quarter of the lifetime, because tools routinely renew short-lived
-    // certificates after two thirds of it.
+    // Warn only in the last quarter of the lifetime. Tools routinely renew short-lived certificates
+    // after two thirds of their lifetime, so an earlier warning would be a false alarm.
     const noticeMs = Math.min(NOTICE_DAYS[kind] * DAY_MS, (expiresAtMs - validFromMs) / 4);
     if (nowMs < expiresAtMs - noticeMs) return [];
     const verb = nowMs < expiresAtMs ? "expires" : "expired";

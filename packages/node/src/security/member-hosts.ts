@@ -9,16 +9,16 @@ const RESOLVE_INTERVAL_MS = 10_000;
 const OBSERVED_IPS_MAX = 32;
 
 /**
- * The IP addresses that members connect from. Sockets from them are admitted first, but are not
- * trusted any more than others.
+ * The IP addresses that members connect from. Connections from these addresses are accepted with
+ * priority, but must authenticate like any other.
  */
 export class MemberHosts {
   readonly #stack: NetworkStack;
   /** The IP addresses of each configured host. */
   #configured = new Map<string, readonly string[]>();
   /**
-   * The source addresses of connections with a node certificate, which differ from the configured
-   * ones behind NAT. Most recent last.
+   * The source addresses of connections that presented a node certificate, most recent last. Behind
+   * NAT, they differ from the configured addresses.
    */
   readonly #observedIps = new Set<string>();
   #resolvedAtMs = -Infinity;
@@ -65,7 +65,7 @@ export function isLoopback(ip: string): boolean {
 }
 
 /**
- * Removes the prefix of an IPv4-mapped address: a port on `::` reports 10.0.0.1 as
+ * Removes the prefix of an IPv4-mapped address: a server listening on `::` sees 10.0.0.1 as
  * `::ffff:10.0.0.1`.
  */
 function stripIpv4Mapping(ip: string): string {

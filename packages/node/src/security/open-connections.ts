@@ -51,9 +51,9 @@ export class OpenConnections {
    */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   /**
-   * When a CA certificate next becomes valid or expires. All connections are rechecked then,
-   * because a chain may now depend on another certificate of the same CA, and that one may be
-   * revoked.
+   * The next time at which a CA certificate becomes valid or expires. All connections are rechecked
+   * then. A CA can have several certificates, so a chain may switch at that time to a certificate
+   * that is revoked.
    */
   #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;
@@ -138,8 +138,8 @@ export class OpenConnections {
 
   #onCredentialsChanged(before: TlsCredentials, after: TlsCredentials): void {
     if (this.#trust === null && !losesTrust(before, after)) return;
-    // Update the check even if a CA was only added: new connections are checked for a while, and
-    // may depend on the new CA.
+    // Update the check even if a CA was only added. For `HANDSHAKE_MAX_MS` after a change, new
+    // connections are checked too, and the old check would reject certificates from the new CA.
     this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
     const changeMs = this.#trust.check.nextChangeMs(this.#options.wallMs());
     this.#recheckAtMs = Math.min(this.#recheckAtMs, changeMs);

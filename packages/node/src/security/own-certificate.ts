@@ -1,4 +1,7 @@
-/* A node that has the cluster key issues its own certificate. */
+/*
+ * Lets a node issue its own TLS certificate. This needs the cluster key, a file that holds the
+ * cluster's CA and its private key.
+ */
 import { domainToASCII } from "node:url";
 import type { ClusterKey } from "@quorate/wire/net";
 import { ClusterKeyError, parseAddress, parseClusterKey } from "@quorate/wire/net";
@@ -22,7 +25,10 @@ export interface CertificateHolder extends EtcdConfig {
   readonly advertiseAddress: string;
 }
 
-/** @throws ConfigError unless `file` is an unexpired key of the cluster. */
+/**
+ * Parses and validates a cluster key file.
+ * @throws ConfigError if the key is malformed, belongs to another cluster, or has expired.
+ */
 export function checkClusterKey(file: TlsFile, clusterId: string, nowMs: number): ClusterKey {
   let key: ClusterKey;
   try {
@@ -80,8 +86,9 @@ export function expiryOfKey({
 }
 
 /**
- * The hosts to list in the certificate. With etcd's API they include loopback, because etcd's
- * clients verify the host name, and local ones mostly connect that way.
+ * The hosts to list in the certificate. If the node serves the etcd API, the loopback names are
+ * included: etcd clients verify the host name, and clients on the same machine usually connect
+ * through loopback.
  */
 function hostsOf(holder: CertificateHolder): string[] {
   const etcdHost = advertisedEtcdHost(holder);

@@ -33,7 +33,10 @@ export interface PortSecurityOptions {
   readonly tls: NodeTls | null;
   /** The setting `secure`, which requires both TLS and authentication. */
   readonly isSecure: boolean;
-  /** The cluster's flags, as far as this node knows them. Default: neither is set. */
+  /**
+   * The cluster's replicated flags `isTlsRequired` and `isAuthEnabled`, as this node knows them
+   * from its data directory and its applied log. Default: neither is set.
+   */
   readonly flags?: SecurityFlags;
   readonly stack: NetworkStack;
   readonly log: Log;
@@ -52,8 +55,8 @@ export const KEY_MISSING: HelloRefused = {
 
 /**
  * Applies the TLS policy to all of a node's connections: it opens the port, dials, and closes the
- * connections that are no longer acceptable. It needs no data directory, so a node that waits for
- * its cluster has one too.
+ * connections that are no longer acceptable. It needs no data directory, so it also works on an
+ * empty node that is still waiting to join a cluster.
  */
 export class PortSecurity implements SecurityFlags {
   /** For every outgoing connection. It presents the node's certificate. */
@@ -101,15 +104,12 @@ export class PortSecurity implements SecurityFlags {
     });
   }
 
-  /** True if the setting `secure`, the flags in the data directory or the applied log require TLS. */
+  /** Whether TLS is required, either by the setting `secure` or by the cluster's flags. */
   get isTlsRequired(): boolean {
     return this.#options.isSecure || this.#options.flags?.isTlsRequired === true;
   }
 
-  /**
-   * True if the setting `secure`, the flags in the data directory or the applied log enable
-   * authentication.
-   */
+  /** Whether authentication is enabled, either by the setting `secure` or by the cluster's flags. */
   get isAuthEnabled(): boolean {
     return this.#options.isSecure || this.#options.flags?.isAuthEnabled === true;
   }
@@ -206,7 +206,10 @@ export class PortSecurity implements SecurityFlags {
     this.#loggedIn.add(connection);
   }
 
-  /** Call when the flags may have changed. */
+  /**
+   * Closes all plaintext connections if TLS has just become required. Call when the cluster's flags
+   * may have changed.
+   */
   enforce(): void {
     if (this.#wasTlsRequired || !this.isTlsRequired) return;
     this.#wasTlsRequired = true;

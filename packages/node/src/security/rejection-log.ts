@@ -3,13 +3,16 @@ import { parseAddress, TLS_REQUIRED } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 
 /**
- * In each period, a reason is logged as a warning once per host, with at most `WARNINGS_MAX`
- * warnings in total.
+ * The period for rate-limiting warnings. In each period, each pair of remote host and rejection
+ * reason gets at most one warning, up to `WARNINGS_MAX` in total.
  */
 const PERIOD_MS = 60_000;
 const WARNINGS_MAX = 10;
 
-/** Logs rejected connections. Anyone can cause those, so they must not fill the disk. */
+/**
+ * Logs rejected connections. Anyone can cause a rejection, so the warnings are rate-limited to keep
+ * them from filling the disk.
+ */
 export class RejectionLog {
   readonly #log: Log;
   readonly #clock: Pick<NetworkStack, "nowMs">;

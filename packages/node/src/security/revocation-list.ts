@@ -16,8 +16,10 @@ const GENERALIZED_TIME = 0x18;
 const DIGESTS = ["sha256", "sha384", "sha512", "sha1", "sha224", null] as const;
 
 /**
- * The validity of a list in PEM that OpenSSL has accepted, in ms since 1970. Null if it never expires.
- * `thisUpdate` and `nextUpdate` are the only times among the list's own fields (RFC 5280 §5.1).
+ * The validity period of a PEM revocation list, in ms since 1970, or null if it never expires.
+ * OpenSSL must already have accepted the list as well-formed. The two dates are found by their
+ * type: `thisUpdate` and `nextUpdate` are the only top-level time fields of the signed data (RFC
+ * 5280 §5.1).
  */
 export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: number } | null {
   const [validFromMs = NaN, expiresAtMs = NaN] = elementsOf(
@@ -119,7 +121,10 @@ function sequencesOf(signed: DerElement | undefined): DerElement[] {
   return elementsOf(signed?.content).filter(({ tag }) => tag === SEQUENCE);
 }
 
-/** In two's complement. Some CAs issue negative serial numbers, although RFC 5280 forbids it. */
+/**
+ * Parses a signed (two's complement) integer. The sign matters because some CAs issue negative
+ * serial numbers, although RFC 5280 forbids it.
+ */
 function parseInteger(element: DerElement | undefined): bigint {
   const digits = element?.content.toString("hex") ?? "";
   return BigInt.asIntN(digits.length * 4, BigInt(`0x0${digits}`));

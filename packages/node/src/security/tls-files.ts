@@ -16,7 +16,10 @@ export interface TlsFile {
 /** Enough for a long revocation list. */
 const FILE_MAX_BYTES = 16 * 1024 * 1024;
 
-/** The error for a file that cannot be used. `problem` follows the file's path. */
+/**
+ * The error for a file that cannot be used. `problem` completes a sentence that starts with the
+ * file's path, for example "does not exist".
+ */
 export function fileError(
   { setting, path }: Pick<TlsFile, "setting" | "path">,
   problem: string,
@@ -26,8 +29,8 @@ export function fileError(
 }
 
 /**
- * Reads the cluster key; or the certificate, its key, the CAs and the revocation lists, in that order.
- *
+ * Reads the files that `source` names. The result is either just the cluster key, or these files in
+ * order: the certificate, its private key, the CAs, and any revocation lists.
  * @throws ConfigError that lists every file that cannot be read.
  */
 export async function readTlsFiles(source: TlsSource): Promise<[TlsFile, ...TlsFile[]]> {
@@ -77,7 +80,7 @@ function filesOf(source: TlsSource): Pick<TlsFile, "setting" | "path">[] {
 }
 
 async function readTlsFile(file: Pick<TlsFile, "setting" | "path">): Promise<TlsFile> {
-  // Opening a named pipe would otherwise wait for a writer.
+  // Without O_NONBLOCK, this would hang if the path is a named pipe that has no writer.
   const handle = await open(file.path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = await handle.stat();

@@ -18,9 +18,9 @@ export interface TlsInfo {
   /** The ids of the trusted CAs. */
   readonly trustedIds: readonly string[];
   readonly certificateExpiresAtMs: number;
-  /** When the first CA in the certificate's chain expires. */
+  /** The earliest expiry time of any CA in the certificate's chain. */
   readonly caExpiresAtMs: number;
-  /** When the first revocation list expires. Null without one. */
+  /** The earliest expiry time of any revocation list. Null if there are no lists. */
   readonly crlExpiresAtMs: number | null;
 }
 

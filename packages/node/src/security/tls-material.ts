@@ -47,8 +47,9 @@ export async function openTlsMaterial(
   if (config.security === undefined) return null;
   const { source } = config.security;
   const loaded = await load({ ...config, source }, await readTlsFiles(source), wallMs());
-  // A revoked certificate is fatal only at startup. A running node still loads a list that revokes
-  // its own certificate, or it would keep accepting the other certificates on that list.
+  // The node refuses to start if its own certificate is revoked. A reload is more lenient, and
+  // accepts a revocation list that includes the node's certificate. Rejecting that list would leave
+  // the other certificates on it trusted.
   if (loaded.revoked !== undefined) throw loaded.revoked;
   return new TlsMaterial({ ...config, source }, { clock, log, wallMs }, loaded);
 }
@@ -140,7 +141,7 @@ export class TlsMaterial {
     return this.#loaded.expiring;
   }
 
-  /** What the operator should attend to. Each is also logged once a day. */
+  /** Problems that the operator should attend to. Each is also logged once a day. */
   get warnings(): string[] {
     return [
       ...[...this.#failures.values()].map(({ text }) => text),
@@ -172,7 +173,10 @@ export class TlsMaterial {
     this.#timer.cancel();
   }
 
-  /** Runs one task at a time, so that an older file never overtakes a newer one. */
+  /**
+   * Runs one task at a time, so that a slow load of older files cannot overwrite the result of a
+   * newer load.
+   */
   #enqueue(task: () => Promise<void>): Promise<void> {
     this.#taskQueue = this.#taskQueue.then(async () => {
       if (!this.#isClosed) await task();

@@ -6,16 +6,19 @@ import type { TlsCredentials } from "./tls-identity.ts";
 
 type Trust = Pick<TlsCredentials, "ca" | "crl">;
 
-/** Whether a certificate that `before` accepted may be refused by `after`. */
+/**
+ * Whether a change of the CAs and revocation lists from `before` to `after` may invalidate a
+ * certificate that was trusted.
+ */
 export function losesTrust(before: Trust, after: Trust): boolean {
   const isNewList = (list: string): boolean => before.crl?.includes(list) !== true;
   return before.ca.some((ca) => !after.ca.includes(ca)) || after.crl?.some(isNewList) === true;
 }
 
 /**
- * Checks a certificate chain outside a TLS handshake: the chain of an open connection after the CAs
- * or the revocation lists have changed, or the chain of a token. The result must agree with TLS, or
- * the node would close connections that TLS accepts.
+ * Checks a certificate chain outside a TLS handshake. It rechecks open connections after the CAs or
+ * the revocation lists have changed, and checks the chain that an authentication token carries. The
+ * result must agree with TLS, or the node would close connections that TLS accepts.
  */
 export class TrustCheck {
   readonly #authorities: readonly X509Certificate[];
@@ -69,8 +72,10 @@ export class TrustCheck {
   /**
    * Whether `authority` has a valid, unrevoked path to a root. `tls-ca` may also hold intermediate
    * CAs, which their own issuers can revoke. `visited` keeps cross-signed CAs from vouching for
-   * each other. An expired certificate of a CA does not count: nobody revokes it, so it would hide
-   * the revocation of the CA's current certificate.
+   * each other.
+   * Expired certificates are skipped. A renewed CA may be listed with both its old and its current
+   * certificate, and nobody revokes the expired one. A path through it would keep the CA trusted
+   * after its current certificate was revoked.
    */
   #leadsToRoot(authority: X509Certificate, nowMs: number, visited: Set<X509Certificate>): boolean {
     if (visited.has(authority) || !isValidAt(authority, nowMs)) return false;

@@ -55,8 +55,8 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   readonly budget?: MemoryBudget;
   readonly port: PortLimits;
   /**
-   * The node's certificate. Default: none, so the node uses plaintext, and has no connections once
-   * TLS is required.
+   * The node's certificate. Without one (the default), the node uses plaintext, so it loses all
+   * connections if the cluster starts to require TLS.
    */
   readonly tls?: NodeTls | null;
   readonly links: PeerLinkLimits;
@@ -72,26 +72,30 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   readonly boundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
   /**
-   * A recovered or restored cluster has superseded this node's cluster. The owner must halt the
-   * node, and never start it on this data again.
+   * Called when a recovered or restored cluster has superseded this node's cluster. The callback
+   * must halt the node, which must never be started on this data again.
    */
   readonly onReplaced?: (replacement: Replacement) => void;
   /**
-   * The leader contradicts what this node has committed. The node has stopped storing anything, and
-   * the owner must halt it. Default: an exception.
+   * Called when the leader's log conflicts with entries that this node has committed. The node has
+   * stopped storing anything, and the callback must halt it. Default: throw an exception.
    */
   readonly onContradicted?: (evidence: string) => void;
   /**
-   * Lets `quorate recover` seal the node: stop it durably, with its log frozen for a recovery.
-   * Absent if nothing would restart the node afterwards; it then refuses to be sealed.
+   * Lets `quorate recover` seal the node. A sealed node stays out of Raft, even across restarts, so
+   * that its log cannot change during the recovery. Omit this if nothing would restart the node
+   * afterwards. The node then refuses to be sealed.
    */
   readonly sealing?: SealOptions | undefined;
-  /** The trace of the core that `createCore` returns. Absent if the node keeps none. */
+  /**
+   * The record of the Raft core's recent steps, for the core that `createCore` returns. Absent if
+   * the node is not traced.
+   */
   readonly trace?: NodeTrace;
   readonly stack: NetworkStack;
   readonly residentBytes: () => number;
   /** Additional observers of the driver, notified after the node's own. */
   readonly observers?: readonly DriverObserver<KvResult>[];
-  /** Default: the unmodified core. */
+  /** Creates the Raft core. Default: the standard core, without any wrapper. */
   readonly createCore?: CreateCore;
 }

@@ -49,10 +49,10 @@ export interface WaitingDependencies {
 }
 
 /**
- * Waits until this node becomes a member. Returns `member` once the data directory holds a member's
- * data, or `covered` if a volume is mounted over the directory meanwhile. While it waits, the node
- * holds the directory's lock and listens on its port.
- *
+ * Waits until this node, which has no data yet, becomes a member of a cluster. Meanwhile it holds
+ * the data directory's lock and listens on its port. Returns `member` once the directory is
+ * initialized. Returns `covered` if a volume gets mounted on top of the directory, which hides the
+ * directory that the node has locked.
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitMembership(
@@ -128,10 +128,9 @@ function createPortSecurity(
 }
 
 /**
- * If `quorate recover` has sealed the data directory, waits until it holds a member's data again:
- * of the recovered cluster, or of the old cluster if the recovery is cancelled. Returns the
- * configuration to continue with.
- *
+ * Waits for a recovery to end, if `quorate recover` has sealed (frozen) this node's data.
+ * Afterwards the node is a member of the recovered cluster, or of the old cluster if the recovery
+ * was cancelled. Returns the configuration to continue with.
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitRecovery(

@@ -30,7 +30,10 @@ export function capConnections(
   return Math.min(connectionsMax, Math.max(CONNECTIONS_MIN, limit - OWN_DESCRIPTORS));
 }
 
-/** With etcd's API, each of the two ports gets half of the descriptors. */
+/**
+ * The connection limit for each port. If the node serves etcd's API, the native port and the etcd
+ * port each get half of the available descriptors.
+ */
 export function connectionsPerPort(
   { etcdListen }: EtcdConfig,
   limit: number | null = readDescriptorLimit(),

@@ -3,12 +3,15 @@ import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 
 /**
- * Catches the exceptions of a node that is embedded in another program. A daemon exits on an
- * uncaught exception, but the embedding program may have a handler that carries on, and the node
- * would then run on a half-changed state.
+ * Catches the exceptions of a node that is embedded in another program. A standalone node exits on
+ * an uncaught exception. An embedding program may instead handle `uncaughtException` and keep
+ * running, which would leave the node working with partly updated state.
  */
 export class FailureBoundary {
-  /** Callbacks run inside the boundary, and timers end with {@link FailureBoundary.close}. */
+  /**
+   * A clock that passes exceptions from its callbacks to `onError`. {@link FailureBoundary.close}
+   * cancels its timers.
+   */
   readonly clock: Clock;
   readonly #onError: (error: Error) => void;
   readonly #timers = new Set<Timer>();
@@ -33,7 +36,7 @@ export class FailureBoundary {
     }
   }
 
-  /** Wraps the ports so that their callbacks run inside the boundary. */
+  /** Wraps the storage and the transport, so that exceptions from their callbacks go to `onError`. */
   wrap({ storage, transport }: DriverPorts): DriverPorts {
     return {
       storage: {

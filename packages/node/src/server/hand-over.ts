@@ -4,7 +4,8 @@ import type { TransferOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 
 /**
- * Transfer attempts of a stopping leader. A busy target may need more than one election timeout.
+ * How many times a leader that is shutting down tries to transfer leadership. Each attempt lasts at
+ * most one election timeout, which may be too short for a busy target.
  */
 export const HAND_OVER_TRIES = 5;
 
@@ -20,8 +21,9 @@ export interface HandOverOptions {
 }
 
 /**
- * Transfers leadership to a peer before this server stops (Diss. §3.10). The server must already be
- * rejecting transfer requests. To bound the shutdown time, this returns as soon as:
+ * Transfers leadership to a peer before this server stops (Diss. §3.10). The caller must first make
+ * the server reject clients' transfer requests. To bound the shutdown time, this returns as soon
+ * as:
  * - another node leads;
  * - there is no eligible target;
  * - this server has stepped down, and an election timeout has passed since the attempt began; or

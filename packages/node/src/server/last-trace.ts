@@ -4,9 +4,10 @@ import { join } from "node:path";
 import type { QuorateServer } from "./server.ts";
 
 /**
- * Saves the node's trace before it exits because of a bug, for `quorate record --from`. At most two
- * files are kept per data directory: the first crash, which may be the cause, and the latest.
- * Returns the path, or null if the file could not be written.
+ * Saves the node's trace of recent Raft events before the node exits because of a bug. `quorate
+ * record --from` reads the file, which is named after the data directory's id (`incarnation`). At
+ * most two files are kept per id: one of the first crash, which may have caused the later ones, and
+ * one of the latest crash. Returns the path, or null if the file could not be written.
  */
 export function saveLastTrace(server: Pick<QuorateServer, "trace">): string | null {
   try {

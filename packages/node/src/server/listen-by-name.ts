@@ -23,7 +23,10 @@ const REFRESH_INTERVAL_MS = 5000;
 const ADDRESSES_MAX = 16;
 const WARNINGS_MAX = 16;
 
-/** These names are loopback on purpose, and never change. */
+/**
+ * Matches `localhost` and its subdomains. They are meant to resolve to loopback and never change,
+ * so they are not resolved again.
+ */
 const LOCALHOST = /(?:^|\.)localhost\.?$/iu;
 
 /**
@@ -48,9 +51,9 @@ export interface ListenByNameOptions {
 }
 
 /**
- * Creates one of the ports of a real (not simulated) node. `setting` is `host:port`, or a port on
- * the host of `listenAddress`. `members` returns known members in addition to those of
- * `initialCluster`.
+ * Creates a listener on the real (not simulated) network for one of a node's ports.
+ * @param setting `host:port`, or only a port, in which case the host of `listenAddress` is used.
+ * @param members returns the members that are known besides those in `initialCluster`.
  */
 export function createPort(
   setting: string,
@@ -68,10 +71,11 @@ export function createPort(
 }
 
 /**
- * Opens a node's port at an address that may be a host name, which can go wrong in two ways. At
- * boot or in a new container, the name may not resolve yet, or may resolve to an old address, so
- * opening retries. And many systems map their own name to loopback, so the node then also listens
- * on an address that other members can reach.
+ * Listens at an address that may be a host name. It handles two problems with names:
+ * - At boot or in a new container, the name may not resolve yet, or may resolve to an old address.
+ * So `open` retries.
+ * - Many systems map their own name to loopback. The node then also listens on an address that the
+ * other members can reach.
  */
 export class ListenByName {
   readonly #options: ListenByNameOptions;
@@ -130,7 +134,10 @@ export class ListenByName {
     this.#timer = this.#options.stack.after(delayMs, () => void this.#refresh(listener));
   }
 
-  /** The name may resolve to several local addresses, and gain more while the node runs. */
+  /**
+   * Resolves the host name again, and listens on any new addresses. A name can have several local
+   * addresses, and can gain more while the node runs.
+   */
   async #refresh(listener: Listener): Promise<void> {
     const { address, advertiseAddress, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);
@@ -145,8 +152,9 @@ export class ListenByName {
   }
 
   /**
-   * Also listens on the interface that leads to the other members, once one of them is known to be on another
-   * machine. Not on all interfaces: some may face a network that is not trusted.
+   * If another member is on a different machine, also listens on the interface that routes to that
+   * member. Listening on all interfaces would be unsafe, because some may face an untrusted
+   * network.
    */
   async #listenBeyondLoopback(listener: Listener): Promise<void> {
     const { host } = this.#options.address;
@@ -196,7 +204,10 @@ function isUnavailable(error: unknown): boolean {
   return error instanceof ListenError && error.code === "addressUnavailable";
 }
 
-/** The local address that the routing table picks; null without a route. Connecting a UDP socket sends nothing. */
+/**
+ * The local address from which this machine would reach `ip`, or null if there is no route. It is
+ * found by connecting a UDP socket, which consults the routing table but sends no packet.
+ */
 function sourceAddressFor(ip: string, port: number): Promise<string | null> {
   return new Promise((resolve) => {
     const socket = createSocket(isIP(ip) === 6 ? "udp6" : "udp4");

@@ -24,7 +24,10 @@ import { describeRefusal } from "../transport/copy-refusal.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";
 import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";
 
-/** Maximum length of a string in a protocol message, in UTF-16 code units. */
+/**
+ * Refusal messages are truncated to this length, in UTF-16 code units. It is the limit for any
+ * string in a protocol message.
+ */
 const REFUSAL_MAX_UNITS = 512;
 
 /** Number of most recent log entries that a status describes. */
@@ -57,9 +60,9 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
     storageBytes: directory.sizeBytes(),
-    // While an upgrade waits for an operator, report the directory's format rather than the
-    // store's. If the operator's attempt to finish it was interrupted, the directory already
-    // requires the newer format, and cannot be downgraded.
+    // `hold.isHeld` means that a format upgrade waits for an operator to finish it. An interrupted
+    // attempt to finish it can leave the data directory requiring a newer format than the store
+    // uses. The node then cannot be downgraded, so report the directory's format.
     format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
     newestFormat: formatOf(NEWEST_LEVEL),
     isUpgradeHeld: hold.isHeld,
@@ -203,14 +206,16 @@ const UNKNOWN_REPLICATION = {
 } as const;
 
 /**
- * The current randomized election timeout. It changes with every heartbeat, and each change is sent
- * to every subscriber, so it is reported only in slow mode.
+ * The current randomized election timeout. It changes with every heartbeat, and each change would
+ * be sent to every status subscriber. So it is reported only in slow mode, where timers are slowed
+ * down for a person to watch.
  */
 function electionTimerMs({ config }: Dependencies, view: RaftView): number | null {
   if (config.slow !== true || view.role === "leader") return null;
   return view.electionTimeoutTicks * config.tickIntervalMs;
 }
 
+/** The fraction of the election timeout that remains, from 0 to 1. Null on a leader. */
 function electionTimerLeft(view: RaftView): number | null {
   if (view.role === "leader") return null;
   const fractionLeft = view.electionTicksLeft / view.electionTimeoutTicks;

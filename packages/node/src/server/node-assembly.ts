@@ -64,9 +64,10 @@ import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { buildStatus } from "./member-status.ts";
 
 /**
- * Creates the components of one node, and passes the driver's events to them. Each component is
- * given this object, through an interface that names only the components in lower layers. The owner
- * supplies the environment (real or simulated), and starts and stops the node.
+ * Creates the components of one node, and passes the driver's events to them. Each component
+ * receives this object as its dependencies, typed as an interface that exposes only the components
+ * in lower layers. Whoever creates the assembly (its owner) supplies the real or simulated
+ * environment, and starts and stops the node.
  */
 export class NodeAssembly implements ServiceDependencies {
   readonly config: EffectiveConfig;
@@ -85,8 +86,10 @@ export class NodeAssembly implements ServiceDependencies {
   readonly telemetry: Telemetry;
   readonly freshness: ReadFreshness;
   readonly progress: ProgressMonitor;
+  /** Fault injection. Null unless it is enabled. */
   readonly faults: AimedFaults | null;
   readonly disk: Disk;
+  /** The members' addresses, and the features that each member supports. */
   readonly roster: Roster;
   readonly lag: LagMonitor;
   readonly probe: MemberProbe;
@@ -94,7 +97,10 @@ export class NodeAssembly implements ServiceDependencies {
   readonly joins: JoinHandler;
   /** Keeps the old data format until an operator finishes an upgrade. */
   readonly hold: UpgradeHold;
-  /** Keeps an `upgrade` entry from reaching releases that do not support it. */
+  /**
+   * Keeps the log entry that upgrades the data format from reaching members that run an older
+   * release.
+   */
   readonly guard: UpgradeGuard;
   /** Decides whether this node may exchange Raft messages. */
   readonly participation: Participation;
@@ -119,6 +125,10 @@ export class NodeAssembly implements ServiceDependencies {
   readonly #clients: NativeClients;
   readonly #replyScheduler: ReplyScheduler;
   readonly #leadershipWaits: LeadershipWaits;
+  /**
+   * Transfers leadership away if this node cannot lead properly, for example because its disk is
+   * full.
+   */
   readonly #unfitLeaderHandOver: UnfitLeaderHandOver;
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
@@ -279,7 +289,10 @@ export class NodeAssembly implements ServiceDependencies {
     });
   }
 
-  /** Stops serving before it returns. {@link NodeAssembly.stop} then releases the rest. */
+  /**
+   * Stops serving synchronously. Call {@link NodeAssembly.stop} afterwards to release the remaining
+   * resources.
+   */
   halt(): void {
     this.driver.halt(this.disk.isStuck);
     this.backups.stop();
@@ -464,8 +477,8 @@ export class NodeAssembly implements ServiceDependencies {
         if (result?.kind === "upgraded") this.#enforceStoreLevel();
         else if (result?.kind === "epochBegun") this.#sendHistoryUpdate();
       },
-      // Report the compacted entries as garbage, which may trigger a full collection. Nothing less
-      // frees them, because they are in V8's old generation.
+      // The entries that this snapshot compacts are in V8's old generation, so only a full garbage
+      // collection frees them. Report their estimated size, which may trigger such a collection.
       onSnapshotTaken: (_name, { bytes }) => noteDropped(snapshotThresholdBytes(0, bytes)),
       onSnapshotInstalled: () => {
         this.storeMonitor.onStateReplaced();
@@ -480,9 +493,9 @@ export class NodeAssembly implements ServiceDependencies {
     this.#replay.applied(this.driver.lastApplied);
     this.access.applied();
     this.router.applied();
-    // Schedule a round of replies now, so that it sends the watch events after they are dispatched,
-    // but before the write's own reply is flushed. A connection then gets both in one socket write,
-    // and its client can react to both at once.
+    // Schedule the reply scheduler now, so that three things happen in order: the watch events are
+    // queued, the scheduler sends them, and the write's own reply is flushed. A client that both
+    // writes and watches then gets the events and the reply in one socket write.
     if (this.watches.applied()) this.#replyScheduler.schedule();
     this.backups.applied();
   }
@@ -536,11 +549,18 @@ export class NodeAssembly implements ServiceDependencies {
     this.handshakes.updateClients(this.#listener?.connections ?? []);
   }
 
-  /** Runs code that calls the application. Returns null if it threw, which stops the node. */
+  /**
+   * Runs code that calls the application (a user-defined state machine). Returns null if it threw,
+   * which stops the node.
+   */
   #guarded<Result>(run: () => Result): Result | null {
     return this.#options.boundary === undefined ? run() : this.#options.boundary.run(run);
   }
 
+  /**
+   * Creates the observer that gives the cluster its origin (a unique id, plus the initial members)
+   * if it has none yet.
+   */
   #createOriginKeeper(): OriginKeeper {
     const { nodeId, incarnation } = this.identity;
     return new OriginKeeper({

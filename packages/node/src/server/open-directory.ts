@@ -43,8 +43,8 @@ export async function openDirectory(
 }
 
 /**
- * The configured address of each node name, including this node's. A member whose id is a name plus
- * a suffix uses the address of that name.
+ * The configured address of each node name, including this node's. A node that joined automatically
+ * has a member id such as `n1.3fa9c2`, and uses the address of its name, `n1`.
  */
 export function startupAddresses(config: NodeConfig): Map<NodeId, string> {
   const addresses = new Map(config.initialCluster.map(({ id, address }) => [id, address]));

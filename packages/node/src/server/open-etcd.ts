@@ -13,12 +13,13 @@ import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
 import { createPort } from "./listen-by-name.ts";
 
-/** The open port of `etcd-listen`. */
+/** The listening port for etcd's API, which the setting `etcd-listen` enables. */
 export interface OpenEtcd {
   /** `host:port`. */
   readonly address: string;
   /** The URL that is advertised to etcd clients. */
   readonly url: string;
+  /** Tells the port whether the node is waiting for a cluster, loading, serving or stopping. */
   enter(phase: NodePhase): void;
   serve(parts: NodeParts, security: PortSecurity): void;
   /** Sends clients elsewhere, and waits briefly for the calls in progress. */
@@ -36,7 +37,10 @@ interface Dependencies {
   readonly meter: Meter | undefined;
 }
 
-/** Null without `etcd-listen`. @throws ListenError if the address is in use. */
+/**
+ * Opens the port for etcd's API. Returns null if `etcd-listen` is not set.
+ * @throws ListenError if the address is in use.
+ */
 export async function openEtcd(
   config: NodeConfig,
   dependencies: Dependencies,

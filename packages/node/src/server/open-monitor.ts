@@ -12,16 +12,20 @@ import { readDescriptorLimit } from "./descriptor-limit.ts";
 import { createPort } from "./listen-by-name.ts";
 import type { NodeAssembly } from "./node-assembly.ts";
 
-/** The open port of `http-listen`. */
+/** The running HTTP server for metrics and health probes, which the `http-listen` setting enables. */
 export interface OpenMonitor {
   /** `host:port`. */
   readonly address: string;
   readonly meter: Meter;
+  /** Sets the node's lifecycle phase, which the health probes report. */
   enter(phase: NodePhase): void;
   close(): Promise<void>;
 }
 
-/** Null without `http-listen`. @throws ListenError if the address is in use. */
+/**
+ * Starts the HTTP server for metrics and health probes. Returns null if `http-listen` is not set.
+ * @throws ListenError if the address is in use.
+ */
 export async function openMonitor(
   config: NodeConfig,
   {

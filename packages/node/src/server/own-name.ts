@@ -21,13 +21,16 @@ const THIS_MACHINE: Machine = {
   resolve: (host) => resolveHost(host, systemStack),
 };
 
-/** A host in `initial-cluster` does not resolve, and may be this machine. A restart may help. */
+/**
+ * The node cannot determine its own name yet: a host in `initial-cluster` does not resolve, and
+ * might be this machine. Starting again may succeed once the host resolves.
+ */
 export class NoNameYetError extends ConfigError {}
 
 /**
- * With `auto-join`, the settings may omit the node's name and addresses. This fills them in from
- * the data directory, or else by finding this machine in `initial-cluster`.
- *
+ * Fills in the node's name and addresses, which the settings may omit with `auto-join`. The name
+ * comes from the data directory: from its data, or from the seal, which is the record left by an
+ * unfinished `quorate recover`. Failing that, this machine is looked up in `initial-cluster`.
  * @throws ConfigError if no member is this machine, or several are.
  * @throws StorageError if the directory has data that cannot be read.
  */
@@ -114,7 +117,10 @@ function firstLabel(host: string): string {
   return host.split(".")[0] ?? "";
 }
 
-/** `a` and `a.example` are one host, but `a.east` and `a.west` are two. */
+/**
+ * Whether one host name is the other with a domain appended. True for `a` and `a.example`, false
+ * for `a.east` and `a.west`.
+ */
 function isShortFormOf(one: string, other: string): boolean {
   return one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }

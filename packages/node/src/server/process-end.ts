@@ -24,7 +24,8 @@ export const EXIT = {
 
 /**
  * Logs any unhandled error and exits: after a bug, the node must not acknowledge anything more.
- * Call it first. `saveTrace` returns the path of the trace file, which is included in the log line.
+ * Call this before any other startup code. `saveTrace` returns the path of the trace file, which is
+ * included in the log line.
  */
 export function exitOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
   const end = (error: unknown): void => {
@@ -83,9 +84,9 @@ const INIT_PID = 1;
 const STANDARD_STREAMS = [0, 1, 2] as const;
 
 /**
- * Handles signals. Node resets every signal to its default action, even one that `nohup` ignored,
- * and PID 1 of a container has no default actions. So every signal is handled explicitly, from
- * startup on.
+ * Handles stop and reload signals explicitly, from startup on. The default actions are unsuitable
+ * for two reasons. Node.js restores them at startup, so SIGHUP would kill the process even under
+ * `nohup`. And they do not apply to PID 1 of a container, which would ignore SIGTERM.
  */
 export class SignalHandler {
   readonly #log: Logger;
@@ -169,7 +170,8 @@ export class SignalHandler {
 }
 
 /**
- * Exits without cleanup: SQLite's cleanup would modify a directory that has not been validated yet.
+ * Kills this process with `signal`, skipping exit handlers. On a normal exit SQLite would write to
+ * the data directory, which during startup may not have been validated yet.
  */
 function killSelf(signal: NodeJS.Signals): void {
   if (signal !== "SIGKILL") process.removeAllListeners(signal);

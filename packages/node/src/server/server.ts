@@ -83,8 +83,8 @@ export interface ServerDependencies {
   readonly onReplaced?: (error: Error) => void;
   /**
    * Called once the server has stopped because `quorate recover` has sealed it (frozen its log for
-   * a recovery). The handler calls {@link startServer} again, which returns after the recovery.
-   * Default: the server refuses to be sealed.
+   * a recovery). The handler must call {@link startServer} again, and that call resolves after the
+   * recovery. Without this handler, the server refuses to be sealed.
    */
   readonly onSealed?: () => void;
   /** Called when a peer refuses a connection from this server. */
@@ -98,7 +98,10 @@ export interface ServerDependencies {
   readonly signal?: AbortSignal;
 }
 
-/** What {@link startServer} has opened. The server closes it. */
+/**
+ * The dependencies, plus the resources that {@link startServer} has opened. The server closes those
+ * resources when it stops.
+ */
 type ServerResources = ServerDependencies & {
   readonly budget: MemoryBudget;
   readonly monitor: OpenMonitor | null;
@@ -141,6 +144,11 @@ export async function startServer(
   }
 }
 
+/**
+ * Waits for any recovery to end and, with `autoJoin`, for the node to become a member. Then loads
+ * the data directory and starts serving. The wait ends with `covered` if a volume is mounted over
+ * the data directory, and the function then starts over.
+ */
 async function openAndServe(
   given: NodeConfig,
   dependencies: ServerResources,

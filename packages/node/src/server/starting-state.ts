@@ -11,8 +11,8 @@ import { unusableSnapshot } from "./unusable-snapshot.ts";
 const LOG_INTERVAL_MS = 1000;
 
 /**
- * Restores the store from the snapshot while another thread reads the log. Loading a million keys
- * takes longer than reading the log, so the two overlap.
+ * Restores the store from the snapshot at startup. Loading a million keys takes longer than reading
+ * the log, so it does not wait for the log, which another thread reads meanwhile.
  */
 export class StartingState {
   readonly #store: KvStateMachine;
@@ -46,7 +46,7 @@ export class StartingState {
     return this.#loadedBytes;
   }
 
-  /** Discards the chunks so far, which belonged to another snapshot. */
+  /** Discards the chunks loaded so far. Call it when a different snapshot is to be loaded instead. */
   restart(): void {
     this.#restorer = null;
     this.#loadedBytes = 0;

@@ -33,7 +33,10 @@ export class SuspendAwareClock implements Clock {
   #lastCheckedAtMs: number;
   #lastReadAtMs: number;
 
-  /** `awake` stops while the machine is suspended. Its timers and `soon` are used unchanged. */
+  /**
+   * @param awake A clock that stops while the machine is suspended. `after` and `soon` delegate to
+   * it, so timers do not count suspended time.
+   */
   constructor(awake: Clock, readUptime: ReadUptime) {
     this.#awakeClock = awake;
     this.#readUptime = readUptime;
@@ -51,7 +54,8 @@ export class SuspendAwareClock implements Clock {
     if (!isDue) return awakeMs + this.#suspendedMs;
     this.#lastCheckedAtMs = awakeMs;
     const uptimeMs = this.#readUptime();
-    // Read after the uptime, so that a process paused between the two does not count as suspended.
+    // Read the monotonic clock again, after the uptime. With the earlier reading, a pause of the
+    // process between the two reads would look like a suspension.
     const nowMs = this.#awakeClock.nowMs();
     const suspendedMs = uptimeMs === null ? 0 : uptimeMs - nowMs - this.#initialOffsetMs;
     if (suspendedMs > this.#suspendedMs + 2 * UPTIME_STEP_MS) {

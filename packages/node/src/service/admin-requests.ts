@@ -1,4 +1,7 @@
-/* Serves the requests that change the members, the leader, their links or their data format. */
+/*
+ * Serves the admin requests: membership changes, leadership transfers, injected network faults and
+ * data format upgrades.
+ */
 import type {
   ChangeMembersRequest,
   ClientReply,
@@ -49,7 +52,8 @@ export function moveLeader(
   { requestId, target }: MoveLeaderRequest,
   done: Done,
 ): void {
-  // A synchronous refusal has had no effect, but a transfer that has begun may still succeed.
+  // If the callback runs synchronously, the transfer was refused before it began, and had no
+  // effect. A later failure has the outcome `unknown`, because the transfer may still succeed.
   let begun = false;
   node.driver.transferLeadership(target, (outcome) => {
     if (outcome.kind === "moved") {
@@ -92,8 +96,8 @@ export function finishUpgrade(
   if (store.level === level) return done(reply);
   const refusal = checkMemberLevels(levels, level) ?? node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
-  // The cluster's origin (its unique id) must be committed before an upgrade. The leader is about
-  // to commit it, so the client should retry.
+  // An upgrade must wait until the cluster's unique id (`origin`) is committed. The leader commits
+  // that id by itself shortly, so tell the client to retry.
   if (origin === null) return done({ code: "notReady" });
   if (dryRun) return done(reply);
   proposer.propose({ kind: "upgrade", level }, null, (outcome) => {

@@ -21,10 +21,10 @@ const WAIT_MS = 100;
 const STEP_BYTES = 64 * 1024;
 
 /**
- * Predicts the result of lease keep-alives that are committed, but wait behind an entry that takes
- * long to apply. It reads only committed entries, and reports a renewal only if every member is
- * certain to renew the lease on applying the keep-alive. So an early reply promises exactly what
- * the normal reply would, even if the leader changes.
+ * Lets the leader answer lease keep-alives that are committed, but are stuck behind an entry that
+ * takes long to apply. It looks ahead through the committed entries, and reports a renewal only if
+ * every member is certain to renew the lease on applying the keep-alive. So an early reply promises
+ * exactly what the normal reply would, even if the leader changes.
  */
 export class EarlyRenewals {
   readonly #node: ServiceDependencies;
@@ -69,7 +69,10 @@ export class EarlyRenewals {
     }
   }
 
-  /** Returns false if a later step must continue. */
+  /**
+   * Scans the entries up to `index`. Returns false if it stopped early, for example after
+   * `STEP_BYTES`. The driver's next step then resumes the scan.
+   */
   #scanUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
     while (this.#scannedIndex < index) {
       const entry = this.#node.driver.entryAt(this.#scannedIndex + 1);

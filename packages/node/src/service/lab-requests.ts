@@ -22,6 +22,7 @@ const ENTRIES_MAX = 100;
 const DECODED_MAX_BYTES = 4 * 1024 * 1024;
 const MEASURE_MAX_MS = 10_000;
 const MEASUREMENTS_MAX = 8;
+/** The interval of the timer whose lateness measures event loop delay. */
 const PROBE_MS = 10;
 
 const EXPIRE_TIMER_ERRORS = {
@@ -53,6 +54,7 @@ export class LabRequests implements DriverObserver<KvResult> {
     for (const syncs of this.#syncLatencyWindows) syncs.add(durationMs);
   }
 
+  /** Injects the requested fault into this node. */
   aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
     const { faults } = this.#node;
     if (faults === null) return { code: "faultsNotAllowed" };

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
 /**
- * The longest wait. It is short because each wait counts against its connection's limit on pending
- * requests.
+ * The longest time that a long poll waits for this node to become the leader. It is short because
+ * each poll counts against its connection's limit on pending requests.
  */
 export const LEADERSHIP_WAIT_MAX_MS = 1000;
 

@@ -33,6 +33,10 @@ const PAGE_BYTES: number = 4 * 1024 * 1024;
 
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
+  /**
+   * Lets a keep-alive be answered once it is committed, if a slow entry ahead of it delays its
+   * application.
+   */
   readonly earlyRenewals: EarlyRenewals;
   readonly #node: ServiceDependencies;
   readonly #reads: ReadRequests;

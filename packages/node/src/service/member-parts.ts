@@ -15,10 +15,12 @@ import type { Proposer } from "./writes/proposer.ts";
 
 /** The components of a node that the service layer depends on. */
 export interface ServiceDependencies extends Replica {
+  /** The members' addresses, and the features that each member supports. */
   readonly roster: Roster;
   readonly membership: Membership;
   readonly joins: JoinHandler;
   readonly handshakes: Handshakes;
+  /** Keeps the old data format until an operator finishes an upgrade. */
   readonly hold: UpgradeHold;
   readonly freshness: ReadFreshness;
   readonly progress: ProgressMonitor;

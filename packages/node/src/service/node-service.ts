@@ -34,7 +34,7 @@ interface Dependencies extends ServiceDependencies {
   readonly watches: WatchHub;
 }
 
-/** A stream that lasts only as long as the rights of whoever opened it. */
+/** A stream that must end if the caller who opened it loses the permission for it. */
 interface Revocable {
   /**
    * Authorizes the stream again. Call it from a listener of {@link AccessControl}. If it returns a
@@ -50,7 +50,10 @@ export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end"> &
 
 type Reply = (reply: ClientReply) => void;
 
-/** The node's API for front ends. Every request and stream is checked against the policy here. */
+/**
+ * The node's API for its front ends, which serve the client protocols (Quorate's own and etcd's).
+ * Every request and stream is authorized here.
+ */
 export class NodeService {
   readonly access: AccessControl;
   /**
@@ -79,8 +82,9 @@ export class NodeService {
   }
 
   /**
-   * Whether this node is stopping. Front ends use it to tell this node's own `stopping` errors from
-   * those forwarded from a leader, which are worth retrying.
+   * Whether this node is stopping. A `stopping` error may come from this node, or from the leader
+   * to which it forwarded the request. Front ends use this to tell the two apart, because only the
+   * leader's error is worth a retry.
    */
   get isStopping(): boolean {
     return this.#node.router.isStopping;
@@ -102,8 +106,8 @@ export class NodeService {
   }
 
   /**
-   * Whether memory must be reserved for the reply in advance: the reply may be large, and cannot be
-   * postponed until the client is ready to read it.
+   * Whether memory must be reserved for the reply before the request runs. That is needed if the
+   * reply may be large, and the node cannot put off producing it until the client is ready to read.
    */
   #needsReservation({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#node;
@@ -117,7 +121,10 @@ export class NodeService {
     this.#replyMemory.admit(request, context, serve, this.#createDone(request.requestId, reply));
   }
 
-  /** A separate method, so that the closure does not retain the request. */
+  /**
+   * Creates a callback that sends a reply, or turns a refusal into an error reply. It is a separate
+   * method so that the closure does not keep the request in memory.
+   */
   #createDone(requestId: RequestId, reply: Reply): (result: ClientReply | Refusal) => void {
     return (result) => reply("type" in result ? result : this.refuse(requestId, result));
   }
@@ -190,8 +197,9 @@ export class NodeService {
   }
 
   /**
-   * Wraps `reply` to audit refusals, and to reduce a status that the caller may not see in full.
-   * Separate from `handle`, so that the closure does not retain the request.
+   * Wraps `reply` to record refusals in the audit log, and to redact a node status that the caller
+   * may not see in full. It is a separate method so that the closure does not keep the request in
+   * memory.
    */
   #withAuditAndRedaction(type: UnaryRequest["type"], caller: Caller, reply: Reply): Reply {
     return (outgoing) => {

@@ -24,11 +24,10 @@ interface Dependencies extends Replica {
 type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
 
 /**
- * Decides whether this member is stuck: it has not applied an entry that was committed some seconds
- * ago, whatever the cause. Its reads would hang and its watches would be silent, so the front ends
- * send their clients elsewhere until it has caught up.
- *
- * A member that only lacks a leader is not stuck, because the other members may have no leader
+ * Detects that this member is stuck: for whatever reason, it has not applied an entry that was
+ * committed some seconds ago. Its reads would hang and its watches would be silent, so its API
+ * servers send clients to other nodes until it has caught up.
+ * Merely having no leader does not count as stuck, because the other members may have no leader
  * either.
  */
 export class ProgressMonitor implements DriverObserver {
@@ -101,8 +100,8 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   /**
-   * Called after part of a large entry was applied. That time does not count as waiting, because
-   * every member spends it too. The time already waited is kept.
+   * Called after part of a large entry was applied. The time spent on that part is not added to
+   * `#waitedMs`, because every member has to spend it. `#waitedMs` is not reset either.
    */
   onAppliedPart(): void {
     if (this.#lastStepMs !== null) this.#lastStepMs = this.#node.clock.nowMs();
@@ -118,8 +117,8 @@ export class ProgressMonitor implements DriverObserver {
     const { clock, identity, log } = this.#node;
     const nowMs = clock.nowMs();
     if (this.#lastStepMs === null) this.#awaitedIndex = this.#leaderCommit;
-    // Cap the time counted per step: after a pause of the process, the entries may already be
-    // waiting in a socket.
+    // Cap the time counted per step. A long gap between steps may only mean that this process was
+    // paused, and the missing entries may already be waiting in a socket.
     this.#waitedMs += Math.min(nowMs - (this.#lastStepMs ?? nowMs), 2 * identity.electionTimeoutMs);
     this.#lastStepMs = nowMs;
     if (this.#waitedMs < this.#limitMs) return;
@@ -141,7 +140,10 @@ export class ProgressMonitor implements DriverObserver {
     return isOutOfCluster && leaderId === null;
   }
 
-  /** On a slow link, one large entry can take longer than the limit. Its fragments count as progress. */
+  /**
+   * Whether another fragment of a large entry has arrived from the leader. That counts as progress,
+   * because on a slow link one entry can take longer than `#limitMs` to arrive.
+   */
   #isEntryArriving({ leaderId, lastLogIndex }: RaftView): boolean {
     const { driver, transport } = this.#node;
     if (leaderId === null || driver.lastApplied < lastLogIndex) return false;

@@ -16,19 +16,24 @@ import type { Seal, SealStore } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 
 /**
- * How many runs of same-term entries at the end of the log are reported. Only the terms of
- * uncommitted entries matter, and a node rarely has more than two such terms.
+ * A member reports the end of its log as term runs (stretches of entries with the same term), at
+ * most this many. A recovery needs only the terms of uncommitted entries, and those entries rarely
+ * span more than two terms.
  */
 const TERM_RUNS_MAX = 64;
 
-/** What a member needs in order to be sealed: durably stopped, with its log frozen for a recovery. */
+/**
+ * What a member needs in order to seal itself. Sealing prepares a recovery from quorum loss: the
+ * member records on disk that it has left its cluster, and stops Raft so that its log no longer
+ * changes.
+ */
 export interface SealOptions {
   /** The node's configured name. */
   readonly name: NodeId;
   readonly store: SealStore;
   /**
-   * Called once the seal is durable and the Raft core has stopped. The owner must stop the rest of
-   * the node, and start it again.
+   * Called once the seal is durable and the Raft core has stopped. The callback must stop the rest
+   * of the node, and then restart the node.
    */
   readonly onSealed: () => void;
 }
@@ -78,8 +83,9 @@ export class RecoveryHandler {
       lastLogTerm,
       name: this.#sealOptions?.name ?? nodeId,
       address,
-      // Report the origin (the cluster's unique id) even if it is uncommitted here: the lost
-      // members may have reported it to their clients.
+      // The origin is the cluster's unique id, and is stored in the log. Report it even if this
+      // node has not seen it commit. The members that are now lost may have committed it and told
+      // their clients.
       origin: configuration.origin?.id ?? null,
       replaces: configuration.origin?.replaces ?? [],
       commitIndex,
@@ -102,7 +108,8 @@ export class RecoveryHandler {
     if (isAuthEnabled && caller.principal?.kind !== "admin") return NOT_ADMIN;
     const state = this.#state();
     const { log } = state;
-    // A racing call has already finished this plan.
+    // Nothing to do: a concurrent `quorate recover` has already recovered this node with the same
+    // plan.
     if (state.plan?.id === plan.id) return null;
     if (sealOptions === undefined) {
       return conflict(`${log.id} was started without a way to restart`);

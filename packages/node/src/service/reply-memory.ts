@@ -14,8 +14,9 @@ import { isEssential, traitsOf } from "./request-traits.ts";
  */
 const SMALL_BYTES = 2048;
 /**
- * The rate at which replies to application commands may use memory beyond their reservations. It
- * applies only while unread replies fill at least a quarter of the memory budget.
+ * Throttles application commands (commands for a user-defined state machine) whose replies exceed
+ * the memory reserved for them: applying pauses for 1 ms per this many excess bytes. The throttle
+ * is active only while unread replies fill at least a quarter of the memory budget.
  */
 const PACED_BYTES_PER_MS = 32 * 1024;
 
@@ -33,7 +34,10 @@ interface Allocation {
   readonly memory: CallerMemory | undefined;
   readonly isEssential: boolean;
   readonly isReadOnly: boolean;
-  /** Opened on demand, if there is no `memory`. */
+  /**
+   * A temporary account in the memory budget. It is opened on demand if the front end (the API
+   * server that received the request) supplied no `memory`.
+   */
   account: Account | null;
   reservation: Reservation | null;
   reservedBytes: number;
@@ -100,9 +104,10 @@ export class ReplyMemory {
     return (result) => {
       const refusal = "type" in result ? this.#chargeExcess(allocation, result) : null;
       const { account } = allocation;
-      // A front end without its own account charges the reply only in a promise callback. Keep the
-      // reservation until then, because the other replies of this event loop iteration accumulate
-      // meanwhile.
+      // The front end takes over charging for the reply. If it supplied `memory`, it does so at
+      // once. Otherwise it does so in a promise callback, so keep the temporary account open until
+      // then. If it closed now, all the replies of this event loop iteration would pile up
+      // uncounted.
       if (account === null) allocation.reservation?.release();
       else void Promise.resolve().then(() => close(account));
       done(refusal ?? result);
@@ -127,7 +132,8 @@ export class ReplyMemory {
       return null;
     }
     if (allocation.isReadOnly) return memoryRefusal;
-    // A retry in the same session gets the original reply.
+    // The write was applied, but its reply does not fit. Report `unknown`, so that the client
+    // retries in the same session and gets the original reply.
     const message = `the request was executed, but for its reply ${memoryRefusal.message}`;
     return { code: memoryRefusal.code, outcome: "unknown", message };
   }

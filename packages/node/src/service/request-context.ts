@@ -15,13 +15,19 @@ export interface Caller {
   readonly principal: Principal | null;
   /** The node name in the caller's certificate, if the caller is a node acting on its own behalf. */
   readonly node: string | null;
-  /** The name of the member that vouches for `principal` and `address`, if the request is forwarded. */
+  /**
+   * If the request was forwarded, the name of the member that forwarded it. `principal` and
+   * `address` are then as that member reported them.
+   */
   readonly via: string | null;
 }
 
 export type CallerMemory = Pick<Account, "reserve" | "tryCharge" | "release" | "largestBytes">;
 
-/** What a front end passes to the service with every request. There is one per connection. */
+/**
+ * What an API front end (native or etcd) passes to the service with every request. There is one
+ * context per connection.
+ */
 export interface RequestContext {
   /** The sender of the request that is being handled. */
   readonly caller: Caller;
@@ -30,17 +36,22 @@ export interface RequestContext {
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
   /**
-   * The account in which the service reserves memory for the reply to a write. The front end must
-   * charge that reply as soon as it gets it. Default: a temporary account of the caller's user,
-   * which is closed in a microtask after the reply.
+   * The caller's account in the node's memory budget. The service reserves memory there for the
+   * reply to a write. As soon as the front end gets that reply, it must charge the reply's memory
+   * to the account. Default: a temporary account of the caller's user, which is closed in a
+   * microtask after the reply.
    */
   readonly memory?: CallerMemory;
   /**
-   * Receives the leader's list of epochs (leadership periods, by which clients detect a restored
-   * cluster). A forwarded reply may belong to an epoch that this node has not applied yet.
+   * Receives the leader's list of epochs when a request is forwarded. An epoch is one leader's time
+   * in office, and clients compare epochs to detect a restored cluster. This node's own list may
+   * not yet have the epoch of the leader's reply.
    */
   onLineage(update: HistoryUpdate): void;
-  /** Backpressure: calls `build` once the caller can accept the reply, or refuses `request` itself. */
+  /**
+   * Backpressure: calls `build` once the caller can accept the reply. The front end may instead
+   * refuse `request`, and then never calls `build`.
+   */
   whenWritable(request: ClientRequest, build: () => void): void;
   /**
    * Calls `listener` when the caller cancels the waiting query `requestId`, or at once if it

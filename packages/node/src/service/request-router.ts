@@ -44,7 +44,10 @@ interface Dependencies extends ServiceDependencies {
 
 type Reply = (reply: ClientReply) => void;
 type Done = (result: ClientReply | Refusal) => void;
-/** Puts and deletes are the hot path. They bypass the handlers, which saves a closure for each. */
+/**
+ * The requests that have an entry in `#handlers`. Puts and deletes do not: they are the hot path,
+ * and routing them directly saves allocating a closure per request.
+ */
 type HandledRequest = Exclude<UnaryRequest, { readonly type: "Put" | "Delete" }>;
 type Handler<Request> = (request: Request, done: Done, context: RequestContext) => void;
 
@@ -58,9 +61,17 @@ export class RequestRouter {
   readonly #leases: LeaseRequests;
   readonly #quota: StoreQuota;
   readonly #access: AccessRequests;
+  /**
+   * Delays writes while too many bytes are in flight, or while the log grows too much during a
+   * snapshot.
+   */
   readonly #writeWindow: WriteWindow;
+  /** Delays writes that are expensive to apply, so that they do not hold up other users' writes. */
   readonly #workWindow: WorkWindow;
-  /** The type makes a missing handler a compile error. */
+  /**
+   * The handler for each request type. `Found` and `Upload` create a new cluster, so a node that
+   * already is a member refuses them.
+   */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
     Get: (request, done, context) => this.#read(request, done, context),
     OpenSession: (request, done, context) => this.#write(request, done, context),
@@ -73,8 +84,9 @@ export class RequestRouter {
     Upload: (_request, done) => done(this.#alreadyInitialized()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
-    // Only a node that is stopped for a recovery serves ReadCopy. A concurrent recovery may just
-    // have made this node a member, so the error makes the caller check the node's state again.
+    // Only a sealed node, one that `quorate recover` has stopped, serves ReadCopy. This node is a
+    // running member, perhaps because a concurrent recovery has just finished. The code `stopping`
+    // makes the caller check the node's state again.
     ReadCopy: (_request, done) =>
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),
@@ -271,8 +283,8 @@ export class RequestRouter {
   }
 
   /**
-   * Applies backpressure to a read, then authorizes it again against the state that it is about to
-   * read.
+   * Returns a function that delays a read until backpressure allows it. The read is then authorized
+   * again, because permissions may have changed during the wait.
    */
   #whenReadable(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
     const { caller } = context;
@@ -308,7 +320,7 @@ export class RequestRouter {
     this.#workWindow.add({ request, reply, propose }, work, context);
   }
 
-  /** `caller` is the context's caller at the time the request arrived. */
+  /** `caller` is passed separately, because `context.caller` may change while the request waits. */
   #writeThroughWriteWindow(
     request: WriteRequest,
     reply: Reply,

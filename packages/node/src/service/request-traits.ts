@@ -1,4 +1,7 @@
-/* How the server admits, paces and audits each request. Its handler is in request-router.ts. */
+/*
+ * The properties of each request type that decide how the server authorizes, throttles and audits
+ * it. The handlers are in request-router.ts.
+ */
 import type { ClientRequest } from "@quorate/wire";
 import type { Action } from "../kv/access/required-permissions.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
@@ -15,15 +18,15 @@ import { changesText, membersChangeText } from "./access/audit-text.ts";
 const REQUEST_BYTES = 1024;
 /** The memory of a pending read, including the timer that it needs while it waits for a revision. */
 const READ_BYTES = 1792;
-/** A decoded compare or operation of a transaction. */
+/** The memory of one decoded compare or operation of a transaction. */
 const STEP_BYTES = 512;
-/** A lease on disk. */
+/** The size of a lease on disk. */
 const LEASE_BYTES = 32;
-/** A lease's id in a reply, as a string in an array. */
+/** The memory of one lease id in a reply, where it is a string in an array. */
 const LEASE_ID_BYTES = 64;
 /**
- * The assumed size of a reply that would take as long to estimate as to build. The real size is
- * charged later.
+ * The size assumed for a reply when estimating it would cost as much as building it. The real size
+ * is charged to the memory budget later.
  */
 const UNKNOWN_BYTES = 256 * 1024;
 
@@ -36,15 +39,20 @@ type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost"
  */
 interface Traits<Request, Copy = Request> {
   /**
-   * For a request that needs the permission `keys`: the key access that the store must authorize.
-   * If null, only root may send the request.
+   * Describes the keys or leases that the request accesses, for the store to authorize. It is used
+   * only for request types whose permission is `keys`. If it is null for such a type, only root may
+   * send the request.
    */
   readonly action: ((request: Request) => Action) | null;
-  /** It must never cross a connection without TLS. */
+  /** Whether the request contains a password, and so must never be sent without TLS. */
   readonly carriesPassword: Condition<Request>;
-  /** `folded`: always audited, but with a rate limit, because programs repeat it routinely. */
+  /**
+   * When the request is audited.
+   * - `ifAdministrative`: only if it is an administrative request.
+   * - `folded`: always, but with a rate limit, because programs repeat it routinely.
+   */
   readonly audit: "ifAdministrative" | "folded";
-  /** What its audit event says besides its type. */
+  /** The text that the request's audit event shows in addition to the request type. */
   readonly auditDetail: (request: Request) => string | null;
 
   /**
@@ -59,17 +67,20 @@ interface Traits<Request, Copy = Request> {
   readonly pendingBytes: (request: Request, bodyBytes: number) => number;
   /** Copies the keys of a read, which may wait, so that it does not retain a whole read buffer. */
   readonly withCopiedKeys: ((request: Request) => Copy) | null;
-  /** The memory that the records of its reply would take, if that were built now. */
+  /** Estimates the memory of the records in the reply, from the store's current contents. */
   readonly replyBytes: (request: Request, store: Store) => number;
   /**
-   * When to reserve memory for the reply in advance. That is needed if the reply may be large, and
-   * cannot be postponed until the client is ready.
+   * When to reserve memory for the reply before the request is served. That is needed if the reply
+   * may be large, and building it cannot be postponed until the client is ready to read it.
    */
   readonly reservesReply: "never" | "ifForwarded" | "always";
 
-  /** It changes nothing, so a reply that cannot be sent leaves no doubt about the outcome. */
+  /**
+   * Whether the request changes nothing. If its reply cannot be sent, the client is then told that
+   * nothing was applied.
+   */
   readonly isReadOnly: boolean;
-  /** It may visit many keys, however small its reply is. */
+  /** Whether serving the request may visit many keys, even if the reply is small. */
   readonly isScan: Condition<Request>;
   /**
    * Whether the reply is slow to build. One such reply uses up an event loop iteration's budget for
@@ -82,17 +93,17 @@ interface Traits<Request, Copy = Request> {
    */
   readonly usesLeadersStore: boolean;
 
-  /** About how much it may add to the state on disk. */
+  /** Estimates how many bytes the request may add to the state on disk. */
   readonly addedBytes: (request: Request) => number;
-  /** A store that has reached its quota refuses it. */
+  /** Whether the request may grow the store, and so is refused once the store has reached its quota. */
   readonly growsStore: Condition<Request>;
-  /** The work of applying it. Null if that is always cheap. */
+  /** Estimates the CPU cost of applying the request. Null if applying it is always cheap. */
   readonly work: ((request: Request, estimate: WorkEstimate, store: Store) => number) | null;
 }
 
 type SharedTraits = Traits<unknown, never>;
 
-/** A small request with a small reply, which may have an effect. */
+/** The default traits: a small request that may change state, and has a small reply. */
 const CONTROL: SharedTraits = {
   action: null,
   carriesPassword: false,
@@ -229,8 +240,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     isScan: true,
   },
 
-  // These are essential, because a client needs a session for its deletes, and the status to find
-  // the leader.
+  // These four are essential because deletes depend on them. To delete keys, a client needs a
+  // session, and needs `Status` to find the leader.
   OpenSession: { ...CONTROL, isEssential: true },
   KeepSession: { ...CONTROL, isEssential: true },
   CloseSession: { ...CONTROL, isEssential: true },

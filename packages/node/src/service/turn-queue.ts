@@ -22,9 +22,10 @@ export class TurnQueue {
   }
 
   /**
-   * Whether more work may be done in this turn. A job that has already waited gets twice the
-   * budget: after leaving this queue it may wait in its connection's queue too, and would otherwise
-   * always find that other jobs have spent the budget.
+   * Whether more work may be done in this turn. With `hasWaited`, the limit is doubled to prevent
+   * starvation. A job that leaves this queue may still have to wait for its connection to become
+   * writable. By then other jobs may have spent the normal budget, and it would be queued again and
+   * again.
    */
   hasBudget(hasWaited = false): boolean {
     return this.#work < (hasWaited ? 2 * TURN_WORK : TURN_WORK);

@@ -62,8 +62,9 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       return await openOnce(directory, options);
     } catch (error) {
       if (!(error instanceof StorageError && error.code === "locked")) throw error;
-      // Retry if no process is listening on the lock socket. Two concurrent opens can each hold a
-      // read lock that blocks the other, and then both fail.
+      // A process that has the directory open listens on its lock socket. If none does, two
+      // concurrent opens may have blocked each other with SQLite read locks, and both failed. So
+      // retry.
       const isLast = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
       if (isLast) throw await lockedError(directory);
       await sleep(randomInt(LOCK_RETRY_MAX_MS));
@@ -72,15 +73,14 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
 }
 
 /**
- * The id of the node whose data is in `directory`. This neither reads the log nor increments the
- * boot number.
- *
+ * The id of the node whose data is in `directory`. Unlike a normal open, this neither reads the log
+ * nor increments the stored count of starts.
  * @throws StorageError as {@link openStorage}.
  */
 export async function readOwner(directory: string): Promise<NodeId> {
   try {
-    // No node has an empty id, so opening fails at the first row that it reads, with an error that
-    // names the owner.
+    // Expect an empty node id, which never matches. Opening then fails at once, with an error that
+    // names the real owner.
     await openStorage({ directory, expect: { nodeId: "" }, onFailure: () => undefined });
   } catch (error) {
     if (error instanceof StorageError && error.owner !== undefined) return error.owner;
@@ -178,8 +178,8 @@ function readDatabase(
       onBytes(Infinity);
       const { identity, addresses, peers, warning, ...contents } = report.contents;
       const { hardState, snapshot, beforeFirst, voteFloor } = contents;
-      // Drop entries before the start of the log. The thread sends some if it then finds a damaged
-      // entry that the snapshot covers.
+      // If the thread finds a damaged entry that the snapshot covers, it moves the start of the log
+      // past that entry. It may already have sent earlier entries, so drop those.
       const log = entries.filter(({ index }) => index > beforeFirst.index);
       const recovered = { hardState, entries: log, snapshot, beforeFirst, voteFloor };
       fulfil({ identity, addresses, peers, warning, recovered, sizeBytes: report.sizeBytes });

@@ -1,8 +1,8 @@
 /*
- * The folder `recovery` of a data directory. One file in it says how far `quorate recover` has
- * come. Each step ends by renaming that file, so the next start can finish whatever a crash
- * interrupted:
- *
+ * Manages the folder `recovery` of a data directory. `quorate recover` seals each surviving member:
+ * it stops the member, and sets its files aside. The seal, which records the recovery plan, is
+ * stored in one file whose name shows the progress. Each step ends by renaming that file, so the
+ * next start can finish whatever a crash interrupted:
  * - sealing.json: the member has stopped, and its files are being moved into `recovery/PLAN`.
  * - sealed.json: the files have been moved, and the node waits without data.
  * - unsealing.json: the recovery was cancelled, and the files are being moved back.
@@ -33,11 +33,12 @@ import { lockedError, readLock } from "./directory/directory-lock.ts";
 type SealState = "sealing" | "sealed" | "unsealing" | "recovered";
 
 const UNFINISHED: readonly SealState[] = ["sealing", "sealed", "unsealing"];
+/** A backup file made from the member's old data during a recovery. */
 const COPY_FILE = "copy.backup";
 
 /**
- * The seal (the record that `quorate recover` has stopped this member) of an unfinished recovery in
- * `directory`, or null. Changes nothing.
+ * Reads the seal of an unfinished recovery in `directory`. Returns null if there is none. Changes
+ * nothing.
  */
 export function readSeal(directory: string): Seal | null {
   return UNFINISHED.reduce<Seal | null>((seal, state) => seal ?? read(directory, state), null);
@@ -51,7 +52,10 @@ export function isMovingData(directory: string): boolean {
   return read(directory, "sealing") !== null || read(directory, "unsealing") !== null;
 }
 
-/** Where the member that has `directory` open stores its seal. Its methods throw a StorageError. */
+/**
+ * Creates the store through which a running member writes its seal to `directory`. Its methods
+ * throw a StorageError.
+ */
 export function sealStoreOf(
   directory: string,
   guard: DirectoryGuard = new DirectoryGuard(directory),
@@ -72,8 +76,8 @@ export function sealStoreOf(
       try {
         return read(directory, "recovered")?.plan ?? null;
       } catch {
-        // Ignore an unreadable file: the plan only lets a repeated `quorate recover` report
-        // success.
+        // An unreadable file is harmless. The plan is read only so that `quorate recover`, when run
+        // again, can report that the recovery has already succeeded.
         return null;
       }
     },
@@ -98,8 +102,8 @@ export class SealedDirectory implements SealedData {
   }
 
   /**
-   * Finishes any step that is under way. Null if the directory is then not sealed.
-   *
+   * Opens a sealed data directory, after finishing any interrupted step. Returns null if the
+   * directory is not sealed, or is no longer sealed after that step.
    * @throws StorageError `locked`, `damaged`, `full` or `io`.
    */
   static async open(directory: string): Promise<SealedDirectory | null> {

@@ -74,7 +74,10 @@ export class SqliteStorage implements Storage {
   #sizeBytes: number;
   #isFull = false;
   #shortage: Shortage | null = null;
-  /** Describes a file that was deleted, replaced or hidden and cannot be repaired, or null. */
+  /**
+   * Describes a file that was deleted, replaced or hidden by a mount, and cannot be repaired. Null
+   * if there is none.
+   */
   #fileLoss: string | null = null;
   #onLost: ((loss: string) => void) | null = null;
   #snapshotLoss: string | null = null;
@@ -229,9 +232,10 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Calls `onChange` when only the snapshot file is lost, and with null once a snapshot at the same or
-   * a later index has durably replaced it. Writes complete meanwhile, because the repair needs them,
-   * but they would not survive a restart: the caller must not acknowledge them.
+   * Reports a loss of only the snapshot file, which a new snapshot can repair. `onChange` gets a
+   * description of the loss, and later null, once a snapshot at the same or a later index is
+   * durable. In between, writes still complete, because the repair needs them. But they would not
+   * survive a restart, so the caller must not acknowledge them.
    */
   whenSnapshotLost(onChange: (loss: string | null) => void): void {
     this.#onSnapshotLoss = onChange;
@@ -254,9 +258,10 @@ export class SqliteStorage implements Storage {
   async close(): Promise<void> {
     assert(this.#state !== "closing", "the storage was closed twice");
     this.#monitor.stop();
-    // Do not close if a mount has hidden the directory: closing deletes the socket and the
-    // write-ahead log by path. SQLite first checks that its file has not moved, but only by the
-    // inode number, which can be the same on another file system.
+    // Closing deletes the lock socket and the write-ahead log by path. If a volume was mounted over
+    // the directory, that would delete the new volume's files, so fail instead. SQLite's own check
+    // for a moved file is not enough: it compares only inode numbers, which can coincide across
+    // file systems.
     if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
     else await this.#lock.release();
     if (this.#state === "failed") {
@@ -321,8 +326,8 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Reports a failed snapshot operation as a lost file if one is missing: the operation may notice
-   * that before the periodic check does.
+   * A snapshot operation may fail because a file was lost, before the periodic check has noticed
+   * the loss. So look for a lost file first, and treat the error as fatal only if there is none.
    */
   async #onSnapshotFailure(error: Error): Promise<void> {
     const loss = this.guard.findLoss() ?? (await this.snapshots.findLoss());

@@ -14,8 +14,8 @@ import { isOutOfSpace } from "./failures/storage-error.ts";
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;
 const RESERVE_STEP_BYTES = 256 * 1024;
 /**
- * The reserve file for a log that is on another file system than the snapshots. Each start deletes
- * files with this prefix.
+ * A second reserve file, used if the log and the snapshots are on different file systems. It is
+ * named like an unfinished database file, so that the node deletes it at startup.
  */
 const LOG_RESERVE_FILE = `${DATABASE_FILE}${UNFINISHED_SUFFIX}${RESERVE_FILE}`;
 /**
@@ -45,8 +45,9 @@ export interface Volume {
    */
   reclaim(): void;
   /**
-   * Begins to create (`shouldExist`) or delete a reserve file of {@link RESERVE_BYTES} on each file
-   * system, unless that is under way or done.
+   * Starts creating a reserve file of {@link RESERVE_BYTES} on each file system, or deleting it if
+   * `shouldExist` is false. Does nothing if a change is already in progress, or the files are
+   * already in that state.
    */
   setReserve(shouldExist: boolean): void;
 }

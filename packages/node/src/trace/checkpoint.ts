@@ -4,8 +4,9 @@ import { contentOf, entryOf } from "@quorate/wire/trace";
 import type { CoreImage, RaftCore } from "../raft/index.ts";
 import { assert } from "../raft/index.ts";
 
-/** A checkpoint as it is stored in a recording. */
+/** A {@link Checkpoint} as it is stored in a recorded Raft trace. */
 export interface SavedCheckpoint {
+  /** The Raft core's entire state, except its log entries. */
   readonly image: CoreImage;
   readonly terms: readonly TermRun[];
   /**
@@ -16,7 +17,10 @@ export interface SavedCheckpoint {
   readonly configurations: readonly (readonly [LogIndex, string])[];
 }
 
-/** The state of a core at one moment, from which a replay can start. It retains no log entries. */
+/**
+ * The state of a Raft core at one moment, from which a trace can be replayed. Of each log entry, it
+ * keeps only the term, kind and length. Configuration entries are kept in full.
+ */
 export class Checkpoint {
   readonly #image: string;
   readonly #terms: readonly TermRun[];
@@ -26,8 +30,8 @@ export class Checkpoint {
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
   /**
-   * Copies the data of already committed entries from the `previous` checkpoint instead of reading
-   * them again, because a log may have millions of entries.
+   * Committed entries never change, so what the `previous` checkpoint recorded about them is
+   * copied. Reading them all again would be slow, because a log may have millions of entries.
    */
   constructor(core: RaftCore, previous: Checkpoint | null) {
     const { firstLogIndex: firstIndex, lastLogIndex, commitIndex } = core.view();

@@ -15,16 +15,23 @@ import { assert } from "../raft/index.ts";
 import { Checkpoint, type SavedCheckpoint } from "./checkpoint.ts";
 import { TracedCore, type TraceSink } from "./traced-core.ts";
 
-/** A page of a trace, as a line of a recording. */
+/** One page of a trace, in the form in which a recording file stores it: as one JSON line. */
 export interface TraceLine {
   readonly kind: "trace";
   readonly version: number;
   readonly nodeId: NodeId;
-  /** If absent, the rows continue this node's previous line. */
+  /**
+   * The Raft core's state before the first row. Absent if the rows continue from this node's
+   * previous line.
+   */
   readonly checkpoint?: SavedCheckpoint;
   readonly rows: readonly Row[];
 }
 
+/**
+ * A stretch of the trace. It starts with a checkpoint of the Raft core's state, so it can be
+ * replayed on its own.
+ */
 interface Segment {
   /** Number of cells (the values that make up trace rows) in all earlier segments. */
   readonly start: number;
@@ -47,8 +54,8 @@ const SEGMENT_CELLS = 128 * 1024;
 /** A page of this size takes one or two milliseconds to build. */
 const PAGE_CELLS = 16 * 1024;
 /**
- * The longest log whose checkpoint is sent to a client. A larger checkpoint may not fit in a frame,
- * and compressing it would delay heartbeats.
+ * A checkpoint is sent to a client only if its Raft log has at most this many entries. A larger
+ * checkpoint may not fit in a network frame, and compressing it would delay heartbeats.
  */
 const SENT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMESTAMPS = 10;
@@ -56,8 +63,9 @@ const TICKS_BETWEEN_TIMESTAMPS = 10;
 const ELECTION_MARGIN_FRACTION = 1 / 8;
 
 /**
- * An in-memory ring of a core's most recent inputs and outputs. A new segment evicts the oldest,
- * except that the one or two segments with the last election stay until the next election.
+ * Records the Raft core's most recent inputs and outputs in memory, as a ring of segments. A new
+ * segment evicts the oldest. However, the one or two segments that cover the last election are kept
+ * until the next election.
  */
 export class NodeTrace implements TraceSink {
   cells: Cells = [];
@@ -84,6 +92,7 @@ export class NodeTrace implements TraceSink {
     return core;
   }
 
+  /** Called when the core has no pending output. Only then can a new segment begin. */
   atRest(core: RaftCore): void {
     if (this.cells.length >= this.#segmentCells) this.#beginSegment(core);
   }
@@ -93,6 +102,7 @@ export class NodeTrace implements TraceSink {
     this.#ticks += 1;
   }
 
+  /** Called after an idle node has woken up, and recorded all the ticks that it slept through. */
   afterQuietTicks(): void {
     this.#writeTime(this.#options.wallMs());
     this.#ticks = 0;
@@ -105,8 +115,9 @@ export class NodeTrace implements TraceSink {
 
   /**
    * Records that a snapshot chunk was sent. The driver sends chunks, so they do not appear among
-   * the core's outputs. The chunk is appended to a `time` row, because the trace readers of
-   * released versions ignore extra cells but reject a new kind of row.
+   * the core's outputs. The message is recorded as extra cells of a `time` row, instead of in a row
+   * of its own. That keeps older releases able to read the trace: they ignore extra cells, but
+   * reject an unknown kind of row.
    */
   chunkSent(to: NodeId, message: InstallSnapshot): void {
     this.cells.push("time", this.#options.wallMs(), to);
@@ -118,7 +129,10 @@ export class NodeTrace implements TraceSink {
     this.#pinned = [];
   }
 
-  /** Why {@link page} is too large to send to a client, or null if it can be sent. */
+  /**
+   * Explains why the result of {@link page} for these arguments is too large to send to a client.
+   * Null if it can be sent.
+   */
   whyNotSent(bootId: string | null, position: number): string | null {
     const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
     const canResume = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
@@ -129,8 +143,10 @@ export class NodeTrace implements TraceSink {
   }
 
   /**
-   * The page after `position` of the process `bootId`, or the oldest page if that position is
-   * unknown. `bootId` may also be that of {@link FROM_ELECTION} or {@link FROM_LATEST}.
+   * Reads the next page of the trace. `bootId` and `position` are the cursor that the previous page
+   * returned. If the cursor is from another process or its data was evicted, reading starts at the
+   * oldest page. The special cursors {@link FROM_ELECTION} and {@link FROM_LATEST} start near the
+   * last election and near the end.
    */
   page(bootId: string | null, position: number): TracePage {
     const resumedSegment = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;

@@ -16,23 +16,29 @@ import type {
 import { RaftCore } from "../raft/index.ts";
 
 /**
- * Receives a core's trace. Rows are appended to one flat array of cells, each row terminated by
- * `END`.
+ * Receives the trace of a Raft core. A trace is a sequence of rows, such as `"peerDown", "n2"`.
+ * Their values (cells) are appended to one flat array, with `END` after each row.
  */
 export interface TraceSink {
   readonly cells: Cells;
-  /** The core has no pending output, so a replay could start here. */
+  /**
+   * Called when the core has no pending output. A replay of the trace could start from its state at
+   * this point.
+   */
   atRest(core: RaftCore): void;
   beforeTick(): void;
   /** Called before each input that should get a timestamp accurate to the millisecond. */
   beforeInput?(): void;
-  /** The core has entered a term, or has become the leader. */
+  /** Called when the core has entered a new term, or has become the leader. */
   electionSeen?(): void;
-  /** Ticks that the node slept through have been recorded, all at once. */
+  /**
+   * Called after a batch of quiet ticks was recorded. An idle node does not wake for every tick,
+   * and passes the skipped ("quiet") ticks to the core later.
+   */
   afterQuietTicks?(): void;
 }
 
-/** A core that records every input, random number and output, in order. */
+/** A Raft core that records every input, output and random number (as a `dice` row), in order. */
 export class TracedCore extends RaftCore {
   readonly #sink: TraceSink;
   #recordedRole: Role = "follower";
@@ -163,7 +169,10 @@ export class TracedCore extends RaftCore {
     super.pauseApplying(isPaused);
   }
 
-  /** This counts as an input, because a leader builds its messages when it is polled. */
+  /**
+   * This query is recorded like an input, because it has a side effect: a leader builds its
+   * messages when it is asked for output.
+   */
   override hasOutput(): boolean {
     this.#sink.cells.push("hasOutput", END);
     const hasOutput = super.hasOutput();

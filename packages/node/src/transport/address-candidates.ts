@@ -21,7 +21,8 @@ export class AddressCandidates {
   /** The most recently learned or verified address. */
   #newest: string | null;
   /**
-   * Addresses that have failed in this round. Learning or verifying an address starts a new round.
+   * Addresses that have failed in the current round, which is one pass through all candidates.
+   * Learning or verifying an address starts a new round.
    */
   readonly #failed = new Set<string>();
 
@@ -41,7 +42,11 @@ export class AddressCandidates {
     return addresses.find((address) => !this.#failed.has(address)) ?? addresses[0] ?? null;
   }
 
-  /** Whether a closed port at `address` means that the peer's process has exited. */
+  /**
+   * Whether `address` is where the peer is believed to listen: where it was last reached, or else
+   * the preferred address. Only at that address does a closed port mean that the peer's process has
+   * exited.
+   */
   isPrimary(address: string): boolean {
     return address === (this.#lastReachedAddress ?? this.preferred);
   }

@@ -1,26 +1,29 @@
 import type { Founder, Hello, HelloRefused, Incarnation, NodeId } from "@quorate/wire";
 
 /**
- * The maximum number of nodes tracked. This many fit in a Hello, even with ids of the maximum
- * length.
+ * The maximum number of nodes tracked. The list is sent in the `acquaintances` field of the Hello
+ * handshake message, where this many fit even with ids of the maximum length.
  */
 const KNOWN_PEERS_MAX = 24;
 
 /**
- * The data directory (incarnation) behind each node id, while a cluster is bootstrapping.
- *
- * At first, members know each other only by id and address. If an address is wrong, a node of
- * another new cluster may reply under the expected id. No single pair of nodes can detect this, but
- * majorities formed from such pairs need not overlap (Raft §5.2). So until the cluster has
- * committed its origin (its unique id), members exchange the incarnations they know, and two nodes
- * that know different incarnations for one id reject each other.
+ * Keeps the nodes of two new clusters from mixing while they bootstrap.
+ * At first, members know each other only by id and address. If an address is wrong, "n2" may be one
+ * node to n1 and a different node to n3. Each connection looks correct, but n1 and n3 could then
+ * both win a majority (Raft §5.2).
+ * So members exchange the incarnation (the unique id of the data directory) that they know for each
+ * node id. Two nodes that disagree reject each other. This is needed only until the cluster has
+ * committed a unique id for itself.
  */
 export class BootstrapPeers {
   readonly #self: NodeId;
   readonly #known: Map<NodeId, Incarnation>;
   readonly #onNew: () => void;
 
-  /** `onNew` is called when a node is added, which the other members may not know yet. */
+  /**
+   * `self` is this node, one of the cluster's initial members. `onNew` is called when this node
+   * learns of another, so that the caller can tell the other members.
+   */
   constructor(self: Founder, onNew: () => void) {
     this.#self = self.id;
     this.#known = new Map([[self.id, self.incarnation]]);

@@ -28,7 +28,8 @@ export class DialRounds {
   /** Records a failed dial: rejected with `refusal`, or without a reply (null). */
   recordFailure(refusal: HelloRefused | null): void {
     this.#hasTransientFailure ||= refusal === null || refusal.code === "tooManyConnections";
-    // A rejection by the peer itself is more informative than one by another node at its address.
+    // `wrongNode` usually means that some other node answered at this address. Do not let it
+    // replace an earlier refusal, which may be from the peer itself.
     const isMoreInformative =
       refusal !== null && (this.#refusal === null || refusal.code !== "wrongNode");
     if (isMoreInformative) this.#refusal = refusal;

@@ -50,9 +50,10 @@ export class Inbound {
   }
 
   /**
-   * Counts a round of dials in which `id` was not reached. Returns true at the second such round
-   * during one inbound connection from `id`: the peer is up, so our address for it is probably
-   * wrong. The first round proves nothing, because it may have begun before a partition healed.
+   * Records that a round of attempts to dial `id` has failed. Returns true if this is the second
+   * failed round while one inbound connection from `id` has stayed open. That connection shows that
+   * the peer is up, so our address for it is probably wrong. One failed round proves nothing,
+   * because it may have begun before a partition healed.
    */
   noteDialRoundFailed(id: NodeId): boolean {
     const counts = this.connectionsFrom(id).map((connection) => {

@@ -111,7 +111,10 @@ export class LinkFaultInjector {
     });
   }
 
-  /** The rule is checked for each message, because delivering one may change the rules. */
+  /**
+   * Delivers the messages that are due by `untilMs`. Checks before each message whether the link is
+   * cut, because delivering the previous one may have changed the rules.
+   */
   #deliverUntil(link: string, queue: Queue, untilMs: number): void {
     if (queue.isDelivering) return;
     queue.timer?.cancel();

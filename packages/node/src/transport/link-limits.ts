@@ -7,14 +7,15 @@ export interface PeerLinkLimits {
   readonly pingIntervalMs: number;
   readonly silenceMs: number;
   /**
-   * Retry delay after a rejection that only an operator can resolve. Also the interval between
-   * probes of the configured address while the link is connected to another one.
+   * Retry delay after a rejection that only an operator can resolve.
+   * It has a second use. While a peer is connected at an address other than its configured one, the
+   * configured address is probed at this interval.
    */
   readonly refusedPauseMs: number;
   /** How long a removed member stays connected, so that it can learn of its removal. */
   readonly farewellMs: number;
   /** Maximum bytes queued for the peer. Further messages are dropped. */
   readonly queueMaxBytes: number;
-  /** For the setting `slow`: each Raft message is held this long on arrival. */
+  /** In slow mode (`--slow`): how long each incoming Raft message is delayed. */
   readonly messageDelayMs?: number;
 }

@@ -9,6 +9,7 @@ import { checkSuccession } from "./succession.ts";
 
 /** Identifies the data directory and process start with which a peer was last admitted. */
 export interface PeerBoot {
+  /** The unique id of the peer's data directory. */
   readonly incarnation: string;
   readonly bootNumber: number;
   readonly bootId: string;
@@ -26,9 +27,10 @@ export interface AdmissionRules {
   members(): KnownMembers;
   addressOf(id: NodeId): string | null;
   /**
-   * The identity with which peer `id` was last admitted, or null if it never was. The record under
-   * this node's own id is special: its `incarnation` field holds the origin (unique id) of the
-   * cluster that this node joined.
+   * The identity with which peer `id` was last admitted, or null if it never was.
+   * A node never admits itself, so the record under its own id is reused for another purpose.
+   * There, `incarnation` holds the origin of the cluster that this node joined. An origin is the
+   * unique id that a cluster gets when it is created, restored or recovered.
    */
   storedBootOf(id: NodeId): PeerBoot | null;
   /** The nodes known during bootstrap; null afterwards. */
@@ -64,17 +66,19 @@ export class Admission {
 
   /**
    * The origin of the cluster that this node joined; null for an initial member. It is stored
-   * outside the log, because the first entries that the node receives may precede the entry that
-   * records the origin. From those entries alone, the node would look separately bootstrapped.
+   * outside the log, because a joining node receives the log from the beginning, and the origin is
+   * recorded only in a later entry. Until that entry arrives, its log would look like that of a
+   * separately bootstrapped cluster.
    */
   get joinedOriginId(): OriginId | null {
     return this.lastBootOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
   /**
-   * This node's lineage: its cluster's origin, and the origins that a restore or recovery has
-   * superseded. The origin is reported even if this node does not know it to be committed, because
-   * a successor cluster can claim to replace only a committed origin.
+   * This node's lineage: its cluster's origin, and the earlier origins that this cluster has
+   * replaced through a restore or recovery. The origin is included even if this node does not know
+   * it to be committed. That is safe: if another cluster claims to replace this origin, then it
+   * must have been committed.
    */
   get lineage(): OwnLineage {
     const { origin, configuration } = this.#rules.members();
@@ -89,8 +93,8 @@ export class Admission {
   }
 
   /**
-   * Validates the Hello that a dialed node replied with. Both sides check, because older versions
-   * skip this check.
+   * Validates the Hello that a dialed node replied with. That node should already have refused a
+   * mismatch of origins, but older releases do not, so the dialing side checks too.
    */
   checkOutbound(hello: Hello): HelloRefused | null {
     const refusal = checkSuccession(this.lineage, hello) ?? this.#checkLineage(hello);
@@ -137,8 +141,9 @@ export class Admission {
   }
 
   /**
-   * As {@link checkOutbound}, for an open connection. A peer that connected without entries may have
-   * some now.
+   * Checks again that the peer on an open connection shares this node's history. The `isEmpty` flag
+   * of its Hello is ignored, because a peer that connected with an empty log may have entries by
+   * now.
    */
   checkAgain(hello: Hello): HelloRefused | null {
     return this.#checkLineage({ ...hello, isEmpty: false });
@@ -220,8 +225,9 @@ export class Admission {
     }
     const boot: PeerBoot = { incarnation, bootNumber: bootNumber ?? 0, bootId };
     const lastAdmitted = this.lastBootOf(from);
-    // Also check the initial members that the origin lists: a node that joined while one of them
-    // was down knows its data directory only from the log.
+    // The origin also lists the data directory of each initial member, so check that too. If this
+    // node joined while an initial member was down, it has never admitted that member, and has no
+    // other record of its directory.
     const initialMember = this.#rules.members().origin?.founders.find(({ id }) => id === from);
     if (initialMember !== undefined && initialMember.incarnation !== incarnation) {
       return this.#wrongDirectoryRefusal(hello);
@@ -234,7 +240,8 @@ export class Admission {
         boot.bootNumber === lastAdmitted.bootNumber &&
         (isUnnumbered || bootId === lastAdmitted.bootId)
       ) {
-        // While the disk is full, the peer keeps reconnecting. All attempts share one write.
+        // The peer's record may not be durable yet, for example because this node's disk is full.
+        // The peer then keeps reconnecting, and every attempt waits for the same pending write.
         return this.#pending.get(from)?.durable ?? null;
       }
       return this.#rules.checkRestart(hello);

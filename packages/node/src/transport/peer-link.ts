@@ -16,12 +16,16 @@ export interface PeerLinkEvents {
   /** `connection` carries this node's messages from now on. */
   onConnected(connection: Connection): void;
   /**
-   * Called once per lost connection, and again with `refused` if the peer's port is then closed.
+   * Called with false when the connection is lost. Called again with true if a redial then finds
+   * the peer's port closed.
    */
   onDown(refused: boolean): void;
   /** Called after each round of dials in which every address of the peer failed. */
   onDialRoundFailed(): void;
-  /** A dial failed without a rejection. Each distinct error is reported once per outage. */
+  /**
+   * A dial failed for a reason other than a rejected handshake. Each distinct error is reported
+   * once per outage.
+   */
   onUnreachable(error: ConnectionError): void;
   /**
    * The peer rejected this node, or, if `byPeer` is false, this node rejected the peer. Repeats of
@@ -40,7 +44,7 @@ export interface PeerLinkOptions {
   /** The directions of this link that an injected fault currently cuts. */
   readonly cutDirections: () => CutDirections;
   readonly peer: NodeId;
-  /** Shared by all links to the peer. */
+  /** The addresses at which the peer may be reachable. Shared by all links to the peer. */
   readonly candidates: AddressCandidates;
   /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
@@ -64,7 +68,7 @@ const QUICK_REDIALS = 3;
 /** Messages held until the connection is up: as many as a snapshot transfer has in flight. */
 const HELD_MAX = 2;
 
-/** Distinct dial failures that are remembered as reported. */
+/** Maximum number of dial errors that are remembered in order not to report them twice. */
 const REPORTED_MAX = 16;
 
 /**
@@ -272,9 +276,10 @@ export class PeerLink {
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && excludesDialer(error.refusal)) {
-          // The peer has banned this node for running on a copied data directory. Redial if our
-          // epochs (leadership history) changed during the dial: the new ones may show that the
-          // histories diverged, and then the ban does not apply.
+          // The peer has banned this node for running on a copied data directory. The ban does not
+          // apply if the two nodes' histories have diverged, which the peer judges by the epochs
+          // (leadership history) in our Hello. So if our epochs changed during the dial, redial
+          // with the new ones.
           if (sentHello.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#attempt === attempt) this.dialNow();
             return;

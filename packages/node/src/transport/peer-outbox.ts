@@ -11,8 +11,9 @@ interface QueuedAppend {
 }
 
 /**
- * Decides the order in which messages leave for one peer. Entries and snapshot chunks queue, in order.
- * Heartbeats, votes and replies overtake them, so bulk data on a slow link causes no election.
+ * Decides the order in which messages are sent to one peer. Log entries and snapshot chunks wait in
+ * a queue, and are sent in order. Heartbeats, votes and replies skip that queue, so that bulk data
+ * on a slow link cannot trigger an election.
  */
 export class PeerOutbox {
   #queued: QueuedAppend[] = [];
@@ -35,11 +36,12 @@ export class PeerOutbox {
     if (entries.length === 0) {
       const next = this.#queued[0];
       connection.sendUrgent(next === undefined ? message : heartbeatBefore(next, message));
-      // A follower commits no further than a message's last index, so it may also need the original
-      // heartbeat, queued behind the entries.
+      // The rewritten heartbeat lets the follower commit only up to `next.prevLogIndex`. If the
+      // leader has committed further, also queue the original heartbeat behind the entries.
       if (next === undefined || message.leaderCommit <= next.prevLogIndex) return;
     }
-    // Entries never change: all followers are sent the same bytes.
+    // `sendShared` does not copy the entries' bytes, so all followers share them. That is safe,
+    // because entries never change.
     const frameBytes = connection.sendShared(message);
     if (connection.backlogBytes === 0) return;
     const lastIndex = prevLogIndex + entries.length;

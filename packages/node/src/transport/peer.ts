@@ -27,8 +27,9 @@ const NO_EVENTS: PeerLinkEvents = {
 };
 
 /**
- * This node's connections to one peer: one for messages and, from the first snapshot on, one for
- * snapshots, so that a heartbeat never queues behind their bytes.
+ * This node's two connections to a peer: one for messages, and a "bulk" connection for snapshots,
+ * which is opened on first use. They are separate so that a heartbeat never queues behind a
+ * snapshot.
  */
 export class Peer {
   /** The link for messages. Only its state is reported as the peer's connection state. */

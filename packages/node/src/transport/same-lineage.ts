@@ -18,8 +18,8 @@ import {
 } from "@quorate/wire";
 
 /**
- * What a node knows about its own log, to decide whether a peer's log has the same lineage: whether
- * both descend from the same bootstrap or restore.
+ * What a node knows about its own log, for comparing its lineage with a peer's. Two logs have the
+ * same lineage if they descend from the same bootstrap or restore.
  */
 export interface OwnLog {
   readonly clusterId: ClusterId;
@@ -28,13 +28,13 @@ export interface OwnLog {
   /** Whether the configuration is committed. Until then its removals are not final. */
   readonly isCommitted: boolean;
   /**
-   * The unique id of the lineage, which a leader writes to the log. Null until it is known to be
-   * committed.
+   * The record that identifies the lineage: a unique id and the initial members (`founders`). A
+   * leader writes it to the log. Null until it is known to be committed.
    */
   readonly origin: Origin | null;
   /**
-   * The origin of the cluster that this node joined; null if that cluster had none yet, or for an
-   * initial member.
+   * The origin id that this node was given when it joined the cluster. Null if the cluster had no
+   * origin yet, or if this node is an initial member.
    */
   readonly joined: OriginId | null;
   /** The node has no log entries and no snapshot. */
@@ -127,7 +127,8 @@ function checkWithoutOrigin(
 export function checkNewMember(localLog: Omit<OwnLog, "joined">, hello: Hello): string | null {
   const { clusterId, configuration, origin } = localLog;
   const { from, softwareVersion } = hello;
-  // An existing member that only changes its address is validated by its data directory.
+  // The server is already a member, and is only changing its address. Its identity is checked
+  // elsewhere, by the id of its data directory (its incarnation).
   if (membersIn(configuration).includes(from)) return null;
   const isSameLineage = origin !== null && hello.origin === origin.id;
   if (!isSameLineage && (hello.isEmpty !== true || hello.origin !== undefined)) {
@@ -145,8 +146,8 @@ export function checkNewMember(localLog: Omit<OwnLog, "joined">, hello: Hello): 
 }
 
 /**
- * Whether this node knows every past and future member: it is the only member, so the membership
- * cannot change without it.
+ * Whether this node is certainly the only member. If so, the membership cannot change without it,
+ * so a peer that it does not know cannot be a member.
  */
 function isSoleMember({ nodeId, configuration, isCommitted, isWhole }: OwnLog): boolean {
   const [firstMember, ...otherMembers] = membersIn(configuration);

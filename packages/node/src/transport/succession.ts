@@ -1,15 +1,17 @@
 import type { Hello, HelloRefused, NodeId, OriginId } from "@quorate/wire";
 
 /**
- * Evidence that a restored or recovered cluster has superseded a node's cluster. Each such
- * generation of a cluster is a lineage, and its unique id is its origin.
+ * Evidence that a restored or recovered cluster has superseded a node's cluster. Every restore or
+ * recovery starts a new generation of the cluster, called a lineage. An origin is the unique id of
+ * a lineage.
  */
 export interface Replacement {
   /** The origin of the node's own, superseded lineage. */
   readonly origin: OriginId;
   /**
-   * The node from which this node learned that its cluster was superseded: a member of the new
-   * cluster. If this node dialed it, this is instead the id of the old member at that address.
+   * The peer whose handshake revealed the new cluster. If the peer dialed this node, this is its id
+   * in the new cluster. If this node dialed, this is the id of the old member that it expected at
+   * that address.
    */
   readonly witness: NodeId;
 }

@@ -27,7 +27,7 @@ import type { PeerAddresses } from "./address-candidates.ts";
 export interface PeerAddress {
   readonly id: NodeId;
   readonly address: string;
-  /** Its address in this node's startup options, if any. */
+  /** The address that this node was told for the peer in its startup options, if any. */
   readonly told?: string | null;
 }
 
@@ -51,8 +51,8 @@ export interface TcpTransportOptions {
   /** Validates the Hello that a dialed node replied with. By default, all are accepted. */
   readonly judge?: (hello: Hello) => HelloRefused | null;
   /**
-   * A peer rejected this node: wrong cluster, wrong data directory, or not a member. If `byPeer` is
-   * false, this node rejected the peer.
+   * Called when a handshake is refused: wrong cluster, wrong data directory, or not a member.
+   * `byPeer` is true if the peer refused this node, and false if this node refused the peer.
    */
   readonly onRefused: (peer: NodeId, refusal: HelloRefused, byPeer: boolean) => void;
   /**
@@ -83,7 +83,7 @@ export const PEER_LINK_DEFAULTS: PeerLinkLimits = {
   queueMaxBytes: 32 * 1024 * 1024,
 };
 
-/** {@link PeerLinkLimits} with the setting `slow`. */
+/** {@link PeerLinkLimits} for the setting `slow`, which slows Raft down so that people can watch it. */
 export const SLOW_PEER_LINKS: PeerLinkLimits = {
   ...PEER_LINK_DEFAULTS,
   farewellMs: pacedMs(PEER_LINK_DEFAULTS.farewellMs, true),
@@ -106,7 +106,7 @@ export interface PeerContact {
 }
 
 /**
- * The Transport port over TCP. Each node dials every peer, and messages travel only on the
+ * Implements `Transport` over TCP. Each node dials every peer, and messages travel only on the
  * connection that their sender dialed. The listener passes inbound connections to
  * {@link TcpTransport.accept}. Snapshots use separate connections.
  */
@@ -115,7 +115,10 @@ export class TcpTransport implements Transport {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #inbound = new Inbound();
   readonly #faults: LinkFaultInjector;
-  /** Holds messages for `messageDelayMs`, whatever faults are set or healed. Null: no delay. */
+  /**
+   * Delays every incoming message by `messageDelayMs`, independently of injected faults. Null if
+   * there is no delay.
+   */
   readonly #latency: LinkFaultInjector | null;
   readonly #lastContactMs = new Map<NodeId, number>();
   /** The members from the last {@link setPeers}. */
@@ -149,9 +152,9 @@ export class TcpTransport implements Transport {
 
   /**
    * Sets the other members. New members and addresses are dialed at once, but a working connection
-   * is kept until the peer replies at its new address. A removed member stays connected for a few
-   * seconds, to learn of its removal. Other peers are not dropped, because the leader may be a
-   * member that this node does not know yet.
+   * is kept until the peer replies at its new address. A member in `retired` stays connected for a
+   * few seconds, to learn of its removal. A peer in neither list stays connected, because it may be
+   * a new leader that this node's configuration does not have yet.
    */
   setPeers(peers: readonly PeerAddress[], retired: readonly NodeId[]): void {
     const previousMembers = this.#members;
@@ -216,8 +219,8 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Whether silence from `peer` may be caused by recent bulk traffic. Outbound traffic to any peer
-   * counts, because it usually shares one uplink.
+   * Whether silence from `peer` may be caused by recent bulk traffic. Traffic sent to the other
+   * peers counts too, because all outbound connections usually share one uplink.
    */
   isCongested(peer: NodeId): boolean {
     const nowMs = (this.#options.stack ?? systemStack).nowMs();
@@ -287,12 +290,18 @@ export class TcpTransport implements Transport {
     for (const link of this.#links()) link.repeatHandshake();
   }
 
-  /** The Hello of `id` on the outbound connection; null if there is none. */
+  /**
+   * The Hello with which `id` answered when this node dialed it. Null if there is no outbound
+   * connection.
+   */
   answerOf(id: NodeId): Hello | null {
     return this.#peers.get(id)?.link.remoteHello ?? null;
   }
 
-  /** The Hello of `id` on an inbound connection; null if there is none. */
+  /**
+   * The Hello that `id` sent when it called (dialed) this node. Null if there is no inbound
+   * connection.
+   */
   callOf(id: NodeId): Hello | null {
     return this.#inbound.helloOf(id);
   }
@@ -310,9 +319,10 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * The state of the link to `id`. `exclusion` is the refusal that has banned this node from Raft,
-   * if any, and is reported in place of the link's refusal. A refusal from a peer that is itself
-   * banned is omitted, because that peer reports it.
+   * The state of the link to `id`. A node that runs on a copied or outdated data directory is
+   * banned from Raft. If this node is banned, pass the refusal that said so as `exclusion`: it is
+   * reported in place of the link's own refusal. If the peer refuses only because it is banned
+   * itself, no refusal is reported here, since the peer's status shows that.
    */
   contact(id: NodeId, exclusion: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.link;
@@ -429,8 +439,8 @@ export class TcpTransport implements Transport {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
     if (this.#options.filter?.admits(id, message) === false) return;
-    // Schedule the batch end first, so that it runs before any driver step that the message
-    // schedules, and causes no second step.
+    // Both `onMessage` and `onBatchEnd` can make the Raft driver run a step. Schedule the batch end
+    // first, so that it comes before the step that the message schedules, and one step serves both.
     this.#scheduleBatchEnd();
     handlers.onMessage(id, message);
   }

@@ -13,14 +13,20 @@ const GAP_MEAN_MS = 500;
 const DURATION_MEAN_MS = 1200;
 /** Mean interval between the operator's actions. */
 const OPERATOR_GAP_MEAN_MS = 2500;
-/** An outage outlasts a 2 s lease. */
+/** The minimum length of an outage, chosen to exceed a lease's 2 s TTL. */
 const OUTAGE_MIN_MS = 2500;
-/** How long a disk rollback takes, including the delivery of the replies and events that it delays. */
+/**
+ * The time allowed for one disk rollback (see `#rollBack`), until the delayed replies and events
+ * have reached the programs.
+ */
 const ROLLBACK_MS = 2500;
 
 export interface FaultTargets {
   readonly cluster: Deployment;
-  /** Every deployment. Foreign clusters that take over an address are appended. */
+  /**
+   * Every simulated cluster. When a fault starts an unrelated ("foreign") cluster at a member's
+   * address, that cluster is appended.
+   */
   readonly deployments: Deployment[];
   readonly programs: readonly SimProgram[];
   /** The programs that only watch. During a disk rollback, their incoming traffic is always delayed. */
@@ -45,7 +51,10 @@ export class ApplicationFaults {
   readonly #backups: Backup[] = [];
   /** Each function ends an active fault. */
   readonly #repairs = new Set<() => void>();
-  /** The host that a foreign cluster has taken over, and the programs that are paused or busy. */
+  /**
+   * The names of hosts that a foreign cluster has taken over, and of client programs that are
+   * paused or whose event loop is blocked.
+   */
   readonly #hostsUnderFault = new Set<string>();
   readonly #phase: FaultPhase;
 
@@ -197,8 +206,9 @@ export class ApplicationFaults {
   }
 
   /**
-   * Rolls all disks back by a short interval. Some programs receive the replies and events of that
-   * interval late, when their other connections may already have reached the restarted cluster.
+   * Saves all disks, lets the cluster run briefly, and then restarts it from the saved disks. For
+   * some programs, the replies and events of the undone interval are held back. They arrive after
+   * the restart, when the same program may already have connected to the restarted cluster.
    */
   #rollBack(onReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;

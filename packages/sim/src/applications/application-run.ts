@@ -29,8 +29,8 @@ type Writer = SimWriter | SimCommander;
 
 const LIVENESS_LIMIT_MS = 30_000;
 /**
- * Stretches the plan's fault phase, which is otherwise too short for 2 s leases to expire and for
- * the operator to act.
+ * The plan's fault phase is made this many times longer. Otherwise it would end before a 2 s lease
+ * could expire, or the simulated operator could rebuild or restore the cluster.
  */
 const FAULT_TIME_FACTOR = 3;
 const TIGHT_BUDGET_CHANCE = 0.15;
@@ -39,9 +39,9 @@ const MISSING_INITIAL_MEMBER_CHANCE = 0.3;
 const FAULT_FREE_ACQUISITIONS = 15;
 
 /**
- * Programs use a cluster through the client library while it fails, is rebuilt and is restored. A
- * second cluster runs alongside. Then the faults end, and every program must work again without a
- * restart.
+ * Simulates programs that use a cluster through the client library, while the cluster fails, is
+ * rebuilt and is restored. A second cluster runs alongside. Then the faults end, and every program
+ * must work again without a restart.
  */
 export async function runApplications(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("applicationRuns");
@@ -153,9 +153,10 @@ async function checkForeignNode(testbed: Testbed): Promise<void> {
 }
 
 /**
- * Checks that a client tells two clusters with the same cluster id apart by their members. It has
- * to while its cluster has no origin (unique id), which is assigned only once all initial members
- * have been up. Other runs pass through that state too quickly to test it.
+ * Checks that a client tells two clusters with the same cluster id apart by their member lists.
+ * Normally it compares their origins: a unique id that a cluster gets once all its initial members
+ * have been up. Here one initial member never starts, so there is no origin. Other runs get an
+ * origin too quickly to test this.
  */
 async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
   const incompleteCluster = new Deployment(testbed, {

@@ -12,22 +12,22 @@ export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): s
  * life until it is rebuilt or restored.
  */
 export class AppliedChanges {
-  /** The cluster that has, or had, this lineage. */
+  /** The name of the cluster that this lineage belongs to. */
   readonly cluster: string;
   revision = 0;
   /**
-   * The revision at which a leader first logged an epoch, the marker by which clients detect a
-   * restore. Infinity if none has yet.
+   * The store's revision when a leader first logged an epoch, or Infinity if none has yet. An epoch
+   * is a random id for one leadership. Clients compare these ids to detect a restore.
    */
   firstEpochRevision: number = Infinity;
-  /** When a restore or a rebuild replaced it. */
+  /** When a restore or a rebuild ended this lineage. Infinity until then. */
   endedAtMs: number = Infinity;
   /** Element r is the time at which any node first applied a revision after r. */
   readonly #outdatedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
   /**
-   * The lineage that this one was restored from. It supplies the changes that the backup's
-   * snapshots cover, which are never applied here.
+   * The lineage that this one was restored from. Changes that are already in the backup's snapshots
+   * are not applied again after the restore, so {@link changesAt} looks them up there.
    */
   readonly #restoredFrom: AppliedChanges | null;
 
@@ -49,7 +49,10 @@ export class AppliedChanges {
     return this.#outdatedAtMs[revision] ?? this.endedAtMs;
   }
 
-  /** A node has advanced from `fromRevision`. Returns the changes that it is the first to apply. */
+  /**
+   * Records the changes that a node's state machine has applied since `fromRevision`. Returns those
+   * that no other node had applied before.
+   */
   record(machine: KvStateMachine, fromRevision: number, nowMs: number): WatchEvent[] {
     const newEvents: WatchEvent[] = [];
     const { changes } = machine;

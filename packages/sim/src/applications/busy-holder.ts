@@ -13,9 +13,9 @@ const LONG_BLOCK_MS = 1100;
 const CONNECT_LIMIT_MS = 30 * LONG_BLOCK_MS;
 
 /**
- * In a healthy cluster, a holder that repeatedly blocks its event loop keeps its lock, even through
- * a failover. It learns promptly when its key is deleted. When it is cut off, it gives up the lock
- * before its lease expires.
+ * Checks a lock holder that repeatedly blocks its event loop. In a healthy cluster, it must keep
+ * its lock, even through a failover. It must learn promptly when its key is deleted. When it is cut
+ * off, it must give up the lock before its lease expires.
  */
 export async function checkBusyHolder(
   testbed: Testbed,
@@ -75,8 +75,8 @@ async function checkConnects(testbed: Testbed, program: SimProgram): Promise<voi
     () => `a program that blocks for ${LONG_BLOCK_MS} ms cannot connect`,
   );
   unblock();
-  // Wait for the last timer of `blockLoop`, which would otherwise resume the process during a later
-  // block.
+  // `blockLoop` pauses the simulated process and sets a timer to resume it. Wait until its last
+  // timer has fired, or that timer would cut short a pause of the next `blockLoop` call.
   await testbed.runFor(LONG_BLOCK_MS);
 }
 

@@ -18,7 +18,10 @@ export class CommandLedger {
    */
   readonly #replies = new Map<string, Set<string>>();
   readonly #notApplied = new Set<string>();
-  /** Every state that an application has been in. */
+  /**
+   * Every state that the simulated application has had on any member. A command's reply is the
+   * state after that command.
+   */
   readonly #states = new Set(["0 commands with checksum 0"]);
   /** By lineage, the highest command count that any client has observed. */
   readonly #observedCommandCounts = new Map<number, number>();
@@ -34,10 +37,12 @@ export class CommandLedger {
   }
 
   /**
-   * Call this when a command or query begins, and call the returned function with its answer. The
-   * states of a lineage form one sequence, so the calls are linearizable if each sees a real state
-   * that is no older than the state seen by any call that ended before it began. A query returns
-   * null while the state has fewer than `minCount` commands.
+   * Starts checking one call (a command or a query). Pass the call's answer to the returned
+   * function.
+   * The answer must be a state that the application really had. A linearizable call must also see
+   * at least as many commands as every call that ended before it began. That proves
+   * linearizability, because the states of a lineage form a single sequence.
+   * A null answer comes from a query that found fewer than `minCount` commands.
    */
   begin(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
     const lineage = this.#currentLineage();
@@ -83,8 +88,8 @@ export class CommandLedger {
 
   checkResult(id: string, result: Uint8Array | RequestError): void {
     if (result instanceof RequestError) {
-      // An applied command fails as `invalid` if the store has discarded its reply. That must not
-      // happen here, where replies are small and few.
+      // The retry of an applied command fails as `invalid` if the store has discarded the command's
+      // saved reply. The replies in this simulation are small and few, so none should be discarded.
       requireInvariant(
         result.code !== "invalid" || !this.#replies.has(id),
         "Exactly Once",

@@ -17,7 +17,7 @@ export interface DeploymentOptions extends Partial<
   readonly name: string;
   /** Where n1, n2, … run. */
   readonly hosts: readonly string[];
-  /** Default: the name. People reuse cluster ids, so two deployments may have the same. */
+  /** Default: `name`. Two deployments may share a cluster id, because real operators reuse ids too. */
   readonly clusterId?: string;
   /** Called after `onChange`, whenever a node has applied an entry. */
   readonly onApplied?: (entry: LogEntry, result: KvResult | null, machine: KvStateMachine) => void;
@@ -30,6 +30,7 @@ export interface DeploymentOptions extends Partial<
 
 /** The data directories of all nodes, copied at one moment. */
 export interface Backup {
+  /** The history of changes of the cluster that was backed up. */
   readonly lineage: AppliedChanges;
   readonly data: readonly MemberData[];
 }
@@ -38,8 +39,8 @@ export interface Backup {
 export class Deployment {
   readonly hosts: readonly string[];
   /**
-   * The changes applied in each lineage, the current one last. Each rebuild or restore starts a new
-   * lineage.
+   * The changes applied in each lineage, oldest lineage first. A lineage is the cluster's history
+   * from its creation, or from a rebuild or restore, until the next rebuild or restore.
    */
   readonly lineages: AppliedChanges[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;
@@ -77,6 +78,7 @@ export class Deployment {
     for (const server of this.#servers) server.start();
   }
 
+  /** Kills all nodes. If `hasPower` is false, their machines lose power too. */
   stop(hasPower = true): void {
     for (const server of this.#servers) server.crash(hasPower);
   }

@@ -7,9 +7,11 @@ import type { AppliedChanges } from "./applied-changes.ts";
 const CURRENT_MAX_AGE_MS = 6000;
 
 /**
- * Checks that a mirror (a client's local copy of some keys) does not understate its age. Its real
- * age is the time since any node applied the next revision, or since the cluster was rebuilt or
- * restored. `lineages` are the cluster histories that the mirror may have been copied from.
+ * Checks that a mirror (a client's local copy of some keys) does not understate its age. The real
+ * age is how long the mirror has been outdated. A mirror at revision N becomes outdated when any
+ * node applies revision N + 1, or when the cluster is rebuilt or restored.
+ * A rebuild or restore starts a new history, in which revision numbers can repeat. `lineages` has
+ * each history that the mirror may come from, and the check uses the one that gives the lowest age.
  */
 export function checkMirrorAge(
   { name, world }: SimProgram,

@@ -9,19 +9,25 @@ import type { Testbed } from "../machine/testbed.ts";
 const PREFIX = "outlast/";
 const TTLS_MS = [2000, 3000, 5000];
 /**
- * The extra time that leases get after an outage, as the manual promises. The node's constant is
- * not used, since a bug might change it.
+ * The extra time that leases get after an outage, as the manual promises. The value is repeated
+ * here instead of imported from the node, so that a wrong value there fails this check.
  */
 const GRACE_MS = 10_000;
 /** Time for an election, a client's reconnection, and the leader's next check for expired leases. */
 const SLACK_MS = 3000;
 const SETUP_LIMIT_MS = 30_000;
-/** gRPC's reconnect backoff, up to the longest pause that the grace period covers. */
+/**
+ * Imitates the reconnect backoff of etcd's gRPC clients. `maxMs` is the longest pause between
+ * retries that `GRACE_MS` is meant to cover.
+ */
 const BACKOFF = { firstMs: 1000, factor: 1.6, maxMs: 5000 };
 
 export interface OutagePlan {
   readonly outages: readonly { readonly kind: OutageKind; readonly durationMs: number }[];
-  /** How long the cluster works between two outages, and before the failover. */
+  /**
+   * How long the cluster runs normally after each outage, before the next outage or the leader's
+   * crash.
+   */
   readonly gapMs: number;
   /** Whether the leader crashes during the last grace period. */
   readonly hasFailover: boolean;

@@ -1,7 +1,10 @@
 import type { Deployment } from "./deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";
 
-/** The ways in which a whole cluster stops committing. In the last four, its leader may stay leader. */
+/**
+ * The ways in which a whole cluster stops committing. A freeze, or stalled or full disks, need not
+ * cause a change of leader.
+ */
 export const OUTAGE_KINDS = [
   "quorumDown",
   "allDown",

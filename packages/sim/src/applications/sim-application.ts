@@ -17,7 +17,7 @@ const PAUSE_MAX_MS = 20;
 export interface Execution {
   readonly id: string;
   readonly index: number;
-  /** It depends on this command and all earlier ones, with their indexes and times. */
+  /** The state hash after the command. It covers every command so far, with its index and time. */
   readonly reply: string;
   /** Whether this command had been applied before. */
   readonly isRepeat: boolean;
@@ -52,8 +52,8 @@ export class SimApplication implements StreamingApplication, QueryHandler {
   }
 
   /**
-   * Returns the state hash, or null until the number of commands given in the query has been
-   * applied.
+   * The query is a number N. Returns the state hash once N commands have been applied, and null
+   * before that.
    */
   query(query: Uint8Array): Uint8Array | null {
     return this.#ids.length < Number(Buffer.from(query).toString())
@@ -71,8 +71,8 @@ export class SimApplication implements StreamingApplication, QueryHandler {
   }
 
   /**
-   * Loads in place, so that a command that is wrongly applied during the load gets a detectably
-   * wrong reply.
+   * Overwrites the live state chunk by chunk, on purpose. If the node wrongly applies a command
+   * during the load, the command sees half-loaded state, and its reply reveals the bug.
    */
   async loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#ids = [];

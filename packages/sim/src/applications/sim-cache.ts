@@ -6,13 +6,14 @@ import { DATA_PREFIX } from "./sim-writer.ts";
 import { describeChange, type AppliedChanges } from "./applied-changes.ts";
 
 /**
- * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
- * must be consistent with a single lineage (the cluster's history until a rebuild or restore).
+ * Lists the keys that the simulated writers change, and then watches them, like a cache. Each
+ * rebuild or restore of the cluster starts a new history, called a lineage. All changes that one
+ * watch delivers must come from the same lineage.
  */
 export class SimCache {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
-  /** The revision up to which its copy is current. */
+  /** The revision up to which this cache is current. */
   #revision = 0;
   /** Each change that the current watch has delivered, by revision. */
   #deliveredChanges = new Map<number, string>();
@@ -53,8 +54,9 @@ export class SimCache {
       this.#deliveredChanges.set(change.revision, change.events.map(describeChange).join());
       const matching = this.#deployment.lineages.filter((lineage) => {
         const matches = this.#matches(lineage, this.#startRevision, change.revision);
-        // Rule out a lineage only once it has reached this revision: a restored cluster reapplies
-        // the end of its log only when it has a leader.
+        // A lineage that has not reached this revision may still match later, so do not rule it out
+        // yet. This happens after a restore: the cluster applies the end of its log only once it
+        // has a leader.
         if (!matches && lineage.revision >= change.revision) this.#ruledOutLineages.add(lineage);
         return matches && !this.#ruledOutLineages.has(lineage);
       });

@@ -4,7 +4,10 @@ import type { CommandLedger } from "./command-ledger.ts";
 
 const PAUSE_MEAN_MS = 120;
 
-/** Sends unique commands to the application, one or two at a time. */
+/**
+ * A simulated client that sends unique commands to the application (a user's replicated state
+ * machine), one or two at a time.
+ */
 export class SimCommander {
   readonly program: SimProgram;
   writes = 0;

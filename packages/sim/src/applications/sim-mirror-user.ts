@@ -14,9 +14,11 @@ const CATCH_UP_LIMIT_MS = 30_000;
 type Content = ReadonlyMap<string, string>;
 
 /**
- * Keeps a mirror (the client library's local copy of some keys), changes those keys in
- * transactions, and compacts the store. The mirror, and a second copy that a slow loop builds from
- * its changes, must equal the store at their revisions. The mirror must never understate its age.
+ * A simulated program that tests a mirror (the client library's local copy of some keys). It
+ * changes the mirrored keys in transactions, and compacts the store. It also builds a second copy
+ * from the mirror's change stream, which it sometimes reads slowly. Each copy must equal the store
+ * as of the revision that the copy has reached. The mirror must never claim to be fresher than it
+ * is.
  */
 export class SimMirrorUser {
   readonly program: SimProgram;
@@ -69,8 +71,9 @@ export class SimMirrorUser {
   }
 
   /**
-   * Runs outside the simulated process, so it also checks the age that a paused program would read
-   * on resuming.
+   * Checks the staleness that the mirror reports. The check is scheduled outside the simulated
+   * process, so it also runs while the program is paused, and sees what the program would read on
+   * resuming.
    */
   #checkAge(mirror: Mirror<string>): void {
     if (!this.#isActive) return;
@@ -82,8 +85,9 @@ export class SimMirrorUser {
 
   async #open(): Promise<Mirror<string>> {
     const { client, random, world } = this.program;
-    // The mirror calls this validator for each value. It is sometimes slow, and checks the mirror
-    // while a revision is only partly processed.
+    // The mirror calls this validator for each value, in the middle of processing a revision. The
+    // validator sometimes sleeps, and then checks that the mirror does not expose the
+    // half-processed revision.
     const json = async (value: unknown): Promise<string> => {
       if (random.chance(0.2)) await this.program.sleep(random.exponential(10));
       if (this.#mirror !== null) {

@@ -4,7 +4,10 @@ import type { CommandLedger } from "./command-ledger.ts";
 
 const PAUSE_MEAN_MS = 60;
 
-/** Queries the application at any member. Some queries are stale, and some wait for the next command. */
+/**
+ * A client that repeatedly queries the replicated application, at any member. Some queries allow a
+ * stale answer, and some wait until the next command is applied.
+ */
 export class SimQuerier {
   readonly program: SimProgram;
   /** Queries that were answered. */

@@ -6,7 +6,10 @@ import type { Testbed } from "../machine/testbed.ts";
 const SERVICE = "web";
 const TTL_MS = 2000;
 const SETTLE_LIMIT_MS = 30_000;
-/** Two processes share an id, as a process and its replacement do. */
+/**
+ * The instance id of each simulated process. Two processes compete for the id "a", as when a
+ * replacement starts before the old process has exited.
+ */
 const IDS = ["a", "a", "b"] as const;
 
 /** A process that registers, updates its value, and occasionally deregisters and registers again. */
@@ -54,7 +57,10 @@ class SimInstance {
   }
 }
 
-/** The instances of a service, and a program that discovers them and tampers with their keys. */
+/**
+ * Tests service discovery. Several processes register as instances of one service. Another process
+ * watches the list of instances, and deletes or overwrites their keys at random.
+ */
 export class SimServices {
   readonly programs: readonly SimProgram[];
   readonly #instances: readonly SimInstance[];
@@ -75,9 +81,11 @@ export class SimServices {
   }
 
   /**
-   * On a healthy cluster, each id must be listed with the latest value of the one process that
-   * reports being registered, and the listing must then stay unchanged. When a process deregisters,
-   * its key must disappear.
+   * Checks discovery once the cluster is healthy again:
+   * - For each id, exactly one process reports being registered, and discovery lists that process's
+   * latest value.
+   * - The listing then stays unchanged.
+   * - When a process deregisters, its entry disappears.
    */
   async check(testbed: Testbed): Promise<void> {
     const requireListed = async (): Promise<void> => {
@@ -88,8 +96,8 @@ export class SimServices {
       );
     };
     await requireListed();
-    // Wait one TTL and check again: a client may still give up a lease that was renewed late during
-    // the faults.
+    // Wait one TTL and check again. If the faults delayed a lease renewal, the client may yet treat
+    // that lease as lost, and register again.
     await testbed.runFor(TTL_MS);
     await requireListed();
     const instancesBefore = this.#discovery?.instances;

@@ -12,8 +12,8 @@ interface AcknowledgedWrite {
 }
 
 /**
- * Puts unique values, and checks each acknowledgement against all lineages: the histories that the
- * clusters have had between rebuilds and restores.
+ * Puts unique values, and checks that each acknowledged write was applied in some lineage. A
+ * lineage is one unbroken history of a cluster's data. A restore or a rebuild starts a new lineage.
  */
 export class SimWriter {
   readonly program: SimProgram;
@@ -80,8 +80,9 @@ export class SimWriter {
       );
     }
     this.#lastAcknowledged = { revision, change, cluster: lineage.cluster };
-    // Until a leader has logged the lineage's first epoch (a random id for its leadership), a
-    // client may fail to notice a restore or rebuild (decision 0017).
+    // Clients detect a restore or rebuild by epochs, the random ids that leaders write to the log.
+    // If this write precedes the lineage's first epoch, the client may move to another lineage
+    // without noticing (decision 0017).
     this.#mayChangeLineage = revision <= lineage.firstEpochRevision;
     this.writes += 1;
   }

@@ -8,16 +8,18 @@ import type { Testbed } from "../machine/testbed.ts";
 
 const LINK_BYTES_PER_MS = 40;
 const WRITE_INTERVAL_MS = 500;
-/** Three times what the link carries. */
+/** The size of each write. It makes the write rate three times the link's bandwidth. */
 const WRITE_BYTES = 3 * LINK_BYTES_PER_MS * WRITE_INTERVAL_MS;
 const LAG_TIME_MS = 14_000;
 const LIVENESS_LIMIT_MS = 30_000;
 const CHECK_INTERVAL_MS = 100;
 
 /**
- * A follower behind a low-bandwidth link keeps sending events, but falls ever further behind. A
- * watch on it must move to another node, once. A mirror that can reach no other node must report
- * its age correctly.
+ * Checks the clients of a follower whose link is too slow for the write rate. The follower keeps
+ * sending watch events, but falls ever further behind.
+ * - A watch on that follower must move to another node, exactly once.
+ * - A mirror (a client's local copy of keys) that can reach only that follower must report how
+ * outdated it is.
  */
 export async function checkSlowMember(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("slow member");
@@ -66,7 +68,10 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
   cluster.stop();
 }
 
-/** Watches a key that every revision changes. */
+/**
+ * Starts a watch that fails the run if it skips a revision. Every write in this check changes the
+ * watched key.
+ */
 function startWatch(program: SimProgram): { readonly revision: number; readonly connects: number } {
   const progress = { revision: 0, connects: 0 };
   const onConnect = (): void => void (progress.connects += 1);

@@ -9,13 +9,16 @@ const VALUE_BYTES = 40_000;
 const WRITES_AT_ONCE = 8;
 const LIVENESS_LIMIT_MS = 60_000;
 
-/** For each write's marker key, whether it must exist. Writes with an unknown outcome are absent. */
+/**
+ * Each write also puts a unique marker key. Maps that key to true if the write was acknowledged,
+ * and to false if it was refused. A write with an unknown outcome has no entry.
+ */
 type Outcomes = Map<string, boolean>;
 
 /**
- * Several clients send more than a tiny memory budget allows, one of them through a single node
- * that may have to forward its requests. Meanwhile one client is paused and a node restarts. Every
- * reported outcome must be correct, and all memory must be released.
+ * Checks that nodes with a tiny memory budget report correct outcomes and release all memory.
+ * Several clients send more than the budget allows. One client can reach only one node, which may
+ * have to forward its requests to the leader. Meanwhile a client is paused and a node restarts.
  */
 export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("tight budget");

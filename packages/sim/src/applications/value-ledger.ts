@@ -1,7 +1,10 @@
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { AppliedChanges } from "./applied-changes.ts";
 
-/** The namespace of the programs in value-users.ts, and the namespaces inside it. */
+/**
+ * The key prefix of the simulated client programs in value-users.ts. The prefixes and keys below
+ * are relative to it.
+ */
 export const VALUES = "values/";
 export const ACCOUNTS = "accounts/";
 export const EXPIRING = "expiring/";
@@ -9,11 +12,12 @@ export const COUNTER = "counter";
 export const RECEIPT = "receipt";
 
 /**
- * The record that a transaction writes along with its changes: its `id`, and in `saw` the account
- * values that it read.
+ * The value that each writing transaction also puts under {@link RECEIPT}, so that the checker can
+ * tell what it read.
  */
 export interface Receipt {
   readonly id: string;
+  /** The accounts as the transaction read them, formatted by {@link describeAccounts}. */
   readonly saw: string;
 }
 
@@ -25,7 +29,7 @@ export interface ExpiringValue {
   readonly dueMs: number | null;
 }
 
-/** One line for a set of accounts. */
+/** Formats accounts as a sorted string that can be compared, such as "a=1 b=2". */
 export function describeAccounts(accounts: Iterable<readonly [string, string]>): string {
   return Array.from(accounts, ([name, value]) => `${name}=${value}`)
     .toSorted()
@@ -33,8 +37,9 @@ export function describeAccounts(accounts: Iterable<readonly [string, string]>):
 }
 
 /**
- * Compares the results that programs received with a replay of each lineage (history until a
- * rebuild or restore) that the cluster has had.
+ * Checks the results that the client programs received against a replay of the changes that the
+ * cluster applied. Rebuilding or restoring the cluster starts a new history of changes, called a
+ * lineage. Each lineage is replayed separately.
  */
 export class ValueLedger {
   /** The outcomes of transactions that wrote, by id. */

@@ -31,7 +31,11 @@ const LIMIT_MS = 30_000;
  */
 const SCRATCH = "a/";
 
-/** Programs that use transactions, TTLs and JSON values, all inside a namespace. */
+/**
+ * A workload of simulated client programs that use transactions, TTLs and JSON values, all inside a
+ * namespace. Their results are checked against the cluster's lineages. A lineage is its history of
+ * changes since it was created, rebuilt or restored.
+ */
 export class ValueUsers {
   readonly programs: readonly SimProgram[];
   readonly #testbed: Testbed;
@@ -92,7 +96,10 @@ export class ValueUsers {
     });
   }
 
-  /** Reads all accounts and changes one. Without the reads, two transactions would not conflict. */
+  /**
+   * Runs a transaction that reads all accounts and usually changes one. It reads them all so that
+   * concurrent transactions conflict, even if they change different accounts.
+   */
   async #transact(program: SimProgram, space: KeySpace): Promise<void> {
     const { random } = program;
     const id = `${program.name}-${(this.#lastTransactionId += 1)}`;

@@ -17,7 +17,7 @@ import type { NodeParts } from "../machine/node-settings.ts";
 // Raft cores and stores with one deliberate bug each. canaries.ts uses them to verify that the
 // checkers detect bugs.
 
-/** Adding this to a term gives one that no node has reached. */
+/** Added to the current term to get a term that no node has reached. */
 const FUTURE_TERM_OFFSET = 100;
 
 /** A follower that sends AppendEntries to its leader, in the leader's own term. */
@@ -201,7 +201,10 @@ export class HiddenChangeStore extends KvStateMachine {
   }
 }
 
-/** A clock that runs ten times too fast. Its timers are accurate. */
+/**
+ * A clock whose `nowMs` runs ten times too fast, while its timers still fire after the correct
+ * delay.
+ */
 export function fastClock(process: Clock): Clock {
   return {
     nowMs: () => process.nowMs() * 10,

@@ -27,7 +27,10 @@ import type { SimulationFailure } from "../campaign/simulation.ts";
 import { simulate } from "../campaign/simulation.ts";
 import type { StorageKind } from "../campaign/simulation-plan.ts";
 
-/** A planted bug. A simulator that does not report it cannot be trusted to report anything. */
+/**
+ * A canary: a node with a deliberate bug, which the simulator must detect. If it does not, its
+ * passing runs mean nothing.
+ */
 export const CANARY: NodeParts = { createCore: fixedVoteCore(true) };
 
 /** A node with one broken part, and the check that must detect it. */
@@ -37,7 +40,10 @@ export interface Canary {
   readonly invariant: Invariant;
   /** The expected violation message. Several checks may report the same invariant. */
   readonly says: RegExp;
-  /** Whether the run uses store features added after 0.1. Default: false. */
+  /**
+   * Whether the run uses the store features added after release 0.1, such as transactions, watches
+   * and leases. Default: false.
+   */
   readonly usesStore?: boolean;
   /** Default: `model`. */
   readonly storage?: StorageKind;
@@ -54,9 +60,10 @@ const FAULT_FREE_RUN = {
 } satisfies PlanOverrides;
 
 /**
- * The planted bugs. There is one for each way in which events reach a checker, and one for each
- * check that many other checks depend on. The unit tests of `ClusterChecker` and `StepMonitor`
- * verify that those classes call all of their checks.
+ * The deliberate bugs that the simulator must detect. They do not cover every check. Instead they
+ * show that the checkers are connected: there is a bug for each path by which the simulator feeds
+ * events to a checker, and for each check that many others rely on. The unit tests of
+ * `ClusterChecker` and `StepMonitor` verify that those classes call all of their checks.
  */
 export const CANARIES: readonly Canary[] = [
   {
@@ -171,9 +178,10 @@ export const CANARIES: readonly Canary[] = [
 const TRIES = 8;
 
 /**
- * Tests the simulator itself. Returns a message for each planted bug that the checkers missed or
- * misreported. Also verifies that each coverage mark (a situation that runs must reach) is reported
- * when no run reaches it. Empty if there are no problems.
+ * Tests the simulator itself, and returns a message for each problem. It checks that:
+ * - each canary's bug is detected and reported correctly;
+ * - a campaign (a series of seeded runs) complains about each coverage mark that it never reached.
+ * A mark names a situation, such as a log truncation, that some run must reach.
  */
 export async function blindSpots(firstSeed = 1): Promise<string[]> {
   const problems: string[] = [];
@@ -209,9 +217,10 @@ async function findFirstFailure(
 }
 
 /**
- * The coverage marks that a campaign (a series of seeded runs) reports when they are missing. A
- * rare mark is required only once its prerequisite mark is frequent, so this tries a campaign with
- * no marks, and one for each prerequisite.
+ * The coverage marks that a campaign complains about if no run reaches them. They are found by
+ * building fake campaigns. In the first, nothing happened. Rare marks are required only when a
+ * prerequisite mark was reached often, so there is also one campaign for each prerequisite, in
+ * which only that happened.
  */
 function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   const thresholds = Object.values(RARE_MARKS);

@@ -30,15 +30,17 @@ const REJOIN_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
 const STEP_DOWN_LIMIT_US = 30_000_000;
 /**
- * In `checkOneWayPartition`, some voter must be able to time out before the old leader does. One
- * whose clock is slower by this factor still does in about one election round out of five.
+ * `checkOneWayPartition` needs a voter whose election timer can expire before the old leader's.
+ * This is how much slower that voter's clock may run. Timeouts are random, so at this ratio the
+ * voter is still first in about one round out of five.
  */
 const CLOCK_RATIO_MAX = 1.25;
 
 /**
- * Bounded Log (Raft §7): once faults have ended, the bytes that a server has applied since its
- * snapshot soon fall below its limit, which grows with its state. This is not immediate, because a
- * backlog that waited for a majority may have just been committed.
+ * Checks that every server compacts its log soon after the faults have ended (Raft §7). The entries
+ * that it has applied since its snapshot must fall below a size limit, which grows with the
+ * snapshot's size. The check allows some time, because a backlog of writes may have just been
+ * committed when the majority returned.
  */
 export async function requireBoundedLogs(
   cluster: SimCluster,
@@ -103,7 +105,8 @@ export async function checkNoDisruption(
   random: SeededRandom,
 ): Promise<void> {
   if (plan.faults.has("clockDrift")) return;
-  // Wait for delayed messages from the fault phase: each holds back all later messages on its link.
+  // Wait until the messages that earlier faults delayed have arrived. Links deliver in order, so
+  // such a message blocks all later ones on its link.
   if (plan.faults.has("longDelay")) {
     await cluster.runUntil(() => false, plan.network.longDelayMaxUs);
   }
@@ -143,9 +146,10 @@ export async function checkNoDisruption(
 }
 
 /**
- * Pauses a leader, or its whole machine, for about the length of a lease. As soon as it resumes, it
- * receives reads, before any follower can have replied. Its earlier lease is no longer valid (Diss.
- * §6.4.1), which is checked on every read.
+ * Tests that a leader serves no reads under an outdated lease (Diss. §6.4.1). It pauses the
+ * leader's process or machine for about the length of a lease. It then sends reads right after
+ * resuming, before any follower can have renewed the lease. There is no assertion here, because the
+ * simulator checks every lease read.
  */
 export async function checkReadsAfterPause(
   cluster: SimCluster,
@@ -171,7 +175,7 @@ export async function checkReadsAfterPause(
 
 /**
  * Liveness: within a few election timeouts, a leader must either notify a removed server of its
- * removal or stop trying (rule 34).
+ * removal or stop trying (docs/internals/raft-rules.md, rule 34).
  */
 export function checkRemovedPeersDropped(cluster: SimCluster): void {
   const leader = cluster.leader();
@@ -206,9 +210,9 @@ export async function checkLeadershipTransfer(
   );
   if (targets.length === 0) return;
   const target = random.pick(targets);
-  // Block removed servers, which could disrupt the target's election. Without pre-votes their terms
-  // keep growing. Servers ignore their vote requests only while they have a leader (Diss. §4.2.3),
-  // and during the election none has.
+  // Block removed servers, which could disrupt the target's election. Without pre-votes, they keep
+  // campaigning with ever higher terms. A member ignores such vote requests only while it has a
+  // leader (Diss. §4.2.3), and during the election it has none.
   const members = allMembers(viewBefore.configuration);
   const disruptive = cluster.nodes.filter(
     ({ id }) => plan.raft.plainElections === true && !members.includes(id),
@@ -243,8 +247,9 @@ export async function checkOneWayPartition(
   if (oldLeader === null || viewBefore === null) return;
   if (!hasQuorum(viewBefore.configuration, (id) => id !== oldLeader.id)) return;
   const otherNodes = cluster.nodes.filter((node) => node !== oldLeader);
-  // Without pre-votes, the old leader campaigns forever, and each vote for it resets the voter's
-  // timer (Raft Fig. 2). So some other voter must be able to time out first.
+  // Without pre-votes, the old leader campaigns forever, because it never receives the votes. Each
+  // vote for it resets that voter's election timer (Raft Fig. 2). So a new leader is possible only
+  // if some voter's clock is fast enough to time out before the next campaign.
   const hasOtherCandidate = otherNodes.some(
     ({ id, settings }) =>
       isVoter(viewBefore.configuration, id) &&

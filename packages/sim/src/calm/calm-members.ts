@@ -12,18 +12,24 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 /** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 30_000_000;
 const RETRY_US = 1_000_000;
-/** Twice the time that a leader with the slowest clock needs to give up on a silent server. */
+/**
+ * Time limit for the leader to give up promoting a new server that never replies. It is twice what
+ * a leader with the slowest simulated clock needs.
+ */
 const GIVE_UP_LIMIT_US = 15_000_000;
 /** Time limit for notifying a reachable server of its removal. */
 const NOTIFY_LIMIT_US = 3_000_000;
 
-/** Probability that a run ends with a new server that never starts, which is slow to simulate. */
+/**
+ * The probability that a run also checks a new server that never starts. Not every run does,
+ * because that check is slow to simulate.
+ */
 const UNRESPONSIVE_LEARNER_CHANCE = 0.4;
 
 /**
- * Checks membership changes once faults have ended (Diss. ch. 4). A new server is promoted
- * automatically, and is notified when it is removed. The leader gives up on a server that never
- * responds.
+ * Checks membership changes in a calm cluster, that is, after all faults have ended (Raft
+ * dissertation, ch. 4). A new server must be promoted automatically, and must be notified when it
+ * is removed. The leader must give up on a server that never responds.
  */
 export async function checkMembershipChanges(
   cluster: SimCluster,
@@ -94,8 +100,9 @@ async function addStagingLearner(cluster: SimCluster, id: NodeId): Promise<void>
 }
 
 /**
- * Requests the change that `nextTarget` returns, until it returns null. `failure` completes the
- * violation message "in a calm cluster …".
+ * Keeps asking the leader for the configuration that `nextTarget` returns, until `nextTarget`
+ * returns null.
+ * @param failure what to report if that takes too long, such as "n4 is not added".
  */
 export async function changeMembership(
   cluster: SimCluster,
@@ -126,7 +133,7 @@ export async function changeMembership(
   );
 }
 
-/** Whether `id` is a voter and its promotion is complete. Until then the old voters still count. */
+/** Whether `id` is a voter in a committed configuration, and joint consensus has ended. */
 function isPromoted(cluster: SimCluster, id: NodeId): boolean {
   const view = cluster.leader()?.view() ?? null;
   if (view === null || view.configurationIndex > view.commitIndex) return false;

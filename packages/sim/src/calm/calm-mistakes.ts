@@ -92,13 +92,18 @@ function moveTo(id: NodeId, address: string): ChangeAttempt["change"] {
   return { kind: "updateAddress", id, address };
 }
 
+/**
+ * Checks which new addresses a member may be given. In the simulated network, the host name
+ * `n1.other` is an alias of `n1`.
+ */
 async function tryAddresses(
   administrator: SimAdministrator,
   { id }: SimNode,
   leader: SimNode,
 ): Promise<void> {
-  // First correct the leader's own address, so that only one is wrong at a time: when two servers
-  // restart, one must know the other's address.
+  // First make sure that the leader's recorded address is right. `tryWrongAddress` later gives the
+  // member a wrong address and restarts both nodes. They can reconnect only if the member knows the
+  // leader's address.
   const toOwnAddress = moveTo(leader.id, simAddress(leader.id));
   await requireReply(administrator, { change: toOwnAddress }, "done");
   const toLeaderAddress = moveTo(id, `${leader.id}.other:7001`);
@@ -146,7 +151,8 @@ async function tryWrongAddress(
     { change: moveTo(member.id, UNREACHABLE_ADDRESS), force: true },
     "done",
   );
-  // After the restart the leader has only the wrong address, but that member can still dial it.
+  // After the restart, the leader knows only the member's wrong address. The two still reconnect,
+  // because the member dials the leader.
   for (const node of [leader, member]) node.crash(true, node.disk.unsyncedBatches);
   for (const node of [leader, member]) node.start();
   await requireReply(administrator, { change: moveTo(member.id, simAddress(member.id)) }, "done");

@@ -8,11 +8,11 @@ import { memberAddresses, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /**
- * The isolated leader appends this many entries more than `trailingEntries`, the number that a log
- * keeps after a snapshot.
+ * The isolated leader appends `trailingEntries` plus this many entries. (`trailingEntries` is how
+ * many entries a log keeps after a snapshot.)
  */
 const TAIL_ENTRIES = 12;
-/** No entry of a simulation is larger. */
+/** The largest value written here, which keeps entries within the size that simulations allow. */
 const VALUE_MAX_BYTES = 3900;
 /** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 10_000_000;
@@ -20,11 +20,12 @@ const LIVENESS_LIMIT_US = 30_000_000;
 const ROUNDS_MAX = 40;
 
 /**
- * Forces a coincidence that otherwise occurs once in a thousand runs (Raft §7). A leader is cut
- * off, and appends entries and a membership change that it cannot replicate. Its successor writes
- * until it has compacted past the point where their logs diverge, and makes a different membership
- * change while it writes a snapshot. The old leader then rejoins. It receives a snapshot that
- * conflicts with its log, followed by the successor's membership change.
+ * Makes a former leader install a snapshot that conflicts with its log (Raft §7). Random faults
+ * produce this sequence only once in a thousand runs:
+ * 1. The leader is cut off. It appends entries and a membership change, which it cannot replicate.
+ * 2. A new leader writes until it has compacted past the point where the two logs diverge. While it
+ * writes a snapshot, it makes a different membership change.
+ * 3. The old leader rejoins. It receives the snapshot, and then the new leader's membership change.
  */
 export async function forceSnapshotConflict(
   cluster: SimCluster,
@@ -117,7 +118,10 @@ class Writer {
     }
   }
 
-  /** Changes the membership just after an entry has triggered a snapshot, before it is on disk. */
+  /**
+   * Changes the membership after an entry has triggered a snapshot, but before that snapshot is on
+   * disk.
+   */
   #scheduleMembershipChange(leader: SimNode): void {
     this.#cluster.scheduler.schedule(0, () => {
       if (this.#isMembershipChangeDone || !leader.isTakingSnapshot) return;

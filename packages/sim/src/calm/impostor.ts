@@ -31,9 +31,10 @@ const DIAL_LIMIT_US = 30_000_000;
 const OBSERVATION_US = 300_000;
 
 /**
- * Checks that the logs of separately bootstrapped clusters never mix. A server with its own data is
- * added to a fault-free cluster, without any prior check. Like version 0.1, it accepts every peer,
- * so the nodes that dial it must detect the mismatch. None of them may send it a message.
+ * Checks that the logs of separately bootstrapped clusters never mix. An impostor, a server with
+ * another cluster's data, is added as a learner to a fault-free cluster, without being checked
+ * first. The impostor accepts every peer, as Quorate 0.1 does. So the members that dial it must
+ * detect the mismatch themselves, and send it nothing after the handshake.
  */
 export async function checkImpostorRejected(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
@@ -90,8 +91,8 @@ function isBeingNotified(cluster: SimCluster): boolean {
 }
 
 /**
- * Waits for the cluster to commit its origin (unique id). It must do so, because every member
- * supports origins and is reachable.
+ * Waits for the cluster to commit its origin: the unique id that tells its data from another
+ * cluster's. The wait must succeed, because every member supports origins and is reachable.
  */
 async function requireOrigin(cluster: SimCluster): Promise<void> {
   const hasOrigin = (): boolean => (cluster.leader()?.view()?.origin ?? null) !== null;

@@ -48,17 +48,20 @@ interface InvalidCaller {
 interface ProbeTarget {
   readonly id: NodeId;
   readonly view: RaftView;
-  /** The members that it has admitted, each with its last known boot. */
+  /**
+   * The members that the node has admitted, each with its last known boot. A boot identifies a data
+   * directory (`incarnation`) and one process start.
+   */
   readonly peers: readonly (readonly [id: NodeId, start: PeerBoot])[];
   /** Removed servers, each with the identity of its next boot. */
   readonly retired: readonly (readonly [id: NodeId, start: PeerBoot])[];
 }
 
 /**
- * Admission (rules 35 to 38): once faults have ended and the cluster has converged, every kind of
- * invalid caller dials every member in turn, and must be refused with the right code. A caller that
- * does not speak the protocol is refused immediately, and so is a value that is too large for the
- * log.
+ * Checks that every member refuses every kind of invalid caller with the right code
+ * (docs/internals/raft-rules.md, rules 35 to 38). It runs once faults have ended and the cluster
+ * has converged. A caller that does not speak the protocol must be refused immediately, and so must
+ * a value that is too large for the log.
  */
 export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
@@ -81,9 +84,9 @@ export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
     "Admission",
     () => `strangers got no reply from ${[...pendingMembers].join(", ")}`,
   );
-  // Let the leader recover from the full disk that a probe has simulated, because later checks
-  // assume that every node is healthy. Even an idle leader writes its commit index, and if that
-  // write failed, it is stalled until the retry.
+  // A probe made the leader's disk briefly full. Even an idle leader writes its commit index, so a
+  // write may have failed, which stalls the leader until it retries. Wait for that retry, because
+  // later checks assume that every node is healthy.
   await cluster.runUntil(() => false, DISK_CATCH_UP_US);
 }
 
@@ -241,7 +244,10 @@ function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readon
   return callers;
 }
 
-/** Callers that use the name of an admitted member: other servers, or an older boot of that member. */
+/**
+ * Callers that use the name of an admitted member: other servers, or an older boot of that member.
+ * A hello's `origin` is the unique id that the caller's cluster got at its creation.
+ */
 function createImpersonators(
   [from, boot]: readonly [NodeId, PeerBoot],
   id: NodeId,

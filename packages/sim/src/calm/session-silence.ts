@@ -10,7 +10,10 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
  * all nodes).
  */
 const SILENT_AFTER_MEAN_US = 3_000;
-/** The longest silence, in session TTLs. Clocks run at half to double speed. */
+/**
+ * The longest silence, in session TTLs. It is well above 1 because simulated clocks run at half to
+ * double speed, so a session can take twice its TTL to expire.
+ */
 const SILENCE_MAX_TTLS = 4;
 
 /** How long to wait for the clients to be served before they fall silent. */
@@ -32,7 +35,10 @@ export interface SilenceOptions {
   begin(): () => void;
   /** Called when the silence has ended. */
   onEnded(): void;
-  /** Whether faults have ended. If so, this silence is neither begun nor ended. */
+  /**
+   * Whether the run has stopped injecting faults. From then on, the pending steps that would begin
+   * or end this silence are skipped.
+   */
   isOver(): boolean;
 }
 
@@ -57,8 +63,10 @@ export function silenceClient(client: SimLibraryClient, silence: SilenceOptions)
 }
 
 /**
- * In a calm cluster, the sessions of silent clients expire, even in the middle of a write. A client
- * that was served before must be served again by the same leader, in a new session (Diss. §6.3).
+ * Checks that clients recover from the expiry of their sessions (Diss. §6.3). After the run's
+ * faults have ended, it silences each client that is being served, possibly in the middle of a
+ * write, so that its session expires. Unless the leader changes, each client must then be served
+ * again, in a new session.
  */
 export async function checkSessionExpiry(
   cluster: SimCluster,

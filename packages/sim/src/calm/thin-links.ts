@@ -27,7 +27,10 @@ const LOCAL_DELAY_US = 1_000;
 const READ_LIMIT_US = 800_000;
 const STALL_US = 400_000;
 const STALL_AFTER_BYTES = 200_000;
-/** How long to wait before the checks, so that requests from the fault phase have timed out. */
+/**
+ * How long to wait before the checks, so that requests left over from the simulation's earlier
+ * fault injection phase have timed out.
+ */
 const SETTLE_US = 6_000_000;
 
 /** A sender may exceed its payload by this factor, for frame headers and pings. */
@@ -50,9 +53,9 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
 }
 
 /**
- * Checks bulk transfers over thin (low-bandwidth) links. In a healthy cluster, large values go to
- * the leader, its followers, a watcher and a reader, and a snapshot goes to a follower that was
- * down. Each must cross the network only once, and the leader must keep its term until it is asked
+ * Checks bulk transfers over thin (low-bandwidth) links in a healthy cluster. It puts, gets and
+ * watches large values, and lets a follower that was down catch up from a snapshot. No value or
+ * snapshot may be sent to the same receiver twice. The leader must keep its term until it is asked
  * to transfer leadership.
  */
 export async function checkThinLinks(

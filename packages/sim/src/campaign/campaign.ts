@@ -13,8 +13,8 @@ import type { SimulationFailure, SimulationResult } from "./simulation.ts";
 import { simulate } from "./simulation.ts";
 
 /**
- * A campaign with fewer seeds may miss a rare event by chance, so its missing coverage is never
- * reported.
+ * The number of seeds that a campaign (a batch of simulation runs) needs before missing coverage is
+ * reported. With fewer, a rare event may be missed by chance.
  */
 export const EFFECTIVE_SEEDS_MIN = 250;
 

@@ -145,8 +145,8 @@ export function drawPlan(
 }
 
 /**
- * Picks the settings of the etcd-style store; null if the run does not use it. Byte-stream runs
- * always use it, because the real daemon components in them enable it.
+ * Picks the settings of the etcd-style store; null if the run does not use that store. Byte-stream
+ * runs always use it: they run real daemon components, which turn the store on themselves.
  */
 function drawStore(random: SeededRandom, usesStreams: boolean): StoreSettings | null {
   if (!random.chance(STORE_SHARE) && !usesStreams) return null;

@@ -5,7 +5,10 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
 const DOWN_MEAN_US = 250_000;
 const PAUSE_MEAN_US = 250_000;
-/** Like a garbage collection pause: about as long as a leader lease. */
+/**
+ * The mean length of a short pause, such as one for garbage collection. It is about as long as a
+ * leader lease.
+ */
 const SHORT_PAUSE_MEAN_US = 50_000;
 const PARTITION_MEAN_US = 600_000;
 /** Usually longer than any election timeout. */
@@ -185,7 +188,10 @@ export class FaultInjector {
     });
   }
 
-  /** Skipped with lease reads, which assume that clocks advance at similar rates. */
+  /**
+   * Makes the node's clock jump ahead. Skipped with lease reads, which assume that clocks advance
+   * at similar rates.
+   */
   #jumpClock(node: SimNode): void {
     if (this.#plan.raft.leaseReads || !node.isRunning) return;
     this.#cluster.coverage.add("clockJumps");

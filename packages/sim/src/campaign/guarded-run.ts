@@ -17,7 +17,10 @@ export interface SimulationFailure {
 
 let lastRun: Promise<unknown> = Promise.resolve();
 
-/** Serializes runs that use promises, because the promises of two runs would interleave. */
+/**
+ * Runs asynchronous simulations one at a time. They share the process's microtask queue, so two at
+ * once would interleave their promises, and no longer be deterministic.
+ */
 export async function runExclusively<Result>(
   promises: PromiseLoop,
   run: () => Promise<Result>,

@@ -67,7 +67,10 @@ export interface PlanOverrides {
   readonly permissions?: true;
   /** Selects the scenario in which etcd API clients run alongside native clients. */
   readonly etcd?: true;
-  /** Overrides the seed's choice of network model. */
+  /**
+   * Overrides the seed's choice of network model: whole `messages`, byte `streams`, or `thin` (byte
+   * streams with limited bandwidth).
+   */
   readonly fabric?: Fabric;
   /** Overrides the seed's choice of log storage. */
   readonly storage?: StorageKind;
@@ -92,7 +95,10 @@ export function omittedFaults({ without = [] }: PlanOverrides): Fault[] {
   return FAULTS.filter((fault) => without.includes(fault));
 }
 
-/** Applies the remaining overrides to a plan that was drawn without the {@link omittedFaults}. */
+/**
+ * Applies the overrides of sizes, storage and activities to `plan`. The caller must already have
+ * left out the {@link omittedFaults} when it generated the plan.
+ */
 export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): SimulationPlan {
   const { without = [], sizes = {}, storage } = overrides;
   const { nodes } = sizes;

@@ -8,7 +8,7 @@ const ROUNDS_MAX = 4;
 /** Durations are bisected to this precision. */
 const DURATION_PRECISION_MS = 10;
 
-/** A failing run: its overrides and its length. */
+/** A failing simulation run: how it differs from its seed's default plan, and how long it ran. */
 export interface FailingRun {
   readonly overrides: PlanOverrides;
   readonly failure: SimulationFailure;
@@ -75,7 +75,10 @@ class Shrinker {
     }
   }
 
-  /** Ends the fault phase just after the failure. */
+  /**
+   * Shortens the phase that injects faults, whose duration is `safety-ms`, to end just after the
+   * failure.
+   */
   async #endAtFailure(): Promise<void> {
     const endMs = Math.ceil(this.#best.simulatedMs) + DURATION_PRECISION_MS;
     if (endMs < this.#sizes()["safety-ms"]) await this.#trySize("safety-ms", endMs);

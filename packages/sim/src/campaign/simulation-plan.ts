@@ -72,11 +72,14 @@ export type Fabric = "messages" | "streams" | "thin";
 /** Where the nodes store their logs: in a model of a database, or in real databases. */
 export type StorageKind = "model" | "sqlite";
 
-/** How the etcd-style store is used. */
+/**
+ * Settings for runs that exercise the store's etcd-style features, such as transactions, watches
+ * and leases.
+ */
 export interface StoreSettings {
   /** How much history it retains. */
   readonly limits: StoreLimits;
-  /** Number of clients that use it as etcd's clients do. */
+  /** The number of simulated clients that use these features. */
   readonly userCount: number;
   /** The only node that advertises the etcd API. Default: none. */
   readonly etcdNodeId?: NodeId | undefined;

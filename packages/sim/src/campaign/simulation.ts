@@ -50,8 +50,12 @@ import { checkInvalidCallers } from "../calm/invalid-callers.ts";
 /** Time allowed for a healed majority to serve a write, and for a healed cluster to converge. */
 const LIVENESS_LIMIT_US = 30_000_000;
 
+/** Time for paused servers to handle their queued requests once the faults have ended. */
 const RESUME_US = 1_000;
-/** Probability that a byte-stream run includes a {@link SimSubscriber}. */
+/**
+ * Probability that a run includes a {@link SimSubscriber}. Applies only to byte-stream runs, whose
+ * simulated network carries bytes over connections instead of whole messages.
+ */
 const SUBSCRIBER_CHANCE = 0.5;
 
 const OPERATOR_RETRY_US = 1_000_000;
@@ -113,7 +117,7 @@ export async function simulate(
     ? runGuarded()
     : runExclusively(cluster.promises, runGuarded));
   const result = collectResult(seed, cluster, failure);
-  // The result is already taken, so the effects of disposal are not part of the run.
+  // `result` was collected above, so events caused by the disposal cannot change it.
   cluster.dispose();
   return result;
 }
@@ -189,7 +193,8 @@ async function run(
   users.injector?.stop();
   operator?.stop();
   cluster.endFaults();
-  // A paused server now handles its queued requests, which may include a membership change.
+  // Ending the faults has resumed any paused server. Let it handle its queued requests before a
+  // majority is chosen below, because they may change the membership.
   await cluster.runUntil(() => true, RESUME_US);
   healMajority(cluster, random.fork("heal"));
   const writers = [...users.writers, ...users.startLateClients()];
@@ -231,14 +236,14 @@ type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
 
 /** The cluster's clients. */
 interface Users {
-  /** Their writes show that the cluster is available. */
+  /** The cluster counts as available again once one of these clients has a new write acknowledged. */
   readonly writers: readonly WritingClient[];
   /** Clients whose writes are not used for the availability check. */
   readonly otherClients: readonly { stop(): void }[];
   readonly watchers: readonly AnyWatcher[];
   /**
-   * Starts clients whose endpoints are the running nodes. The endpoints of the initial clients may
-   * all be gone.
+   * Starts extra clients after the faults, with the running nodes as their endpoints. They are
+   * needed because every node that the initial clients know may be down or removed.
    */
   startLateClients(): readonly WritingClient[];
   readonly injector: StreamInjector | null;

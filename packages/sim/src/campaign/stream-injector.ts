@@ -18,14 +18,14 @@ const CUT_MEAN_US = 400_000;
 const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
 /**
- * With a short session TTL: the mean time for which a client is active before it is paused or cut
- * off again.
+ * The mean time for which a client runs undisturbed before it is silenced (paused or partitioned)
+ * again. Used only in simulations with a short session TTL.
  */
 const ACTIVE_MEAN_US = 400_000;
 
 /**
- * Injects the faults specific to byte-stream runs: broken connections, connection floods, and
- * paused or partitioned clients.
+ * Injects the faults that exist only when the simulator models connections as byte streams: broken
+ * connections, connection floods, and paused or partitioned clients.
  */
 export class StreamInjector {
   readonly #cluster: SimCluster;

@@ -8,9 +8,10 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
 
 /**
- * Faults that are disabled on thin (low-bandwidth) links. Clock and election faults cause elections
- * by themselves, a damaged snapshot is legitimately sent twice, and megabytes in tiny reads take
- * too long to simulate.
+ * Faults that are disabled in runs on thin (low-bandwidth) links. Such runs look for needless
+ * elections and repeated transfers. Clock and election faults would cause elections by themselves,
+ * and a damaged snapshot is legitimately sent twice. The stream faults split megabytes into tiny
+ * reads, which take too long to simulate.
  */
 export const NOT_ON_THIN_LINKS: readonly Fault[] = [
   "clockDrift",
@@ -24,8 +25,8 @@ export const NOT_ON_THIN_LINKS: readonly Fault[] = [
 ];
 
 /**
- * Adapts a byte-stream plan to thin links: limits the bandwidth, and uses large values and the
- * daemon's default timeouts.
+ * Adapts a plan that simulates connections as byte streams to thin links. It limits the bandwidth,
+ * and uses large values and the daemon's default timeouts.
  */
 export function withThinLinks(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
   const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));
@@ -35,7 +36,8 @@ export function withThinLinks(plan: SimulationPlan, random: SeededRandom): Simul
       shape: random.pick(THIN_LINK_SHAPES),
       // 4 and 10 Mbit/s.
       bytesPerMs: random.pick([500, 500, 1250]),
-      // Delay per link. A round trip crosses at most four links, which adds up to 100 ms.
+      // The delay of each link. A round trip crosses at most four links, so its total delay is at
+      // most 100 ms.
       delayUs: random.pick([500, 25_000, 25_000]),
     },
     configuration: configurationOf({ voters }),

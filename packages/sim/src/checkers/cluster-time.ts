@@ -4,9 +4,10 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 
 /**
  * Checks that a new command's timestamp is at most GRACE_MAX_MS behind the latest applied
- * timestamp. A larger lag would stall the store's clock, which only advances with command
- * timestamps (Raft dissertation §6.3). Some lag is allowed, because a leader sets its timestamps
- * back after an outage to give leases a grace period.
+ * timestamp.
+ * The store's clock advances only with command timestamps (Raft dissertation §6.3), so it stands
+ * still while they lag. After an outage, a leader makes them lag on purpose, which gives clients
+ * time to renew their leases. GRACE_MAX_MS is the limit of that lag.
  */
 export function checkTimestamp(node: NodeId, timeMs: number, appliedMs: number): void {
   requireInvariant(

@@ -3,9 +3,9 @@ import type { RaftCore, RaftView } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
- * Checks that a leader with a full disk accepts no commands, since it could not reply to them (the
- * "Bounded Windows" invariant, rule 54). Runs after each event loop iteration; a disk cannot become
- * full during one.
+ * Checks that a leader with a full disk accepts no commands, since it could not reply to them
+ * (docs/internals/raft-rules.md, rule 54). The check runs after each event loop iteration, which is
+ * enough because a simulated disk becomes full only between iterations.
  */
 export class FullDiskChecker {
   readonly #node: NodeId;

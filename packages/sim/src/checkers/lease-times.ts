@@ -4,8 +4,8 @@ import type { ModelLease } from "@quorate/node/internal/model/store/store-model"
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
- * A lease may expire this much too early, because a node's clock rounds up the time for which its
- * machine was suspended.
+ * The tolerance for a lease that expires early. After a machine was suspended, its node adds the
+ * missed time to its clock and rounds it up, so the clock can be slightly ahead.
  */
 const SLACK_MS = 50;
 
@@ -25,8 +25,8 @@ export class LeaseTimeChecker {
   /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
   readonly #clockRateMax: number | null;
   /**
-   * Maps each cluster time (a reading of the clock that leaders use for leases) to when it was
-   * first used as a command's timestamp.
+   * Leaders measure leases in "cluster time", and put that time into each command as its timestamp.
+   * This maps each such timestamp to the true time and term of its first use.
    */
   readonly #stamps = new Map<number, Stamp>();
 
@@ -56,7 +56,7 @@ export class LeaseTimeChecker {
     );
   }
 
-  /** Whether its TTL has passed in true time. */
+  /** Whether the lease's TTL has passed in true time. */
   isExpired({ endsAtMs, ttlMs }: ModelLease): boolean {
     const start = this.#stamps.get(endsAtMs - ttlMs);
     return start !== undefined && this.#nowUs() > start.atUs + ttlMs * 1000;

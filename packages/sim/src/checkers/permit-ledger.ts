@@ -87,8 +87,8 @@ export class PermitLedger {
       "Permits Limit",
       () => `${holder} got token ${held.token} out of turn, or after its key was deleted`,
     );
-    // Use the contender's key, because the `held.key` getter has a side effect: the client no
-    // longer reuses the lease.
+    // Take the key from `contender`, not from `held`. Reading the `held.key` getter stops the
+    // client from reusing the lock's lease, and a checker must not change the client's behavior.
     const { key } = contender;
     if (held.signal.aborted || this.#evicted.has(key)) return;
     this.#holders.set(key, { ...contender, held });

@@ -212,7 +212,8 @@ export class SimLibraryClient {
       coverage.add("writesUnknownBySession");
       return;
     }
-    // A write that certainly was not applied must be retried in a new session, until its timeout.
+    // The write was certainly not applied, so the library must retry it in a new session. It may
+    // give up only when the write's timeout has passed.
     requireInvariant(
       scheduler.nowUs + 1 >= sentUs + this.#timeoutMs * 1000,
       "Liveness",
@@ -247,13 +248,17 @@ export class SimLibraryClient {
     }
   }
 
+  /**
+   * Traces the start of an operation, and describes it for the history checker. `floor` is the
+   * highest log index that any client has seen so far: only a stale read may return an older state.
+   */
   #operation(key: Uint8Array, command: Uint8Array | null): Operation {
     const { checker, trace } = this.#cluster;
     trace.record(command === null ? "read" : "write", this.name, key);
     return { client: this.name, key, command, floor: checker.history.floor };
   }
 
-  /** A unique change, so that its outcome can be identified in the log. */
+  /** Picks a random put or delete. No two are alike, so the checker can find each one in the log. */
   #drawChange(): KeyChange {
     if (this.#random.chance(0.9)) return this.#drawPut();
     // A delete has no value that identifies it, so each one uses a unique key.

@@ -47,8 +47,9 @@ export class SimLibraryWatcher {
   }
 
   /**
-   * Resumes the watches with a new client whose endpoints are the running nodes. All of the old
-   * client's endpoints may have left the cluster.
+   * Lets the watches catch up at the end of a run, by resuming them on a new client that connects
+   * to the running nodes. The old client may be stuck, because all of its endpoints may have left
+   * the cluster.
    */
   settle(): void {
     this.stop();

@@ -21,8 +21,9 @@ export class SimLockUser {
   readonly #stop = new AbortController();
 
   /**
-   * `ledger` returns the current lock checker, which changes when the cluster is rebuilt or
-   * restored, or null if clocks are unreliable.
+   * `ledger` returns the checker to which lock acquisitions are reported, or null if clocks are
+   * unreliable. It is a function because the checker is replaced when the cluster is rebuilt or
+   * restored.
    */
   constructor(program: SimProgram, ledger: () => LockLedger | null) {
     this.program = program;

@@ -20,9 +20,9 @@ interface Attempt {
 }
 
 /**
- * Changes the membership at random times, regardless of other activity. It adds, promotes, removes
- * and replaces servers, including the leader. Sometimes it uses force, expects a stale
- * configuration, or makes two changes at once.
+ * Simulates an operator who changes the membership at random times, regardless of other activity.
+ * It adds, promotes, removes and replaces servers, including the leader. Sometimes it sets `force`,
+ * passes an outdated `expectedIndex`, or requests two changes at once.
  */
 export class SimOperator {
   readonly #cluster: SimCluster;
@@ -30,8 +30,9 @@ export class SimOperator {
   readonly #random: SeededRandom;
   readonly #addressRandom: SeededRandom;
   /**
-   * The initial members. Only they are ever assigned a wrong address: they already know each
-   * other's addresses, so a member that has become unreachable can still dial its peers.
+   * The initial members. The operator deliberately assigns wrong addresses, but only to these. They
+   * know their peers' addresses from the start, so they can still dial out when nobody can dial
+   * them.
    */
   readonly #initialMembers: ReadonlySet<NodeId>;
   #isActive = true;
@@ -249,8 +250,8 @@ function reuseRemovedId(current: ConfigurationTarget, former: MemberAddress | nu
 }
 
 /**
- * Tries to add a member whose id or address could not be decoded from the log. The change must be
- * refused.
+ * Tries to add a member with a malformed id or address. The change must be refused, because the
+ * resulting log entry could not be decoded.
  */
 function addMalformedMember(current: ConfigurationTarget, hasBadAddress: boolean): Attempt {
   const member = hasBadAddress

@@ -24,8 +24,8 @@ export class SimPermitUser {
   readonly #stop = new AbortController();
 
   /**
-   * `ledger` returns the current permit checker, which changes when the cluster is rebuilt or
-   * restored.
+   * `ledger` returns the {@link PermitLedger}, which tracks and checks who holds permits. It is a
+   * function because the ledger is replaced when the cluster is rebuilt or restored.
    */
   constructor(program: SimProgram, ledger: () => PermitLedger) {
     this.program = program;

@@ -16,8 +16,9 @@ const LATE_RESEND_MEAN_US = 300_000;
 /** Maximum number of changes in flight: far fewer than a session allows. */
 const IN_FLIGHT_MAX = 4;
 /**
- * Maximum gap between the serial numbers of a new change and the oldest unanswered change. Within
- * this gap, the server's session still caches the oldest change's reply.
+ * How far a new change's serial number may run ahead of the oldest unanswered change. A session
+ * caches only a limited number of replies, and a retry of that oldest change must still find its
+ * reply.
  */
 const SERIAL_GAP_MAX = 16;
 
@@ -25,7 +26,10 @@ const SERIAL_GAP_MAX = 16;
 interface Change {
   readonly command: KeyChange | StoreChange;
   readonly session: SessionOperation;
-  /** A lower bound on the change's log index, taken when the change was first sent. */
+  /**
+   * The highest log index that any client had seen when this change was first sent. It is a lower
+   * bound on the change's own index.
+   */
   readonly floor: number;
   isOver: boolean;
 }

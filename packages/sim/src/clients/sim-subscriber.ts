@@ -20,8 +20,9 @@ const APPLIED_WITHIN_US = 2_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /**
- * A process that subscribes to one node through the client library, like a dashboard, and resumes
- * whenever the stream ends. Events must be consecutive, except for reported gaps.
+ * A simulated client that subscribes to one node's status and events, as the dashboard does, and
+ * resubscribes whenever the stream ends. Checks that the events have consecutive sequence numbers,
+ * except where the stream reports a gap.
  */
 export class SimSubscriber {
   readonly #cluster: SimCluster;

@@ -28,7 +28,7 @@ export class SimWatcher {
   readonly #changes: WatchedChanges;
   #isActive = true;
   #watch: SimWatch | null = null;
-  /** The latest revision that it has received. */
+  /** The latest revision that this watcher has received. */
   #seenRevision = 0;
 
   constructor(name: string, cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {

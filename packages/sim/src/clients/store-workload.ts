@@ -52,14 +52,15 @@ export class StoreWorkload {
     });
   }
 
-  /** Any change. The caller adds its own session. */
+  /** A random write command of any kind. It has no client session yet; the caller adds its own. */
   change(): KeyChange | StoreChange {
     return this.#drawCommand(["Put", "Delete", ...STORE_CHANGES]);
   }
 
   /**
-   * Any change except a plain put or delete, for clients without a session. The checkers can track
-   * such a client's puts and deletes only if each is unique, and generated ones are not.
+   * A random write command for a client that has no session. It is never a plain put or delete.
+   * Without a session, the checkers can identify a put or delete only by its contents, and the
+   * generator may produce the same contents twice.
    */
   sessionlessChange(): KeyChange | StoreChange {
     return this.#drawCommand(STORE_CHANGES);

@@ -36,13 +36,14 @@ export async function clone(site: CopySite): Promise<void> {
   const original = random.pick(site.members);
   const peers = site.peersOf(original);
   const image = original.data.copy();
-  // Sometimes skip the writes: the clone's log is then as complete as the original's, and its boot
-  // number may be higher.
+  // Only sometimes write after taking the copy. Without writes, the clone is harder to detect: its
+  // log is as complete as the original's, and its boot number may even be higher.
   if (random.chance(0.4)) await site.write(random.between(1, 12));
   if (random.chance(0.3)) await restartAll(site, [original]);
   advanceBootNumber(image, random.pick([0, 0, 5]));
 
-  // One peer may be disconnected from the original, and so has no reason to refuse the clone.
+  // Sometimes cut one peer off from the original. That peer cannot see that the member is already
+  // running, so it has no reason to refuse the clone.
   const disconnectedPeers = random.chance(0.4) ? [random.pick(peers)] : [];
   const heal = site.partition(original, disconnectedPeers);
   for (const peer of disconnectedPeers) await site.restart(peer);
@@ -85,7 +86,8 @@ export async function revert(site: CopySite): Promise<void> {
   healVictim();
   await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
   const allowParticipation = site.forbidParticipation(victim, image);
-  // The peers that saw the victim's newer state reply late, but within the timeout of a dial.
+  // Usually cut the victim off briefly from the peers that can detect the revert. Their replies
+  // then arrive late, but before the victim's connection attempts time out.
   testbed.after(random.pick([0, 550, 550, 550]), site.partition(victim, witnesses));
   victim.start();
   await site.untilRefused(victim);
@@ -105,9 +107,10 @@ export async function revert(site: CopySite): Promise<void> {
 }
 
 /**
- * The case that cannot be detected, in a cluster of three: a disk is reverted while the only peer
- * that saw its newer state is unreachable. The other two lose that peer's last writes. When the
- * peer returns, it must stop and keep those writes.
+ * Reverts a follower's disk in a cluster of three, in a way that no node can detect. Only the
+ * leader and that follower have the latest writes, and the leader is unreachable during the revert.
+ * The two followers then form a quorum without those writes. When the old leader returns, it must
+ * shut down instead of truncating its log, which holds the only copy of them.
  */
 export async function revertUnseen(site: CopySite): Promise<void> {
   const { random, leadingHost: leader } = site;
@@ -152,9 +155,10 @@ export async function revertUnseen(site: CopySite): Promise<void> {
 }
 
 /**
- * A recovery drill: copies of all members run as a cluster, and then the originals resume. A
- * minority of the copies is later started in place of their originals. Those copies must stop
- * without harming the originals.
+ * Simulates a disaster recovery drill whose leftover disks are later used by mistake. In the drill,
+ * copies of all members' disks run as a cluster, and then the originals resume. Later, a minority
+ * of the members restart from their drill copies. These members must shut down without harming the
+ * others.
  */
 export async function drill(site: CopySite): Promise<void> {
   const { random, members, testbed } = site;
@@ -227,7 +231,7 @@ function advanceBootNumber({ identity }: MemberData, count: number): void {
   for (let left = count; left > 0; left--) identity.recordBoot();
 }
 
-/** Restarts `hosts` one by one, and each time waits for `working` to recover. */
+/** Restarts `hosts` one by one. After each restart, waits until the nodes in `working` are healthy. */
 export async function restartAll(
   site: CopySite,
   hosts: readonly SimNode[],

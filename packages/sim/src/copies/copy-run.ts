@@ -3,6 +3,16 @@ import { CopySite } from "./copy-site.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 
+/**
+ * A scenario that involves a member's disk or a copy of it.
+ * - `restart`: a member restarts.
+ * - `move`: a member and its disk move to another machine.
+ * - `clone`: a second node starts from a copy of a member's disk.
+ * - `revert`: a disk is rolled back to an earlier state.
+ * - `revertUnseen`: the same, while the only peer that saw the newer state is unreachable.
+ * - `drill`: copies of all disks run as a cluster, to rehearse a recovery. Some of them are later
+ * started in place of their originals.
+ */
 export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen" | "drill";
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
@@ -21,11 +31,10 @@ const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
 };
 
 /**
- * One seeded run in which members restart, move and are cloned, one disk is reverted, and disk
- * copies left over from a recovery drill are started. Checks that no node started from a copied
- * disk takes part in Raft, and that no original is locked out. A reverted disk must not lose writes
- * as long as a peer that saw its state before the revert is reachable.
- *
+ * Runs one seeded simulation of several {@link CopyFault} scenarios. It checks that:
+ * - no node that was started from a copied disk takes part in Raft;
+ * - no node on its original disk is locked out;
+ * - reverting a disk loses no writes, provided that a reachable peer saw the disk's newer state.
  * @throws InvariantViolation
  */
 export async function simulateCopies(

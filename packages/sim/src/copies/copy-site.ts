@@ -7,7 +7,10 @@ import { SimVolume } from "../disk/sim-volume.ts";
 
 const CHECK_INTERVAL_MS = 100;
 
-/** A cluster whose machines an operator snapshots, clones, reverts and moves. */
+/**
+ * A simulated cluster for testing copied disks: an operator snapshots, clones, reverts and moves
+ * its virtual machines.
+ */
 export class CopySite extends SimSite {
   readonly random: SeededRandom = this.testbed.random.fork("copies");
   /** The hosts that run the members. A clone is not one of them. */
@@ -47,7 +50,10 @@ export class CopySite extends SimSite {
     await this.testbed.runFor(300);
   }
 
-  /** Waits until `hosts` are connected to each other, and have committed the log of one leader. */
+  /**
+   * Waits until `hosts` are connected to each other, agree on a leader, and have committed that
+   * leader's whole log.
+   */
   untilHealthy(hosts: readonly SimNode[] = this.members): Promise<void> {
     return this.until(`${hosts.map(({ settings }) => settings.machine).join()} work`, () => {
       const statuses = hosts.flatMap((host) => host.status() ?? []);
@@ -64,8 +70,9 @@ export class CopySite extends SimSite {
   }
 
   /**
-   * `host` runs on a copy of the disk `image`. Until the returned function is called, the run fails
-   * if the host follows a leader, or if its term, vote or last index differs from the image's.
+   * Checks that `host`, which was started from a copied disk `image`, takes no part in Raft. The
+   * simulation fails if the host follows a leader, or if its term, vote or last index differs from
+   * the image's. Returns a function that stops the checking.
    */
   forbidParticipation(host: SimNode, { disk: image }: MemberData): () => void {
     const monitor = { isOn: true };

@@ -11,8 +11,8 @@ function awaitCallback(call: (onDone: () => void) => void): Promise<void> {
 }
 
 /**
- * The added entries start after this index, which exceeds any log index of a cluster that has had
- * no writes.
+ * The added entries start after this index. It is far beyond the few entries in the log of a
+ * cluster that has had no writes.
  */
 const FIRST_INDEX = 1000;
 const TERM = 1000;

@@ -5,7 +5,10 @@ import { StorageLoop } from "@quorate/node/internal/storage/thread/storage-loop"
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SqliteDirectory } from "./sqlite-directory.ts";
 
-/** Checks that a second process cannot open a data directory that is in use (rule 60). */
+/**
+ * Checks that a second process cannot open a data directory that is in use (rule 60 in
+ * docs/internals/raft-rules.md).
+ */
 export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory): void {
   let outcome = "nothing";
   const second = new StorageLoop(

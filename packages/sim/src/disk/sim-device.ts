@@ -28,6 +28,10 @@ export class SimDevice {
   deleteFiles: () => void = () => undefined;
   /** Whether the current snapshot's file is deleted. The process can still read it through its handle. */
   isSnapshotLost = false;
+  /**
+   * Called with a description when the current snapshot's file is lost, and with null once there is
+   * a snapshot file again.
+   */
   onSnapshotChange: (loss: string | null) => void = () => undefined;
 
   setSnapshotLost(isLost: boolean): void {
@@ -107,7 +111,7 @@ function createVolume({ device, data, process }: DeviceContext): Volume {
       };
       process.after(1, () => done(space));
     },
-    // The model's log has no unused pages.
+    // There is nothing to reclaim: unlike a SQLite file, the simulated log has no unused pages.
     reclaim: () => undefined,
     setReserve: (shouldExist) => void (device.hasReserve = shouldExist),
   };
@@ -135,8 +139,9 @@ function limitedSnapshots(store: SnapshotStore, context: DeviceContext): Snapsho
     create: (index, term, onDiscarded) => {
       const file = withDeviceLimits(store.create(index, term), onDiscarded);
       if (index !== data.disk.snapshot.lastIncludedIndex) return file;
-      // This rewrites the current snapshot at the same index. No log update follows, so clear the
-      // lost flag as soon as the file is complete.
+      // This file replaces the current snapshot, at the same index. Normally `persist` clears
+      // `isSnapshotLost` when it switches to a new snapshot. No such switch follows here, so clear
+      // it as soon as the file is complete.
       const finish = file.finish.bind(file);
       file.finish = (done, check) =>
         finish(() => {

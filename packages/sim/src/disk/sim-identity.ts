@@ -38,9 +38,11 @@ export class SimIdentity {
   }
 
   /**
-   * Durably records a process start, before the process does anything else. Runs on a real database
-   * pass that database's `bootNumber`. It must increase with each start, or peers would conclude
-   * that the node runs on an outdated copy of its data (rule 60).
+   * Durably records a process start, before the process does anything else. The boot number must
+   * increase with each start, or peers would conclude that the node runs on an outdated copy of its
+   * data (rule 60 in docs/internals/raft-rules.md).
+   * @param bootNumber given only by simulations that use a real database, which keeps its own
+   * count.
    */
   recordBoot(bootNumber: number = this.#bootNumber + 1): void {
     requireInvariant(

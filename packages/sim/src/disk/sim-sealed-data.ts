@@ -24,15 +24,15 @@ export function snapshotChunks({ disk, snapshots }: Contents): readonly Uint8Arr
 }
 
 /**
- * A member's old data, which `quorate recover` has sealed (set aside for the recovery) on a
- * simulated volume.
+ * A member's old data on a simulated volume, after `quorate recover` has "sealed" it: set it aside,
+ * so that a new cluster can be built from it. `seal` is the stored record of that recovery.
  */
 export class SimSealedData<Data extends Contents> implements SealedData {
   readonly data: Data;
   seal: Seal;
   /**
-   * Waits for a simulated sync. Each new process replaces this function, so that a crash abandons
-   * that process's pending reads and writes.
+   * Waits for a simulated disk sync. Each process of the node installs its own function here. If
+   * that process crashes, its waits never resolve, so its pending reads and writes are abandoned.
    */
   afterSync: () => Promise<void> = () => Promise.resolve();
   readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };
@@ -64,13 +64,14 @@ export class SimSealedData<Data extends Contents> implements SealedData {
   }
 
   /**
-   * Always 0: simulated files have no dates. The time matters only for user accounts, which these
-   * hosts do not have.
+   * When the snapshot was written. Always 0, because simulated files have no dates. A recovery uses
+   * this time only for user accounts, and these simulated clusters have none.
    */
   snapshotTimeMs(): number {
     return 0;
   }
 
+  /** The size of the backup file that `writeCopy` makes of the data. Null until it is complete. */
   copyBytes(): number | null {
     return this.#backupFile?.length ?? null;
   }

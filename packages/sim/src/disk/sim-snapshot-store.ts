@@ -20,6 +20,7 @@ interface SimFile {
   sizeBytes: number;
   /** The bytes that the receiver has reported as stored. */
   storedBytes: number;
+  /** Whether the file is complete: fully written or received, and checked. */
   isWhole: boolean;
   /** Whether a fault altered the file's contents and recomputed its checksums. */
   isForged: boolean;
@@ -105,8 +106,8 @@ export class SimSnapshotFiles {
   }
 
   /**
-   * Simulates a power cut. Complete files survive. A partly received file keeps the bytes that were
-   * reported as stored, unless `tear` says otherwise.
+   * Simulates a power cut. Complete files survive. For a partly received file, `tear` chooses how
+   * much survives. If it returns null, the file keeps the bytes that were reported as stored.
    */
   crash(tear: (unstoredBytes: number) => TornWrite | null = () => null): void {
     for (const file of this.#files) {
@@ -131,7 +132,10 @@ export class SimSnapshotFiles {
     return true;
   }
 
-  /** Like `rot`, but with valid checksums, as a bug or a deliberate edit would leave them. */
+  /**
+   * Corrupts a file like `rot`, but recomputes its checksums. This simulates a bug or a deliberate
+   * edit.
+   */
   forge(index: LogIndex, term: Term): boolean {
     const file = this.wholeAt(index, term);
     if (file === null) return false;
@@ -176,8 +180,12 @@ export interface SimSnapshotStoreOptions {
   readonly files: SimSnapshotFiles;
   /** The index and term of the current snapshot, according to the durable log. */
   readonly current: () => { readonly lastIncludedIndex: LogIndex; readonly lastIncludedTerm: Term };
+  /** Schedules the completion of a write. */
   readonly later: ScheduleCompletion;
-  /** Like `scheduleCompletion`, which is the default, but for reads. They need no disk space. */
+  /**
+   * Schedules the completion of a read. It is separate because reads still complete on a full disk.
+   * Default: the same as for writes.
+   */
   readonly readLater?: ScheduleCompletion;
   /** Called when a transfer resumes from a partly received file. */
   readonly onResumed?: (name: SnapshotName) => void;

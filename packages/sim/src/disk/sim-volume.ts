@@ -83,7 +83,7 @@ export function forkLineage(members: readonly MemberData[]): void {
   for (const data of members) [data.checker, data.sharesOriginalChecker] = [checker, false];
 }
 
-/** Hooks by which a run observes nodes that create their own data directory. */
+/** Hooks by which a simulation run observes the nodes that start on a blank volume. */
 export interface VolumeObserver {
   /** The checker of the lineage that a new member belongs to. */
   readonly findChecker: (plan: DirectoryPlan) => ClusterChecker;
@@ -98,8 +98,8 @@ export interface VolumeObserver {
 class SimRestoreStaging implements RestoreStaging {
   state: InitialState | null = null;
   /**
-   * Waits for a simulated sync. Each new process replaces this function, so that a crash abandons
-   * that process's pending writes.
+   * Waits for a simulated disk sync. Each simulated process installs its own version, which never
+   * resolves after that process has crashed. A crash thus abandons the write in progress.
    */
   afterSync: () => Promise<void> = () => Promise.resolve();
   #pieces: Uint8Array[] = [];

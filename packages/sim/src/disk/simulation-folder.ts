@@ -15,7 +15,7 @@ export function makeSimulationFolder(): string {
   return fs.mkdtempSync(join(parentFolder(), `${PREFIX}${process.pid}-`));
 }
 
-/** Removes this process's folders. Worker threads that were terminated could not clean up. */
+/** Removes this process's folders, including any that terminated worker threads have left behind. */
 export function removeOwnSimulationFolders(): void {
   removeFolders((pid) => pid === process.pid);
 }

@@ -16,12 +16,17 @@ const DATABASE_HEADER_BYTES = 100;
 const PAGE_HEADER_BYTES = 12;
 const WAL_HEADER_BYTES = 32;
 const WAL_FRAME_HEADER_BYTES = 24;
-/** Offset of the salts in a frame header, after the commit field. */
+/**
+ * Offset of the salts in a WAL frame header. SQLite changes these two numbers whenever it resets
+ * the WAL, to tell current frames from old ones. They follow the commit field, which is non-zero in
+ * a transaction's last frame.
+ */
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
 /**
- * Probability that header corruption hits the last WAL frame in which damage is detectable. That
- * frame is favoured because damage is hardest to detect when few frames follow it.
+ * When a WAL header is corrupted, the probability of choosing the last eligible frame (see
+ * {@link detectableEnd}). That frame is favoured because damage is hardest to detect when few
+ * frames follow it.
  */
 const LAST_HEADER_CHANCE = 0.5;
 const CORRUPTION_TRIES = 30;
@@ -251,9 +256,9 @@ function changedSectors(before: Buffer, after: Buffer): number[] {
 
 /**
  * The WAL offset up to which corruption can be told apart from a torn write; 0 if nowhere. The
- * newest transaction is always excluded. So is the previous transaction's commit frame, if a sector
- * boundary separates its commit field from its salts: a crash could leave that frame looking
- * corrupted.
+ * newest transaction is always excluded. The last frame of the transaction before it is excluded
+ * too if its commit field and its salts lie in different sectors. A crash could write only one of
+ * those sectors, which would look like corruption.
  */
 function detectableEnd(wal: Buffer): number {
   const [last, secondLast] = transactionEnds(wal).toReversed();

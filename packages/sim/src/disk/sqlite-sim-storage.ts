@@ -35,8 +35,9 @@ interface WaitingBatch {
 }
 
 /**
- * How many zeros a write-ahead log is prefilled with: few enough that short runs write past them.
- * With the daemon's prefill size, writing and reading the zeros would dominate a run.
+ * How many zero bytes a new write-ahead log is prefilled with. This is much less than in
+ * production, so that even a short simulation writes past the prefilled part, and does not spend
+ * most of its time on I/O of zeros.
  */
 const PREFILL_BYTES = 64 * 1024;
 
@@ -109,7 +110,7 @@ export class SqliteSimStorage implements CrashableStorage {
   /** An exception thrown while a storage report was being handled. */
   #reportHandlerError: { readonly error: unknown } | null = null;
 
-  /** @throws StorageError if the directory is refused. */
+  /** @throws StorageError if the storage code refuses to open the data directory. */
   constructor(context: SimStorageContext, directory: SqliteDirectory) {
     this.#context = context;
     this.#directory = directory;
@@ -309,8 +310,9 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#syncToFail = "none";
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
-    // A rollback erases a write that ran out of space. Treat its failed sync like a background one:
-    // no pending write can survive.
+    // A rollback erases a write that ran out of space. If the rollback's sync fails, none of the
+    // pending writes can survive. The same holds when a background sync fails, so both cases use
+    // this flag.
     this.#failsInBackground ||= isRollingBack;
     return true;
   }

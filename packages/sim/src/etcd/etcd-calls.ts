@@ -19,8 +19,8 @@ export interface EtcdContext {
   /** The newest revision that any client has seen. A linearizable read must not return an older one. */
   maxSeenRevision: number;
   /**
-   * Called when a write without a deadline, sent through `frontEnd`, is first applied on any node,
-   * before that node replies.
+   * Called for each write that has no deadline, when the first node applies it and before any reply
+   * is sent. `frontEnd` is the etcd API server that received the write.
    */
   onExecuted: (frontEnd: FrontEnd) => void;
 }
@@ -64,8 +64,9 @@ export class CheckedCall {
       return this.#traceError(change.kind, reply);
     }
     const revision = this.#checkHeader(change.kind, reply.header, 0);
-    // If an automatic compaction has already passed the requested revision, the call succeeds,
-    // although the store rejects the command.
+    // An automatic compaction may already have passed the requested revision. The store then
+    // rejects the compact command, but the API still reports success. The ledger tracks what the
+    // store did, so record a refusal.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
       ledger.recordFailure(write, "refused");

@@ -49,8 +49,8 @@ function toCompare({ key, rangeEnd, result, target, operand }: Compare): etcd.In
 }
 
 /**
- * Converts a response to the shape of the reference model's transaction result, except that bytes
- * are not yet converted to text.
+ * Converts an etcd transaction response to the shape that the reference model returns. The model
+ * holds keys and values as text, but this function leaves them as bytes.
  */
 export function toTxnAnswer({ succeeded, responses }: Omit<etcd.TxnResponse, "header">): object {
   return { succeeded, responses: responses.map(toStepAnswer) };

@@ -24,10 +24,10 @@ const SHORT_SESSION_MS = 1000;
 const PROBE_WRITES = 4;
 
 /**
- * Simulated clients call every node's etcd front end (its etcd API server), alongside a native
- * client, while nodes and connections fail. After the faults end, every front end must serve again.
- * Once its clients have disconnected, it must release their memory and close the connections that
- * it used to forward writes to the leader.
+ * Runs one simulation of the etcd API. Simulated clients call every node's front end (its etcd API
+ * server), alongside a native client, while nodes and connections fail. After the faults end, every
+ * front end must serve again. When the clients have disconnected, each node must free the memory
+ * reserved for their calls, and close the connections over which it forwarded writes to the leader.
  */
 export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("etcdRuns");
@@ -95,9 +95,9 @@ function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEn
 }
 
 /**
- * Isolates a follower just before the leader replies to a write that the follower forwarded. The
- * isolation often outlasts the follower's session TTL. Random partitions would seldom hit that
- * moment.
+ * Isolates a follower just before the leader replies to a write that the follower forwarded. Random
+ * partitions would seldom hit that moment. The follower sends its writes in a client session, so
+ * that retries are deduplicated. The isolation often lasts long enough for that session to expire.
  */
 function loseOneReply(context: EtcdContext): void {
   const { testbed } = context;
@@ -159,8 +159,8 @@ async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
   await write();
   const [sessionsBefore, sinceMs] = [ledger.sessionsOpened, testbed.nowMs];
   for (let left = PROBE_WRITES; left > 0; left--) await write();
-  // If a late election delayed the writes, the session may have expired, so new sessions are
-  // allowed.
+  // Check session reuse only if the writes were quick. If an election delayed them, the session may
+  // have expired, and the front end was right to open another.
   const isUndisturbed = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
   const newSessions = ledger.sessionsOpened - sessionsBefore;
   requireInvariant(

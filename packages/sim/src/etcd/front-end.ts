@@ -39,9 +39,10 @@ export class FrontEnd {
   }
 
   /**
-   * Counts a write, and returns a check for leaked session slots. Each write in flight takes one
-   * slot (serial number) of a deduplication session. An idle front end holds none, so the number of
-   * unacknowledged serials cannot exceed the number of writes since it was last idle.
+   * Counts a write, and returns a function that checks for leaked session slots. The front end
+   * deduplicates retries with a client session, in which each write in flight occupies one slot (a
+   * serial number). An idle front end must have released all slots. So if more slots are occupied
+   * than there were writes since it was last idle, one has leaked.
    */
   beginWrite(): (session: SessionOperation | null) => void {
     const period = this.#busyPeriod;

@@ -49,8 +49,8 @@ export class SimEtcdClient {
   }
 
   /**
-   * Starts sending requests. `frontEnds` returns each node's most recent front end, whose process
-   * may have crashed.
+   * Starts sending requests. `frontEnds` returns the front end (etcd API server) that each node
+   * started last, even if that node has crashed since.
    */
   start(frontEnds: () => readonly FrontEnd[]): void {
     const random = this.#random;
@@ -64,8 +64,8 @@ export class SimEtcdClient {
       if (random.chance(0.004)) {
         for (let left = BURST_WRITES; left > 0; left--) this.#send((call) => this.#put(call));
       } else {
-        // A read right after a write is the one that a follower is most likely to serve from stale
-        // state.
+        // Sometimes send a read as soon as the request completes. Right after a write, a follower
+        // is most likely to return stale data by mistake.
         const read = (): void => this.#send(this.#randomAction(["Range"]), true);
         this.#send(this.#randomAction(REQUEST_TYPES), true, random.chance(0.3) ? read : undefined);
       }
@@ -86,7 +86,10 @@ export class SimEtcdClient {
       frontEnd === null ? null : { frontEnd, connection: frontEnd.connect(this.#name) };
   }
 
-  /** Sends a delete, which even a full store accepts. Calls `done` with its error, or null. */
+  /**
+   * Tests whether writes work by sending a delete, which even a full store accepts. Calls `done`
+   * with the error, or null.
+   */
   probe(done: (error: EtcdError | null) => void): void {
     const key = Buffer.from(`${this.#name}-${++this.#writeCount}`);
     const change = singleStepTxn({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });

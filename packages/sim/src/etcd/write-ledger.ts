@@ -28,9 +28,9 @@ export interface Write {
 }
 
 /**
- * Applies the committed log to a reference model of the store, and identifies each client's write
- * in the log by its content. The checks are therefore independent of the sessions that the etcd
- * front end assigns to writes.
+ * Checks clients' writes by applying the committed log to a reference model of the store. A log
+ * entry is matched to a client's write by its content, not by its session. The etcd front end
+ * assigns the sessions and is itself under test, so the checks must not rely on them.
  */
 export class WriteLedger {
   readonly store: StoreChecker = new StoreChecker();

@@ -27,7 +27,10 @@ export class CompetingRestores {
     };
   }
 
-  /** Waits for the running inits to end. Later ones use the backup that was restored, if any. */
+  /**
+   * Waits for the running `init` commands to end. Any later `init` uses the backup that was
+   * restored, or the first backup if none was.
+   */
   async settle(): Promise<void> {
     await this.#site.testbed.runFor(SETTLE_MS);
     this.#site.chooseBackup = () => this.#backups[Math.max(0, this.#restoredIndex())] ?? null;
@@ -53,7 +56,10 @@ export class CompetingRestores {
     requireInvariant(revision > 1e15, "One History", () => `the revision is only ${revision}`);
   }
 
-  /** The index in `#backups` of the backup that was restored, or -1. */
+  /**
+   * The index in `#backups` of the backup that was restored, or -1. It is recognized by the
+   * cluster's origin (unique id), which contains part of the backup's id.
+   */
   #restoredIndex(): number {
     const origins = this.#site.hosts.flatMap(({ volume: { member } }) => [
       member?.plan.configuration.origin?.id,

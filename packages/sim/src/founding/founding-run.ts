@@ -13,12 +13,16 @@ import { FaultPhase } from "../machine/testbed.ts";
 
 const FAULTS_MS = 30_000;
 
-/** Statistics of a run, so that a test can check that the intended faults occurred. */
+/**
+ * Statistics of one simulated founding (creation) of a cluster, so that a test can check that the
+ * intended faults occurred.
+ */
 export interface FoundingReport {
   readonly digest: string;
   /** Disks wiped before the first leader was elected. `lateWipes` counts those wiped afterwards. */
   readonly earlyWipes: number;
   readonly lateWipes: number;
+  /** How many hosts ended up as a replacement member, whose node id has a suffix after a dot. */
   readonly replacements: number;
   readonly writes: number;
   /** Whether a majority of the disks was lost, and the remaining hosts never elected a leader again. */
@@ -26,12 +30,12 @@ export interface FoundingReport {
 }
 
 /**
- * One seeded run of cluster creation, with racing and interrupted `init` commands, crashes, disk
- * wipes and partitions. Most runs keep a majority of the disks, and must end with every host a
- * voter. The others may keep only one disk, and are only required never to create a second,
- * independent cluster. With `restoresBackups`, each `init` restores one of two different backups or
- * none, and the cluster must end with the data of one backup.
- *
+ * Simulates the creation of a cluster, with racing and interrupted `init` commands, crashes, disk
+ * wipes and partitions. In most runs a majority of the disks stays intact, and every host must end
+ * as a voter. In the other runs all disks but one may be wiped, and the only requirement is that no
+ * second, independent cluster is created.
+ * With `restoresBackups`, each `init` restores one of two different backups or none, and the
+ * cluster must end with the data of one backup.
  * @throws InvariantViolation
  */
 export async function simulateFounding(
@@ -80,8 +84,8 @@ class FoundingFaults {
   readonly #random: SeededRandom;
   readonly #mustKeepMajority: boolean;
   /**
-   * The host that is never wiped. If all disks were lost, `init` would rightly create a new
-   * cluster.
+   * The one host whose disk is never wiped. If every disk were lost, it would be correct for `init`
+   * to create a second cluster, which the simulation would report as a violation.
    */
   readonly survivor: SimNode;
   /** Hosts whose disk was wiped, and that have not yet become voters again. */
@@ -112,8 +116,9 @@ class FoundingFaults {
       this.#phase.after(random.pick([0, 0, random.below(50)]), () => this.#injectFault(target));
     };
     site.onWritten = (host) => {
-      // Inject no fault after the first write to a blank disk: a wipe would make the node repeat
-      // that write, which would trigger the fault again.
+      // Skip the first write to a blank disk, made before the node is a member or has a reservation
+      // (a promise to join a planned cluster). If that write triggered a wipe, the node would
+      // repeat the write, which could trigger another wipe, and so on.
       if (host.volume.member !== null || host.volume.record?.reservations.length !== 0) {
         maybeScheduleFault(host);
       }

@@ -45,7 +45,7 @@ const HOST_DEFAULTS = {
   },
 };
 
-/** An operator's command, on a machine of its own. */
+/** A simulated CLI command, such as `quorate init`, that an operator runs on a separate machine. */
 export interface SimCommand<Outcome> {
   readonly machine: string;
   readonly process: SimProcess;
@@ -55,8 +55,9 @@ export interface SimCommand<Outcome> {
 }
 
 /**
- * Hosts that run with `auto-join` and the same settings. Each distinct cluster that they create, by
- * init, restore or recovery, gets its own checker.
+ * A group of simulated hosts that run with `auto-join` and the same settings. Over one run they may
+ * form several clusters, through init, restore or recovery. Raft's invariants are checked
+ * separately for each cluster.
  */
 export abstract class HostGroup {
   readonly testbed: Testbed;

@@ -19,9 +19,9 @@ export interface LateVolumeReport {
   readonly lateBoots: number;
   /** Volumes that were mounted while their node was running without data, waiting to join. */
   readonly mountsWhileWaiting: number;
-  /** Volumes that returned after the cluster had replaced their member. */
+  /** Volumes that were mounted only after the cluster had replaced the member whose data they hold. */
   readonly returnsAfterReplacement: number;
-  /** Volumes that returned to a node that was waiting for an operator. */
+  /** Volumes that were mounted while their node, running without data, was waiting for an operator. */
   readonly returnsWhileHeld: number;
 }
 
@@ -87,7 +87,9 @@ class VolumeFaults {
     const random = this.#random;
     const anyHost = (): SimNode => random.pick(site.hosts);
     const returnChance = random.pick([0, 0.15, 0.4]);
-    // Mount the volume, or crash the leader, just as the replacement member is added or promoted.
+    // A host that boots without its volume joins as a new member, which replaces its old one. To
+    // provoke races, mount a missing volume or crash the leader just as such a member is added or
+    // promoted.
     site.onConfigurationAppended = (leader) => {
       const hostsWithoutVolume = [...this.#unmounted.keys()];
       if (hostsWithoutVolume.length > 0 && random.chance(returnChance)) {
@@ -110,7 +112,7 @@ class VolumeFaults {
     this.#site.startAll();
   }
 
-  /** Whether every host is a voter on its own volume. */
+  /** Whether every host has its volume mounted and is a voter. */
   isWhole(): boolean {
     return this.#unmounted.size === 0 && this.#site.hosts.every((host) => this.#site.isVoter(host));
   }
@@ -168,8 +170,9 @@ class VolumeFaults {
   }
 
   /**
-   * Simulates an operator who promotes the host's member if it is provisional (awaiting
-   * confirmation), but only while the host's volume is mounted.
+   * Simulates an operator who looks after a host whose volume is mounted. A member that
+   * automatically replaced another is `provisional` until an operator confirms it, so this confirms
+   * it with `promote`.
    */
   #actAsOperator(host: SimNode): void {
     if (this.#unmounted.has(host)) return;

@@ -92,8 +92,8 @@ export class SimSite extends HostGroup {
   }
 
   /**
-   * From now on, periodically runs the `quorate member` command that each joining node's log asks
-   * the operator to run.
+   * Plays the operator from now on. A joining node that needs approval logs a `quorate member`
+   * command. This periodically runs those commands.
    */
   keepApprovingJoins(): void {
     for (const { lastJoinLog } of this.hosts) {

@@ -44,12 +44,12 @@ export interface SuccessionOptions {
 }
 
 /**
- * One seeded run in which some hosts are restored or recovered, once or twice, while the others
- * keep their data and later return. Each restore or recovery starts a new lineage: a successor
- * cluster that replaces the old one. No member may talk to another lineage, and no client may go
- * back to an earlier one. In the end every old member has stopped, and every client uses the last
- * lineage.
- *
+ * Runs one seeded simulation of disaster recovery. Once or twice, some hosts are restored from a
+ * backup or recovered from quorum loss. The other hosts keep their old data, and later return.
+ * Each restore or recovery creates a successor cluster that replaces the old one. These successive
+ * clusters are called lineages, and each has its own `origin` id. No member may talk to another
+ * lineage, and no client may go back to an earlier one. In the end, every old member must have
+ * stopped, and every client must use the last lineage.
  * @throws InvariantViolation
  */
 export async function simulateSuccession(
@@ -82,8 +82,8 @@ class SuccessionRun extends HostGroup {
   readonly #random: SeededRandom;
   readonly #clients: Client[] = [];
   /**
-   * The starting revision of each lineage but the first. A reply's revision thus shows which
-   * lineage sent it.
+   * The starting revision of each successor lineage. Each starts far above its predecessor's
+   * revisions, so a reply's revision shows which lineage sent it.
    */
   readonly #firstRevisions: number[] = [];
   /** Disks that were taken out at a restore. */
@@ -152,8 +152,8 @@ class SuccessionRun extends HostGroup {
   }
 
   /**
-   * For a while, all members of the old lineage run again at their addresses, and the successor is
-   * down.
+   * Undoes a restore temporarily. The old disks are put back, so the whole old cluster runs again
+   * and its successor is down. After a while, the restored disks return.
    */
   async #rollBack(oldDisks: readonly (readonly [SimNode, SimVolume])[], heals: (() => void)[]) {
     this.report.rollbacks += 1;
@@ -188,7 +188,8 @@ class SuccessionRun extends HostGroup {
       const status = host.status();
       if (status === null || status.commitIndex < status.configurationIndex) return false;
       const { members, leaderId, origin = null } = status;
-      // A joint configuration does not yet tolerate the next failure.
+      // Wait until the joint configuration has ended. The cluster is not ready for the next failure
+      // before then.
       if (members.some(({ incoming }) => incoming === true)) return false;
       const ids = hosts.map(({ volume }) => volume.member?.id);
       const voters = members.filter(({ id, role }) => role === "voter" && ids.includes(id));
@@ -251,7 +252,10 @@ class SuccessionRun extends HostGroup {
     return true;
   }
 
-  /** Runs a command for these hosts on a machine of its own. Its failure fails the run. */
+  /**
+   * Runs an operator's `command` against `hosts`, from the separate simulated machine `machine`. If
+   * the command fails, so does the simulation.
+   */
   async #runCommand(
     machine: string,
     hosts: readonly SimNode[],

@@ -20,8 +20,9 @@ type Scenario = (site: GuardSite, random: SeededRandom) => Promise<void>;
 /** The longest that a bulk load may delay another client's small write. */
 const SMALL_WRITE_MS = 2500;
 /**
- * Upper bound on a log's size. It allows for the entries retained behind a snapshot, those written
- * before and during the next snapshot, and those that are unapplied or in flight.
+ * Upper bound on a log's size. It allows for the entries that are kept although the last snapshot
+ * covers them, the entries written until the next snapshot is finished, and those that are
+ * unapplied or in flight.
  */
 const LOG_MAX_BYTES = 4.5 * SNAPSHOT_LOG_DEFAULT_BYTES;
 
@@ -151,10 +152,10 @@ async function restart({ testbed }: GuardSite, node: SimNode): Promise<void> {
 }
 
 /**
- * One seeded run of the server's real protections against full, slow or failing disks. While a
- * majority can store a write, the cluster must commit it. A member that cannot keep up must not
- * leave its clients waiting, and the steps that `quorate status` advises must repair it.
- *
+ * Runs one seeded scenario that tests the server's protections against full, slow or failing disks.
+ * As long as a majority can store a write, the cluster must commit it. A member that cannot keep up
+ * must not leave its clients waiting. Following the advice of `quorate status` must repair that
+ * member.
  * @throws InvariantViolation
  */
 export async function simulateGuards(

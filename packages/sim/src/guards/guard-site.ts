@@ -49,6 +49,7 @@ export class GuardSite {
     this.client = this.program("user").client;
   }
 
+  /** Creates a simulated client process. */
   program(name: string, endpoints: string[] = this.cluster.endpoints): SimProgram {
     return new SimProgram(name, this.testbed, this.testbed.random.fork(name), { endpoints });
   }

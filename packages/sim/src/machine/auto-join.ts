@@ -87,8 +87,9 @@ export class AutoJoin {
   }
 
   /**
-   * Creates the component that serves the data that `quorate recover` has sealed (set aside), if
-   * there is any.
+   * Creates the component that answers `quorate recover` about this node's sealed data: the log and
+   * snapshot that were frozen for a recovery. Undefined if there is no sealed data. `stage` is the
+   * volume's staging area for restores.
    */
   #sealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
     if (sealedData === null) return undefined;

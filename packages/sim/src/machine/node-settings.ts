@@ -93,8 +93,9 @@ interface NodeTuning {
   /** TTL of the sessions that the node opens on behalf of clients. */
   readonly sessionTtlMs: number;
   /**
-   * Limits of the etcd-style store. Null restricts the store to the features of Quorate 0.1, except
-   * in byte-stream runs, where it means the default limits.
+   * Limits of the key-value store. The meaning of null depends on the run. If it simulates byte
+   * streams (see `SimWorld.streams`), the default limits apply. Otherwise the store has only the
+   * features of Quorate 0.1.
    */
   readonly storeLimits: StoreLimits | null;
   /** The speed of this node's clock; 1 is accurate. */
@@ -122,7 +123,10 @@ export const NODE_DEFAULTS: NodeTuning = {
   directory: null,
 };
 
-/** A node's configuration and hardware, and the hooks of its run. Each start reads them again. */
+/**
+ * A simulated node's configuration, its hardware, and callbacks into the simulation. They are read
+ * again each time the node starts.
+ */
 export interface NodeSettings extends NodeTuning {
   readonly name: NodeId;
   /** The host name on the simulated network. */
@@ -141,6 +145,7 @@ export interface NodeSettings extends NodeTuning {
    * query its free space.
    */
   readonly device?: SimDevice;
+  /** Whether an upgraded cluster keeps its old data format until an operator finishes the upgrade. */
   readonly holdUpgrades?: boolean;
   /** The certificate authority for TLS. By default the cluster uses no certificates. */
   readonly issuer?: Issuer;

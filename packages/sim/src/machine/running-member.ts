@@ -30,6 +30,7 @@ export class RunningMember {
   readonly storage: CrashableStorage;
   readonly driver: RaftDriver<KvResult>;
   readonly stateMachine: KvStateMachine;
+  /** The Raft driver together with the simulated transport through which peers and clients reach it. */
   readonly fabric: NodeFabric;
   readonly leaseMonitor: LeaseMonitor;
   /** Whether the member has restored its state and is listening. */
@@ -75,8 +76,8 @@ export class RunningMember {
   }
 
   /**
-   * Whether this node is a leader with a full disk. Mirrors the server's request router, which then
-   * refuses writes.
+   * Whether this node is a leader with a full disk. The real server's request router refuses writes
+   * in that case, and this method applies the same rule.
    */
   refusesWrites(): boolean {
     if (this.storage.state() === "ok" || this.driver.view().role !== "leader") return false;
@@ -89,8 +90,9 @@ export class RunningMember {
     const { id, disk, checker } = this.data;
     checker.turnEnded(id);
     this.#checkLease();
-    // Only byte-stream runs check that a leader with a full disk rejects writes. Other runs bypass
-    // the server's request router, which does the rejecting.
+    // Check that a leader with a full disk rejects writes. The server's request router does the
+    // rejecting, and it runs only in simulations with byte streams. In other simulations `serving`
+    // is null, so skip the check.
     if (this.#core === null || this.fabric.serving === null) return;
     this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
   }
@@ -226,7 +228,11 @@ export class RunningMember {
     });
   }
 
-  /** Completes a write to a file other than the log, as soon as the disk's faults allow. */
+  /**
+   * Simulates a write to a file other than the log, and calls `done` when it completes. That takes
+   * `delayUs`, or longer while the disk is full or stalled. On a read-only disk, the node's storage
+   * fails instead.
+   */
   #whenWritten(delayUs: number, done: () => void): void {
     const { world, isAlive } = this.#boot;
     world.scheduler.schedule(delayUs, () => {

@@ -59,7 +59,10 @@ export class SimCluster implements SimWorld {
   readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
   readonly leaseTimes: LeaseTimeChecker;
-  /** Null if this run's clocks are too unreliable for lock guarantees. */
+  /**
+   * Checks the guarantees of client locks. Null if clocks drift or jump in this run, because the
+   * guarantees then do not hold.
+   */
   readonly locks: LockLedger | null;
   readonly trace: Trace;
   readonly network: SimNetwork;
@@ -71,7 +74,7 @@ export class SimCluster implements SimWorld {
   readonly #plan: SimulationPlan;
   readonly #crashRandom: SeededRandom;
   readonly #clockRandom: SeededRandom;
-  /** The folder of the real databases; null if the storage model is used. */
+  /** The folder of the nodes' real SQLite databases. Null if storage is simulated in memory. */
   readonly #folder: string | null;
   readonly #powerRandom: SeededRandom;
   #haveFaultsEnded = false;
@@ -235,7 +238,10 @@ export class SimCluster implements SimWorld {
     }
   }
 
-  /** Whether these servers alone form a quorum of every configuration that may be in force. */
+  /**
+   * Whether the nodes that satisfy `isUp` form a quorum of every configuration that may be in
+   * force. A node that has lost acknowledged entries does not count.
+   */
   formsQuorum(isUp: (node: SimNode) => boolean): boolean {
     const isAvailable = (id: NodeId): boolean => {
       const node = this.node(id);
@@ -362,8 +368,8 @@ export class SimCluster implements SimWorld {
   }
 
   /**
-   * Corrupts a server's log, which the server then truncates, or its snapshot, which prevents it
-   * from starting. Does nothing unless the other servers form a quorum without this one.
+   * Corrupts a server's log or its snapshot. A server truncates a corrupt log, and cannot start
+   * with a corrupt snapshot. Does nothing unless the other servers form a quorum without this one.
    */
   #damage(node: SimNode): void {
     const { disk } = node;
@@ -405,8 +411,8 @@ export class SimCluster implements SimWorld {
 }
 
 /**
- * Raises the send rate for snapshots with old revisions: they are larger, and must still arrive
- * within the run's final, fault-free phase.
+ * The plan's snapshot settings, with a minimum send rate if the store keeps old revisions.
+ * Snapshots are larger then, and must still arrive within the run's final, fault-free phase.
  */
 function snapshotSettings({ snapshots, store }: SimulationPlan): SnapshotSettings {
   if (store === null) return snapshots;

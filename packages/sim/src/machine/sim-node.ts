@@ -59,6 +59,10 @@ export class SimNode {
   expectsLogDivergence = false;
   readonly #world: SimWorld;
   readonly #proposers = new WeakMap<RunningMember, SimProposer>();
+  /**
+   * The context of the current process, such as its clock and random source. Null while the node is
+   * down.
+   */
   #boot: Boot | null = null;
   #autoJoin: AutoJoin | null = null;
   /** Null while the node is down, or has no data and is waiting to join a cluster. */
@@ -101,7 +105,10 @@ export class SimNode {
     return this.#boot?.process ?? null;
   }
 
-  /** Null unless the node is running as a member, in a run that simulates byte streams. */
+  /**
+   * The node's networked server. Null unless the node is running as a member and the run simulates
+   * connections as byte streams, instead of delivering whole messages.
+   */
   get serving(): ServingNode | null {
     return this.#running?.fabric.serving ?? null;
   }
@@ -141,8 +148,8 @@ export class SimNode {
   }
 
   /**
-   * Whether its data is lost or corrupted. Only the next start shows whether corruption can be
-   * repaired.
+   * Whether the node's data is lost or corrupted. Corrupted data is not yet counted as lost,
+   * because the node may repair it at its next start.
    */
   get isDataLostOrCorrupted(): boolean {
     return this.#isDataLost || this.#isCorrupted;
@@ -184,7 +191,10 @@ export class SimNode {
     return isCorrupted;
   }
 
-  /** Like `corruptSnapshot`, but the checksums remain valid. */
+  /**
+   * Corrupts the stopped node's snapshot but keeps its checksums valid, as a bug or a deliberate
+   * edit would. Returns whether the node has a snapshot.
+   */
   forgeSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     const isForged = this.data.snapshots.forge(lastIncludedIndex, lastIncludedTerm);
@@ -241,10 +251,10 @@ export class SimNode {
   }
 
   /**
-   * Kills the process and drops the page cache. Returns the number of batches lost.
-   *
-   * @param hasPower With power, its connections close immediately. Otherwise they stay half open.
-   * @param survivors How many unsynced batches had reached the disk. Default: any number.
+   * Kills the process and drops the page cache. Returns the number of write batches lost.
+   * @param hasPower If the machine still has power, its connections close immediately. Otherwise
+   * they stay half open.
+   * @param survivors How many unsynced batches had reached the disk. Default: a random number.
    * @param tear Decides what survives of a partly received snapshot.
    */
   crash(
@@ -405,8 +415,8 @@ export class SimNode {
   }
 
   /**
-   * A client's linearizable read. The return value and crash behavior are those of
-   * {@link SimNode.propose}.
+   * A client's linearizable read. Returns false if the node is not listening. After a crash, no
+   * reply comes.
    */
   read(key: Uint8Array, answer: (answer: ReadAnswer) => void): boolean {
     return this.#afterReadBarrier(({ stateMachine }, outcome) => {

@@ -3,8 +3,8 @@ import { assert } from "@quorate/node/internal/raft/index";
 import type { SimScheduler } from "./sim-scheduler.ts";
 
 /**
- * The part of a suspension during which processes are stopped but the clock still runs, while the
- * devices go to sleep and wake up.
+ * When a machine is suspended, its devices need this long to go to sleep and wake up. During that
+ * time, processes are stopped but the clock still runs.
  */
 const SUSPEND_OVERHEAD_US = 4000;
 /** The shortest suspension that stops the clock. A shorter one ends before the machine is asleep. */
@@ -37,9 +37,9 @@ export class SimProcess implements Clock {
   #turnEndUs = 0;
 
   /**
-   * `rate` is the clock's speed: 1.1 runs 10% fast. `afterTurn` is called after each callback.
-   * `turnUs` returns the duration of the next event loop turn's I/O phase; events that arrive
-   * during it belong to that turn.
+   * `rate` is the speed of the clock: 1.1 runs 10% fast. `afterTurn` is called after each callback.
+   * `turnUs` returns how long the I/O phase of the next event loop turn lasts. Events that arrive
+   * during that phase are handled in the same turn.
    */
   constructor(
     scheduler: SimScheduler,

@@ -20,6 +20,10 @@ export class Testbed implements SimWorld {
   readonly trace: Trace;
   readonly streams: SimStreams;
   readonly random: SeededRandom;
+  /**
+   * Replacement components for every node. A test supplies a broken one to prove that the checkers
+   * catch it.
+   */
   readonly parts: NodeParts;
 
   constructor(

@@ -15,9 +15,9 @@ const SAMPLE_INTERVAL = 50;
 const OFFSET_STRIDE = 31;
 
 /**
- * Checks the Wire Sanity invariant (rule 58): entries that were corrupted in transit, despite the
- * network's checksums, must be rejected. Periodically decodes a copy of a message with one byte of
- * its entries flipped.
+ * Checks that entries corrupted in transit are rejected, even if the network's checksums miss the
+ * damage. This is the Wire Sanity invariant (rule 58 in docs/internals/raft-rules.md). Periodically
+ * decodes a copy of a message with one byte of its entries flipped.
  */
 export class EntryCorruptionChecker {
   readonly #coverage: Coverage;

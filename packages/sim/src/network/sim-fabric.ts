@@ -38,13 +38,17 @@ import type { Boot, ServingNode } from "../machine/node-settings.ts";
 
 /** The port on which every simulated node listens. */
 export const SIM_PORT = 7001;
-/** Connection limit: enough for two per server and for the clients, but not for a flood. */
+/**
+ * Each node's connection limit. It allows two connections per peer plus those of the clients, and
+ * is low enough for a simulated connection flood to reach it.
+ */
 export const SIM_CONNECTIONS_MAX = 40;
 export const SIM_CLUSTER_ID = "simulated";
 
 /**
- * The components of a node's process that do not depend on the fabric (the simulated transport:
- * whole messages or byte streams).
+ * The parts of a simulated node that are the same for both fabrics. A fabric is the way in which
+ * nodes communicate: by whole messages ({@link messageFabric}) or by byte streams
+ * ({@link streamFabric}).
  */
 export interface NodeComponents extends Boot {
   readonly config: RaftConfig;
@@ -74,8 +78,9 @@ export interface NodeFabric {
 }
 
 /**
- * Creates the component that proposes the cluster's origin (its unique identity). The message
- * fabric has no handshakes, so every member is assumed to support origins.
+ * Creates the component through which a leader proposes the cluster's origin (its unique id). A
+ * real leader first checks in the members' handshakes that they all support this.
+ * {@link messageFabric} has no handshakes, so they are faked here.
  */
 function createOriginKeeper(
   driver: () => RaftDriver<KvResult>,
@@ -95,7 +100,10 @@ function createOriginKeeper(
   });
 }
 
-/** Whole messages over a network that drops, duplicates and reorders them: harsher than TCP. */
+/**
+ * Builds a node that exchanges whole Raft messages. The network can drop, duplicate and reorder
+ * them, which is harsher than TCP.
+ */
 export function messageFabric(components: NodeComponents): NodeFabric {
   const { config, process, random, directory, stateMachine, clock, world } = components;
   const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = components.settings;
@@ -204,13 +212,16 @@ export function createProcessContext({
   return { identity, clock, stack: new SimStack(world.streams, machine, process, clock) };
 }
 
-/** What `auto-join` adds to a member. */
+/** Extra options and a start callback for a node that runs with the `auto-join` setting. */
 export interface AutoJoinHooks {
   readonly options: Partial<NodeAssemblyOptions>;
   readonly onStarted: (assembly: NodeAssembly) => void;
 }
 
-/** The daemon's real components, including its connections, over byte streams. */
+/**
+ * Builds a node from the daemon's real components, including its connection handling, on top of
+ * simulated TCP byte streams.
+ */
 export function streamFabric(
   components: NodeComponents,
   autoJoinHooks?: AutoJoinHooks,

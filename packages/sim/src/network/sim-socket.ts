@@ -23,8 +23,9 @@ export interface SocketNetwork {
   onBackPressure(): void;
   /** `socket` was closed locally. `isAbrupt`: the peer receives a reset. */
   onClosed(socket: SimSocket, isAbrupt: boolean): void;
-  /** The delay before the next read, and its maximum size. */
+  /** The delay before the socket's next read. */
   readDelayUs(socket: SimSocket): number;
+  /** The maximum size of the socket's next read. */
   readMaxBytes(socket: SimSocket): number;
   /** How many of `count` available bytes are delivered as one chunk. */
   pickChunkSize(count: number): number;

@@ -60,7 +60,7 @@ interface Pipe {
   isHeld: boolean;
 }
 
-/** A connection whose traffic is held up. */
+/** A connection whose traffic is being buffered, as if by a stalled proxy. */
 export interface HeldConnection {
   /** Delivers the backlog. */
   readonly release: () => void;
@@ -130,7 +130,7 @@ export class SimStreams implements SocketNetwork {
     return socket;
   }
 
-  /** From now on, connections between this machine and another certified one count as TLS. */
+  /** Gives a machine a certificate. A new connection counts as TLS if both of its machines have one. */
   setCertificate(name: string, certificate: ByteStream["remoteCertificate"]): void {
     this.#host(name).certificate = certificate;
   }
@@ -246,7 +246,7 @@ export class SimStreams implements SocketNetwork {
     pipe.isBlackholed = true;
     const reverse = this.#pipes.get(pipe.peer);
     if (reverse !== undefined) reverse.isBlackholed = true;
-    // One side may get a reset. The other never does.
+    // Half of the time, one end gets a reset. The other end is never told.
     if (this.#random.chance(0.5)) socket.fail("ECONNRESET");
     return true;
   }

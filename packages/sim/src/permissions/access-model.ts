@@ -3,8 +3,8 @@ import type { AccessChange, KeyRange, PermissionType, Principal } from "@quorate
 /** The keys that simulated clients use. Range bounds are also chosen only from these. */
 export const KEYS: readonly string[] = ["a", "b", "c", "d", "e"];
 /**
- * Each of `KEYS`, plus one key between it and the next. The model treats a range as permitted if
- * all of these keys that fall within it are permitted.
+ * Sample keys for checking ranges: each of `KEYS`, and a key just after it (`a`, `a~`, `b`, `b~`,
+ * …). The model treats a range as permitted if every sample key in the range is permitted.
  */
 const PROBE_KEYS = KEYS.flatMap((key) => [key, `${key}~`]);
 
@@ -76,8 +76,8 @@ export class AccessModel {
   }
 
   /**
-   * An id for the principal, which differs between successive users of the same name. Null if the
-   * principal is not valid.
+   * A unique id for the principal, or null if the principal is not valid. A user that is deleted
+   * and created again under the same name gets a different id.
    */
   identify(principal: Principal | null): string | null {
     if (principal?.kind !== "user") return principal?.kind ?? null;

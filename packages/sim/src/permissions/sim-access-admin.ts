@@ -120,8 +120,8 @@ export class SimAccessAdmin {
   }
 
   /**
-   * Issues a certificate, and returns the change that registers it. One from the operator's own CA
-   * needs no registration, so a no-op change is returned.
+   * Issues a certificate, and returns the change that registers it. If the operator's own CA is the
+   * issuer, certificates need no registration, and a no-op `setPassword` is returned instead.
    */
   #newCertificate(user: string): AuthChange[] {
     this.#serials.set(user, (this.#serials.get(user) ?? 0) + 1);
@@ -143,6 +143,7 @@ export class SimAccessAdmin {
     };
   }
 
+  /** Revokes a random earlier grant. If none is picked, returns `requireTls` as a no-op change. */
   #revoke(): AuthChange[] {
     const { random } = this.program;
     const [grant] = this.#granted.splice(random.below(this.#granted.length + 1), 1);

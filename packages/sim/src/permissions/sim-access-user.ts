@@ -34,6 +34,10 @@ export class SimAccessUser {
     events: 0,
   };
   readonly #context: UserContext;
+  /**
+   * The period in which this client started. The checker divides the run into periods, one for each
+   * state of the users and permissions.
+   */
   readonly #startPeriod: number;
   #valueCount = 0;
   #isActive = true;
@@ -83,9 +87,9 @@ export class SimAccessUser {
       timeline.checkDenial(attempt, message);
     } else if (code === "unauthenticated") {
       coverage.add("credentialsDenied");
-      // Accept the error if the credential was invalid at any time since this client started: a
-      // request may inherit the failure of a connection attempt or session that an earlier request
-      // began.
+      // A request can share a connection attempt or a session with an earlier request, and fail
+      // with its error. So accept the error if the credential was invalid at any time since this
+      // client started.
       timeline.checkDenial(
         { ...attempt, access: { reads: [], writes: [] }, sentInPeriod: this.#startPeriod },
         message,
@@ -150,8 +154,9 @@ export class SimAccessUser {
     const { client, random, process, world } = this.program;
     const span = randomSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
-    // Permission errors on an open watch are counted but not checked: a lagging node may accept a
-    // watch, and then apply an old revocation that a later grant has already undone.
+    // Permission errors on an open watch are counted but not checked, because they can be out of
+    // date. Suppose that a permission was revoked and granted again before the watch began. A
+    // lagging node accepts the watch, then applies the revocation, and ends the watch.
     const onDisconnect = ({ code }: RequestError): void => {
       if (code === "permissionDenied") world.coverage.add("watchesRevoked");
     };

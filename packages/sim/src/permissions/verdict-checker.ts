@@ -145,8 +145,9 @@ export class VerdictChecker {
   }
 
   /**
-   * Checks that only a session's owner can use it. Runs are shorter than the session TTL, so
-   * `sessionExpired` never means a real expiry.
+   * Checks that only a session's owner can use it. The store answers anyone else with
+   * `sessionExpired`. Simulation runs are shorter than the session TTL, so that result never means
+   * a real expiry.
    */
   #checkSession(
     { session, principal = null }: LoggedCommand,

@@ -19,8 +19,9 @@ function keysOn(data: MemberData): Set<string> {
 }
 
 /**
- * A recovery from quorum loss creates a new cluster history, called a lineage. This class checks
- * that each lineage starts with the data that the surviving members had.
+ * Checks that a cluster recovered from quorum loss starts with the data that the surviving members
+ * had. Each recovery begins a new cluster history, called a lineage. Its `Origin` record has the
+ * lineage's id and its initial members (`founders`).
  */
 export class RecoveryChecks {
   /**
@@ -37,7 +38,10 @@ export class RecoveryChecks {
    */
   readonly #survivors = new Map<Incarnation, MemberData>();
   readonly #initialKeysByOrigin = new Map<OriginId, ReadonlySet<string>>();
-  /** For each survivor, the new lineage that it helped create, once that lineage has had a leader. */
+  /**
+   * For each survivor, the id of the new lineage in which it is an initial member. Recorded when
+   * that lineage first has a leader.
+   */
   readonly #originBySurvivor = new Map<MemberData, OriginId>();
   readonly #checked = new WeakSet<MemberData>();
 
@@ -57,7 +61,10 @@ export class RecoveryChecks {
     return this.#initialKeysByOrigin.get(origin) ?? this.#acknowledgedKeys;
   }
 
-  /** Call after each durable write of a node that is not currently a member. */
+  /**
+   * Records a survivor's old data (`sealedData`, frozen for the recovery), and checks its new data
+   * once that is written. Call after each durable write of a node that is not currently a member.
+   */
   onWritten({ sealedData, record, member }: SimVolume): void {
     if (sealedData !== null && record !== null) {
       this.#survivors.set(record.incarnation, sealedData.data);

@@ -18,11 +18,9 @@ export interface RecoveryReport {
   readonly keptTails: number;
   /** Recoveries in which the survivors' logs differed. */
   readonly unequalLogs: number;
-  /**
-   * Crashes injected just after a durable write. `killedCommands` counts commands killed while
-   * applying a recovery plan.
-   */
+  /** Crashes that were timed to come just after a durable write. */
   readonly aimedCrashes: number;
+  /** `quorate recover` commands that were killed while they applied their plan. */
   readonly killedCommands: number;
   readonly cancelled: number;
   readonly keys: number;
@@ -95,8 +93,9 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
     heals.push(site.partition(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
-  // Usually kill only the processes. A machine without power makes each status poll wait for a
-  // timeout, which leaves less time for other faults.
+  // Usually kill only the processes, and leave the machines on. A powered-off machine cannot refuse
+  // connections, so each status poll would wait for a timeout, leaving less of the run for other
+  // faults.
   const hasPower = random.chance(0.8);
   for (const host of lost) host.crash(hasPower);
   for (const heal of heals) heal();
@@ -213,6 +212,10 @@ async function replaceStaleHosts(site: RecoverySite, leader: SimNode): Promise<v
   );
 }
 
+/**
+ * The origin id in a host's data. It changes with each recovery, so it tells the old cluster from
+ * the new one.
+ */
 function originOf({ volume }: SimNode): string {
   return volume.member?.plan.configuration.origin?.id ?? "";
 }

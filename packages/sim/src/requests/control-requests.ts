@@ -1,8 +1,8 @@
 /*
- * Random generators for the requests that do not concern the store: those about a connection, a
- * node, the membership or the application's state. These can disrupt a cluster, so a workload must
- * opt in to them. Generated addresses are in the reserved domain `.invalid`, so a node cannot
- * connect to them.
+ * Random generators for the requests that do not concern the key-value store: those about a
+ * connection, a node, the membership or a custom state machine. (`Found` is the request that
+ * bootstraps a cluster.) These requests can disrupt a cluster, so a workload must opt in to them.
+ * Generated addresses are in the reserved domain `.invalid`, so a node cannot connect to them.
  */
 import type { AimedFault, DiskFault, Gate, LinkFault, MembersChange } from "@quorate/wire";
 import type { FoundRequest, RecoverRequest, RecoveryPlan, RestorePlan } from "@quorate/wire";

@@ -26,7 +26,7 @@ export interface GeneratorOptions {
 
 const STORE_TYPES = Object.keys(STORE_REQUESTS) as StoreRequestType[];
 const CONTROL_TYPES = Object.keys(CONTROL_REQUESTS) as ControlRequestType[];
-/** A retry repeats one of this many recent writes. */
+/** How many recent writes are remembered as candidates for a retry. */
 const RETRIED_MAX = 16;
 
 /**
@@ -50,8 +50,8 @@ export class RequestGenerator {
     this.#random = random;
     this.#fields = new FieldGenerator(random, store, keyCount, { ...NODE_LIMITS, ...limits });
     this.#sessions = new KnownSessions(random);
-    // Randomize the weights: one fixed mix would keep every store near the same state, for example
-    // always just compacted.
+    // Give each run its own mix of request types. With one fixed mix, the store would be in a
+    // similar state in every run. For example, it might always have been compacted recently.
     for (const type of STORE_TYPES) this.#weights[type] *= random.pick([0.2, 1, 1, 3]);
   }
 
@@ -84,8 +84,8 @@ export class RequestGenerator {
   }
 
   /**
-   * A random sender: the admin, null (unauthenticated), or one of the users that generated requests
-   * add and delete.
+   * Picks a random caller: the admin, null (unauthenticated), or a user. The user names are the
+   * same ones that the generated access-control requests add and delete.
    */
   principal(): Principal | null {
     return drawPrincipal(this.#random);

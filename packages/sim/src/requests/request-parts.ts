@@ -4,7 +4,10 @@ import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { pickWeighted } from "./complete.ts";
 
-/** What the generator knows about the store. It may be out of date; more requests then fail. */
+/**
+ * What the request generator knows about the store. An outdated view is harmless: it only makes
+ * more of the generated requests fail.
+ */
 export interface StoreView {
   readonly revision: number;
   readonly compactRevision: number;
@@ -32,8 +35,8 @@ export const NODE_LIMITS: RequestLimits = {
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ZERO = Uint8Array.of(0);
 /**
- * A revision that no store reaches. The etcd front end translates negative revisions and operands
- * to it.
+ * A revision that no store reaches. It is worth testing, because the etcd API layer substitutes it
+ * for negative revisions and negative comparison operands.
  */
 const UNREACHABLE_REVISION = Number.MAX_SAFE_INTEGER;
 /**

@@ -29,8 +29,8 @@ export function drawTransaction(fields: FieldGenerator): Transaction {
 }
 
 /**
- * Usually a simple transaction that takes the store's fast path, and otherwise one that narrowly
- * fails to qualify for it.
+ * Generates a small transaction in the style of a compare-and-swap. Most results qualify for the
+ * store's fast path for simple transactions. The others almost qualify, to test that boundary.
  */
 export function drawConditionalWrite(fields: FieldGenerator): Transaction {
   const { random } = fields;
@@ -56,8 +56,9 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
 }
 
 /**
- * A single-key conditional write that the log can encode compactly. Returns null if the random
- * flags are inconsistent with the other fields.
+ * Generates a guarded write: a compare-and-swap on one key that has a compact encoding in the log.
+ * The encoding's flag bits are chosen at random. Returns null if they are inconsistent with the
+ * other fields.
  */
 function drawGuardedWrite(fields: FieldGenerator): Transaction | null {
   const { random } = fields;

@@ -1,7 +1,9 @@
 /*
- * The messages between the `quorate` command and its helper process. The command reads the backup
- * archive from its target (storage location). The helper contains the store's code, and replays the
- * archive.
+ * The messages between the `quorate` command and the helper process that restores or verifies a
+ * backup archive. The command reads the archive's objects from their storage location, called the
+ * target. The helper has the state machine's code, and replays the archived log.
+ * An archive has one folder per lineage. A lineage is one history of a cluster, begun by an init,
+ * restore or recovery.
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 
@@ -61,8 +63,8 @@ export interface ArchiveProblem {
 
 /**
  * How far the cluster got after the backup being restored, according to the archive. The restored
- * cluster must start above `revision`, and supersede the lineages in `origins`. A lineage is one
- * history of a cluster, begun by an init, restore or recovery.
+ * cluster must start above `revision`, and supersede the later lineages (cluster histories) listed
+ * in `origins`.
  */
 export interface LaterLineage extends ArchivePoint {
   /** The ids of the lineages that came after the backup's own, newest first. */
@@ -75,8 +77,9 @@ export interface RestoredArchive {
   /** If the newest state was restored: the time up to which the archive has every write. */
   readonly untilMs: number | null;
   /**
-   * Whether the point was chosen by the archived node's clock, because the entries there have no
-   * leader timestamps.
+   * Whether the restored point may not match the requested time exactly. This happens if the nearby
+   * entries have no leader timestamps, so that the clock of the node that archived them was used
+   * instead.
    */
   readonly isApproximate: boolean;
   /**

@@ -10,7 +10,7 @@
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 
-/** A writer begins a new group when it starts, and after this many segments. */
+/** The most segments in one group. An archiver also begins a new group each time it starts. */
 export const GROUP_SEGMENTS = 1000;
 
 /** The numbers in an object's name. */
@@ -44,8 +44,10 @@ export interface ArchiveLister {
 }
 
 /**
- * The folder name of a lineage: one history of a cluster, begun by an init, restore or recovery,
- * and identified by `origin`. `fork` counts how often the log has diverged under this origin.
+ * The folder name of a lineage (one unbroken history of a cluster).
+ * @param origin the id that the cluster got when it was created, restored or recovered.
+ * @param fork normally 0. It increases each time the cluster loses entries that were already
+ * archived, because its log then no longer continues the archived one.
  */
 export function lineageName(origin: OriginId, fork = 0): string {
   return fork === 0 ? origin : `${origin}.${fork}`;
@@ -57,8 +59,9 @@ export function parseLineageName(name: string): { origin: OriginId; fork: number
 }
 
 /**
- * Here and below, `folder` is the lineage's folder: `CLUSTER/LINEAGE`, or `""` if the archive's
- * root is that folder itself.
+ * The name of a lineage's `head` object. In this and the following functions, `folder` is the
+ * lineage's folder relative to the archive's root: `CLUSTER/LINEAGE`, or `""` if the root is the
+ * lineage's folder.
  */
 export function headName(folder: string): string {
   return inFolder(folder, "head");
@@ -103,7 +106,10 @@ export async function listGroups(target: ArchiveLister, folder: string): Promise
   return groups;
 }
 
-/** The segments of different groups may overlap, if one writer has taken over from another. */
+/**
+ * Lists the segments of one group. They may overlap with those of another group, if one archiver
+ * has taken over from another.
+ */
 export async function listSegments(
   target: ArchiveLister,
   folder: string,

@@ -28,11 +28,11 @@ export interface SegmentHeader extends t.Of<typeof HEADER> {}
 const HEADER = t.map("segment header", {
   clusterId: t.identifier,
   /**
-   * The folder name of the lineage: one history of the cluster, begun by an init, restore or
-   * recovery.
+   * The name of the archive folder for this history of the cluster. Each init, restore or recovery
+   * begins a new history.
    */
   history: t.identifier,
-  /** The ids of the earlier lineages that this one replaced through restores, newest first. */
+  /** The ids of the earlier histories that this one replaced through restores, newest first. */
   replaces: t.list(t.identifier),
   index: t.integer,
   /** The term of the entry at `index`. */
@@ -46,13 +46,16 @@ const HEADER = t.map("segment header", {
   previousIndex: t.integer,
   // `groupStamps` and `isLeaderTime` are absent if the archiver or the nodes ran version 0.3.0.
   /**
-   * In a segment: the range of command timestamps in its group (folder of segments), from the
-   * group's first entry up to `index`.
+   * Only in a segment. Consecutive segments are stored together in a folder, called a group. This
+   * is the range of the command timestamps from the group's first entry up to `index`.
    */
   groupStamps: t.optional<StampRange>(STAMP_RANGE),
   /** In a head: `timeMs` is from the leader's clock. */
   isLeaderTime: t.optional(t.boolean),
-  /** In a segment: the cluster's epoch (leadership period) when the last entry was read. */
+  /**
+   * Only in a segment: the cluster's epoch when the archiver read the last entry. An epoch is one
+   * leader's period in office, identified by a number and a random id.
+   */
   seenEpochNumber: t.optional(t.integer),
   seenEpochId: t.optional(t.integer),
 });

@@ -18,8 +18,8 @@ const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
 export interface ReadBackupOptions {
   /**
-   * Receives the store's snapshot. Each chunk is valid only during the call, and must be discarded
-   * if reading fails.
+   * Receives the store's snapshot in chunks. A chunk's buffer is valid only during the call. If
+   * reading or verifying the file fails later, discard everything received.
    */
   readonly onContent?: (chunk: Uint8Array) => void;
   /** `totalBytes` is 0 for a pipe. */
@@ -61,7 +61,10 @@ export interface BackupSource {
   readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
-/** Like {@link storeBackupFile}, for a snapshot that is not framed as a backup yet. */
+/**
+ * Adds the backup format's header and trailer to a snapshot, and writes the result with
+ * {@link storeBackupFile}.
+ */
 export function writeBackupFile(
   path: string,
   source: BackupSource,

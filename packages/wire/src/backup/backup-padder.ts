@@ -2,8 +2,9 @@ import { createHash } from "node:crypto";
 import { HASH_OFFSET, paddingFor, TRAILER_BYTES } from "./backup-format.ts";
 
 /**
- * Pads a streamed backup to the size that `etcdctl snapshot save` accepts. The input must be
- * unpadded.
+ * Pads a streamed backup to a size that `etcdctl snapshot save` accepts: a multiple of 512 bytes,
+ * plus 32. The padding goes before the backup's trailer, whose hash is computed again. The input
+ * must be unpadded.
  */
 export class BackupPadder {
   readonly #hash = createHash("sha256");
@@ -21,7 +22,10 @@ export class BackupPadder {
     return forwarded;
   }
 
-  /** Returns the last bytes: the padding, and the trailer with a hash that covers it. */
+  /**
+   * Returns the last bytes: the padding, then the trailer. The trailer's new hash covers the
+   * padding too.
+   */
   finish(): Uint8Array {
     const padding = Buffer.alloc(paddingFor(this.#sizeBytes));
     const bytesBeforeHash = Buffer.concat([padding, this.#buffered.subarray(0, HASH_OFFSET)]);

@@ -1,4 +1,4 @@
-/** The backup file and the archive: their formats, and streaming readers and writers. */
+/** Formats, streaming readers and writers for backup files and for archives (continuous backups). */
 export type * from "./archive-job.ts";
 export type {
   ArchiveLister,
@@ -37,7 +37,7 @@ export { readBackupFile, storeBackupFile, writeBackupFile } from "./backup-file.
 export type { BackupSummary } from "./backup-format.ts";
 export { FILE_KIND_BYTES, type FileKind, fileKindOf } from "./file-kind.ts";
 
-// The names of 0.3.
+// Aliases for code that imports these exports by their names in version 0.3.
 export type {
   CheckedLineage as CheckedHistory,
   LaterLineage as LaterHistory,

@@ -110,7 +110,7 @@ export class ClientCall<Request, Response> {
     }
   }
 
-  /** Leaving the loop cancels the call. */
+  /** Yields the responses. Leaving a `for await` loop early cancels the call. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Response> {
     try {
       for (let one = await this.next(); one !== null; one = await this.next()) yield one;
@@ -153,7 +153,7 @@ export class ClientCall<Request, Response> {
 
   #connectionError(cause?: unknown): EtcdError {
     if (this.#status instanceof EtcdError) return this.#status;
-    // A stream that never opened wraps the connection's error.
+    // If the stream never opened, the connection's error is the `cause` of the stream's error.
     const root = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
     const text = root instanceof Error ? root.message : "the connection was closed";
     return this.#fail(Code.unavailable, text, root);

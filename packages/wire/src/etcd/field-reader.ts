@@ -82,7 +82,10 @@ export class FieldReader {
     return this.at + length;
   }
 
-  /** Skips the value of the last tag. Returns the number of tags within it, if it is a group. */
+  /**
+   * Skips the value of the last tag read. If that value is a protobuf group, returns the number of
+   * tags inside it, and otherwise 0. Stops early once that number exceeds `tagsMax`.
+   */
   skip(tagsMax = Infinity): number {
     let tags = 0;
     for (let depth = 0, { wireType } = this; ; wireType = this.int32() & 7) {

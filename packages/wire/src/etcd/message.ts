@@ -11,8 +11,9 @@ export type HexId = string | null;
 export type WatchId = number | bigint;
 
 /**
- * An `int64` is a number, clamped to the safe integers. Ids need all 64 bits, so they are a
- * {@link HexId} or a {@link WatchId}. In JSON a lease's id is signed, and a member's is not.
+ * The name of a scalar field type. An `int64` decodes to a number, clamped to the safe integers.
+ * Ids need all 64 bits, so they decode to a {@link HexId} or a {@link WatchId}. `leaseId` and
+ * `memberId` are separate types because JSON shows lease ids as signed and member ids as unsigned.
  */
 export type ScalarType = keyof Scalars;
 
@@ -63,7 +64,10 @@ type FieldOf<Type> = Type extends { readonly repeated: infer Item }
 /** The type of a decoded message. */
 export type Decoded<M> = M extends Message<infer T> ? T : never;
 
-/** Defines a message, and derives its type from its fields. `oneOf` names those that exclude each other. */
+/**
+ * Defines a protobuf message, and derives its TypeScript type from `fields`. `oneOf` lists the
+ * fields that form a protobuf `oneof`.
+ */
 export function messageOf<const Fields extends Readonly<Record<string, Declaration>>>(
   name: string,
   fields: Fields,
@@ -86,7 +90,7 @@ export type Init<T> = T extends Uint8Array | string | number | bigint | boolean 
     ? readonly Init<Item>[]
     : { readonly [Key in keyof T]?: Init<T[Key]> };
 
-/** The flag for compression and the length that precede each message of a gRPC call. */
+/** The size of the prefix of each gRPC message: a 1-byte compression flag and a 4-byte length. */
 export const GRPC_PREFIX_BYTES = 5;
 
 const BLANK_PREFIX = new Uint8Array(GRPC_PREFIX_BYTES);
@@ -173,7 +177,7 @@ export class Message<T> {
     return this.#read(new FieldReader(bytes), null, 0) as T;
   }
 
-  /** Encodes `message` behind gRPC's prefix. */
+  /** Encodes `message` as a gRPC frame: the prefix, followed by the protobuf bytes. */
   frame(message: Init<T>): Buffer {
     const writer = new Writer();
     writer.raw(BLANK_PREFIX);

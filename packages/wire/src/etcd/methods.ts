@@ -138,8 +138,8 @@ export const METHODS = {
       "auth/role/revoke",
     ),
   }),
-  // These names get a `Health` prefix that their paths lack, to avoid a clash with etcd's own
-  // `Watch`.
+  // gRPC's standard health service. Its methods `Check` and `Watch` are prefixed with `Health` in
+  // this table, because etcd also has a `Watch`.
   HealthCheck: {
     ...unary(HealthCheckRequest, HealthCheckResponse),
     path: "/grpc.health.v1.Health/Check",

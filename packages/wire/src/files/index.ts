@@ -26,7 +26,10 @@ export function syncFolder(folder: string, { ignore = [] }: SyncOptions = {}): v
   }
 }
 
-/** Like {@link syncFolder}, without blocking. It closes a handle that it is given. */
+/**
+ * Like {@link syncFolder}, without blocking. If `folder` is an open handle, this function closes
+ * it.
+ */
 export async function syncFolderAsync(
   folder: string | FileHandle,
   { ignore = [] }: SyncOptions = {},

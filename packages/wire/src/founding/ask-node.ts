@@ -33,7 +33,7 @@ type NodeRequest =
 export interface NodeCaller {
   readonly dialer: Pick<Dialer, "dial">;
   readonly stack: Pick<NetworkStack, "after" | "nowMs">;
-  /** The handshake message to send, with the client role. */
+  /** The handshake message to send. It must identify the sender as a client, not a peer. */
   readonly hello: Hello;
   /** Applies separately to connecting and to waiting for the reply. */
   readonly timeoutMs: number;

@@ -21,14 +21,16 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /**
-   * For a backup built from an archive: the latest revision and cluster histories that the archive
-   * recorded after the backup's state. This is not stored in the backup file, because the file's
-   * hash is its id and must not change as the archive grows.
+   * For a backup built from an archive (a continuous backup): how far the cluster got after the
+   * backed-up state. It holds the last archived revision, and the ids of later lineages (histories
+   * begun by an init, restore or recovery). This is not stored in the backup file, because the
+   * file's hash is its id and must not change as the archive grows.
    */
   readonly later?: LaterLineage;
   /**
-   * Whether this is an archive's newest state. Archiving continues after a restore, so that state
-   * may come from the already restored cluster.
+   * Whether the user asked for an archive's newest state, rather than a specific point. A restored
+   * cluster continues to write to the archive. So if the restore is repeated, the newest state may
+   * come from the target cluster itself.
    */
   readonly isNewest?: boolean;
   /** Returns 1 to `length` bytes, which the caller may keep. */

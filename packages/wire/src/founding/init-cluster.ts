@@ -15,7 +15,7 @@ import {
 } from "./init-steps.ts";
 
 export interface InitOptions extends Omit<NodeCaller, "timeoutMs">, NodeAddresses {
-  /** For the whole call. */
+  /** The time limit for the whole of `initCluster`, not for each request. */
   readonly timeoutMs: number;
   /**
    * Returns extra time to add to `timeoutMs`. It is called at each deadline check, so the caller
@@ -33,10 +33,11 @@ export interface InitResult {
 }
 
 /**
- * Creates a cluster from blank nodes unless one exists, and waits until it can serve
- * (docs/internals/decisions/0029-founding-is-an-act.md). All progress is stored on the nodes, so a
- * call may be interrupted at any point, and several calls may run at once.
- *
+ * Creates ("founds") a cluster from nodes that have no data, unless a cluster exists, and waits
+ * until it can serve (docs/internals/decisions/0029-founding-is-an-act.md). Founding takes two
+ * steps: the nodes are first reserved for the new cluster, and then told to create it. All progress
+ * is stored on the nodes, so a call may be interrupted at any point, and several calls may run at
+ * once.
  * @throws InitError
  */
 export async function initCluster(options: InitOptions): Promise<InitResult> {

@@ -3,7 +3,7 @@ import type { Founder, MemberAddress } from "../protocol/log-entry.ts";
 import type { SurveyedNode } from "./ask-node.ts";
 import { originOf } from "./planned-origin.ts";
 
-/** The statuses that the nodes reported in one round of `init`. */
+/** The statuses that `init` collected by polling every node once. */
 export interface Survey {
   /**
    * The founders: the initial members of the new cluster. Null until a blank node (one without
@@ -42,7 +42,11 @@ export interface InitFailure {
   readonly why: readonly string[];
 }
 
-/** The next action of `init`. `found` means to found (create) the cluster with this reservation. */
+/**
+ * The next action of `init`. The kind `found` is the verb "to found": create the cluster. Creation
+ * has two phases. First every initial member accepts the `reservation`, a promise to join exactly
+ * this cluster. Only then are the nodes told to create it.
+ */
 export type InitStep =
   | { readonly kind: "done"; readonly leader: SurveyedNode }
   | { readonly kind: "found"; readonly reservation: Reservation }
@@ -65,8 +69,8 @@ export function nextStep(survey: Survey): InitStep {
 }
 
 /**
- * The blank nodes that are ready to be reserved for the new cluster (the first of its two creation
- * phases), sorted by id.
+ * The initial members of the new cluster, sorted by id, once all of them are reachable and have no
+ * data.
  */
 interface ReadyFounders {
   readonly kind: "ready";
@@ -110,6 +114,10 @@ export function findFounders(
   return { kind: "ready", nodes: sorted };
 }
 
+/**
+ * The status of a node that has no data and is waiting to create or join a cluster. Null if the
+ * node has data.
+ */
 export function waitingStatus({ status }: SurveyedNode): WaitingStatus | null {
   return status.waiting ?? null;
 }
@@ -128,8 +136,10 @@ export function toFounders(nodes: readonly SurveyedNode[]): Founder[] {
 }
 
 /**
- * Builds the reservation to send to the nodes. Its ballot number outranks any different plan.
- * Concurrent calls with the same plan choose the same ballot, so they do not preempt each other.
+ * Builds the reservation to send to the nodes. As in Paxos, a higher ballot replaces a lower one,
+ * so the ballot is set above that of any different plan that a node has accepted. Plans are
+ * compared by their hash, `originOf`. Concurrent calls with the same plan choose the same ballot,
+ * so they do not preempt each other.
  */
 export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
   const plan = { founders: toFounders(nodes), ...(restore === undefined ? {} : { restore }) };

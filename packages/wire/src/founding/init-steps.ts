@@ -11,7 +11,10 @@ import { waitingStatus } from "./init-plan.ts";
 
 const RETRY_MS = 100;
 
-/** A node that is down must not hold up a round for long, and a busy one needs time to reply. */
+/**
+ * The bounds of one request's timeout. The minimum gives a busy node time to reply. The maximum
+ * keeps a node that is down from delaying the next attempt for long.
+ */
 const REQUEST_TIMEOUT_MIN_MS = 1000;
 const REQUEST_TIMEOUT_MAX_MS = 5000;
 
@@ -54,8 +57,9 @@ export function timeoutFailure(
 }
 
 /**
- * Returns a failure while authentication is enforced but not yet committed. A leader with the
- * `secure` setting enforces it at once, but can add users only after the commit.
+ * Checks that a new cluster is ready to add users. A leader with the `secure` setting enforces
+ * authentication from its start, but can add users only once it has committed the entry that
+ * enables authentication. Returns a failure until then.
  */
 export async function checkAuthentication(
   caller: NodeCaller,
@@ -104,7 +108,10 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
   return { members, nodes, unreachable };
 }
 
-/** Sends the `reserve` or `create` request to every founder. Returns null if all accept it. */
+/**
+ * Sends one step of `quorate init` to every founder. With `reserve`, a node promises to create the
+ * cluster only with these founders. With `create`, it does so. Returns null if all accept.
+ */
 export async function sendStep(
   caller: NodeCaller,
   { members }: Pick<Survey, "members">,
@@ -127,8 +134,8 @@ export async function sendStep(
 }
 
 /**
- * A node without data has no users, so it replies `noLeader` to everyone but the admin. Reports
- * that as a permission error.
+ * Turns a `noLeader` reply to a status request into a permission error. A node without data knows
+ * no users yet, and sends that reply to everyone but the admin.
  */
 function deniedIfBlank(failure: ErrorReply | ConnectionError): ErrorReply | ConnectionError {
   if (failure instanceof ConnectionError || failure.code !== "noLeader") return failure;

@@ -9,8 +9,8 @@ export interface OpenedBackup extends UploadSource {
 }
 
 /**
- * Verifies a backup file and keeps it open, so that it may be renamed or deleted meanwhile.
- *
+ * Verifies a backup file and opens it for a restore. The open handle keeps working even if the file
+ * is renamed or deleted during the restore.
  * @throws BackupError
  */
 export async function openBackup(

@@ -8,8 +8,9 @@ const BACKUP_DIGITS = 12;
 
 /**
  * The origin id (unique identity) of the cluster that an init or restore plan would create. It is a
- * hash of the plan, so concurrent `init` calls create the same cluster, and plans can be compared
- * by their origin ids.
+ * hash of the plan: the initial members (`founders`), the ids of their data directories
+ * (`incarnation`), and the backup to restore, if any. So concurrent `init` calls create the same
+ * cluster, and plans can be compared by their origin ids.
  */
 export function originOf({ founders, restore }: Omit<Reservation, "ballot">): OriginId {
   const parts = founders.map(({ id, incarnation }) => `${id}=${incarnation}`);

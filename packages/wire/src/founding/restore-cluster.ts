@@ -21,12 +21,12 @@ import { firstRevision, nextRestoreStep } from "./restore-plan.ts";
 export interface RestoreOptions extends InitOptions {
   /** See `openBackup`. */
   readonly backup: UploadSource;
-  /** The time of day in ms since 1970, from which the first revision is derived. */
+  /** The current time in ms since 1970. The restored cluster's first revision is derived from it. */
   readonly wallMs: number;
   /**
-   * If true, `members` are the founders (initial members), regardless of the nodes'
-   * `initial-cluster` settings. Only their addresses are used: each becomes a member under its
-   * configured name. Default: false.
+   * If true, the nodes at the addresses in `members` become the founders (initial members),
+   * regardless of their `initial-cluster` settings. The ids in `members` are ignored: each node
+   * keeps its configured name. Default: false.
    */
   readonly ignoresInitialCluster?: boolean;
   /** The call fails after this long without progress. */
@@ -37,8 +37,12 @@ export interface RestoreOptions extends InitOptions {
 }
 
 export interface RestoreResult extends InitResult {
+  /** The unique id of the restored cluster. It differs from that of the cluster that was backed up. */
   readonly origin: OriginId;
-  /** The state that the cluster began with. Null if an earlier or concurrent call created it. */
+  /**
+   * The restored cluster's initial state. Null if an earlier or concurrent call created the
+   * cluster.
+   */
   readonly first: { readonly revision: number; readonly stateHash: string } | null;
 }
 
@@ -85,8 +89,8 @@ class Restore {
       const survey = await surveyAll(this.#caller, { ...this.#options, members });
       const step = nextRestoreStep(survey, { ...goal, hasReserved: this.#hasReserved });
       if (step.kind === "fail") throw new InitError(step);
-      // Remember the founders, because the endpoint that reported them may go down before the
-      // cluster is ready.
+      // A `found` step creates the cluster. Remember its initial members, because the endpoint that
+      // reported them may go down before the cluster is ready.
       if (step.kind === "found") members ??= survey.members ?? undefined;
       let failure: InitFailure | null;
       if (step.kind === "done") {

@@ -8,17 +8,18 @@ const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const BYTES_PER_KEY = 64;
 /**
- * Baseline memory of the node while an application loads its state, on top of the saved bytes and
- * the rebuilt state. The node is idle then, and needs under 96 MiB. A larger margin would reject
- * states of about 100 MiB, which release 0.4 can restore.
+ * The node's own memory while a user's state machine (an application) loads its part of the backup.
+ * The estimate adds that part twice: once as saved bytes, and once as rebuilt state. The node is
+ * idle then, and needs under 96 MiB. Do not raise the margin: application states of about 100 MiB,
+ * which release 0.4 can restore, would be rejected.
  */
 const IDLE_BYTES = 128 * MIB;
 
 /**
  * Why a node with this memory limit cannot load the backup, or null if it can. The text completes a
  * sentence that starts with the node's name. The estimate covers only loading, which takes far less
- * memory than accepting writes at that size. That suffices, because a store above its quota still
- * serves reads and deletes.
+ * memory than accepting writes at that size. The restored store may therefore be over its quota and
+ * refuse to grow. That is acceptable, because it still serves reads and deletes.
  */
 export function refuseForMemory(
   backup: { readonly sizeBytes: number; readonly keys: number; readonly applicationBytes?: number },

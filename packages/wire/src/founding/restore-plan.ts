@@ -16,36 +16,36 @@ import { isRestoredFrom } from "./planned-origin.ts";
 import { refuseForMemory } from "./restore-memory.ts";
 
 /**
- * An interrupted restore is resumed only if its starting revision is at most this far behind that
- * of the new call. This equals ten minutes, since a starting revision is the time in microseconds.
- * An older starting revision could be below the revisions of a cluster that was restored in
- * between.
+ * How old an interrupted restore may be and still be resumed: ten minutes. The age is measured in
+ * revisions, because a restored store's first revision is the time in microseconds (see
+ * {@link firstRevision}). Resuming reuses that first revision. If it were older, another restore
+ * might have issued higher revisions in the meantime.
  */
 const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
   readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
-  /** The revision to start from, unless an earlier call has chosen one. */
+  /** The restored store's first revision, unless an interrupted restore is resumed. */
   readonly revision: number;
   /** Whether the founders (initial members) must match each node's `initial-cluster` setting. */
   readonly mustMatchConfig: boolean;
-  /** Whether all nodes have accepted a reservation from this call. */
+  /** Whether this restore attempt has already reserved every node as a member of the new cluster. */
   readonly hasReserved: boolean;
 }
 
 /**
  * The first revision of a restored store, which must exceed every revision of the old cluster. The
- * last of those is unknown, but no cluster makes a million changes a second, so the time in
- * microseconds since 1970 is larger, even if the old cluster was itself restored. It stays below
- * 2^53 until the year 2255.
+ * old cluster's last revision is unknown, so the time in microseconds since 1970 is used. No
+ * cluster makes a million changes a second, so revisions never overtake that clock, even after an
+ * earlier restore. The value stays below 2^53 until the year 2255.
  */
 export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number): number {
   return Math.max(revision + 1, Math.floor(Math.max(wallMs, timeMs)) * 1000);
 }
 
 /**
- * Decides what a restore does next. It creates the cluster only if every founder is reachable and
- * blank.
+ * Decides what a restore does next. The step `found` means "create the cluster", and is returned
+ * only if every founder is reachable and has no data.
  */
 export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   const { id, header, isNewest } = goal.backup;

@@ -1,8 +1,8 @@
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
 /**
- * A timeout is split into this many consecutive timers, more than the five or so event loop turns
- * that a handshake takes.
+ * A timeout is split into this many consecutive timers, each of which takes at least one event loop
+ * turn. The number must exceed the five or so turns that a handshake needs.
  */
 const STEPS = 8;
 

@@ -29,7 +29,7 @@ export const CONNECTION_ERROR_KINDS = [
  */
 export type ConnectionErrorKind = (typeof CONNECTION_ERROR_KINDS)[number];
 
-/** A connection failed or broke. This does not determine the outcome of requests sent on it. */
+/** A connection failed or broke. Requests that were sent on it may or may not have taken effect. */
 export class ConnectionError extends QuorateError {
   override readonly name = "ConnectionError";
   override readonly code: ConnectionErrorKind;

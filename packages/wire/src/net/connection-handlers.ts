@@ -3,9 +3,9 @@ import type { FrameAdmission } from "./flow/admitted-frames.ts";
 import type { ConnectionError } from "./connection-error.ts";
 
 /**
- * A connection's callbacks. Of the connection's methods, only `reject` and `resumeFrames` call one synchronously. If
- * a callback throws a DecodeError, the connection closes with a protocol violation. Any other
- * exception is a bug and is not caught.
+ * A connection's callbacks. `reject` and `resumeFrames` are the only methods of the connection that
+ * invoke a callback synchronously. If a callback throws a DecodeError, the connection closes with a
+ * protocol violation. Any other exception is a bug and is not caught.
  */
 export interface ConnectionHandlers {
   /** Admission control for incoming frames. Default: every frame is read as it arrives. */

@@ -29,17 +29,18 @@ const UNSOLICITED_PONG_MS = 500;
 const UNSOLICITED_PONG = { type: "Pong", nonce: 0 } as const;
 
 /**
- * When the pacer has more than this multiple of `readPauseBytes` queued behind its current frame,
- * the backlog is moved to the socket's queue, whose size limits then apply.
+ * The limit on the backlog, as a multiple of `readPauseBytes`. The backlog is the data that the
+ * pacer holds back so that urgent messages can overtake it. The frame being sent does not count.
+ * Above the limit, the backlog moves to the socket's queue, whose size limits then apply.
  */
 const BACKLOG_MAX_FACTOR = 4;
 
 /**
- * The most recent progress of bulk data, in either direction. While there is progress, a late reply
- * means a slow link, not a stuck process.
+ * When a transfer of large messages last made progress, in either direction. While there is
+ * progress, a late reply means a slow link, not a stuck process.
  */
 export interface BulkProgress {
-  /** On the stack's clock. */
+  /** As returned by `NetworkStack.nowMs`. */
   readonly atMs: number;
   /** Round-trip time under that load; 0 if unknown. */
   readonly roundTripMs: number;
@@ -251,7 +252,10 @@ export class Connection {
     this.#applyPause();
   }
 
-  /** Pacing is suspended while reading is paused, because it would wait forever for Pongs. */
+  /**
+   * Pauses or resumes reading from the socket. A pause also suspends the pacer: it waits for Pongs
+   * before sending more, and those would never be read.
+   */
   #applyPause(): void {
     const isPaused = this.#isPausedByOwner || this.#isPausedByQueue;
     const hadBacklog = this.backlogBytes > 0;
@@ -315,8 +319,9 @@ export class Connection {
   }
 
   /**
-   * Sends a Ping. Resolves with true once the other side has replied to it, and with false once the
-   * connection has closed, as the keep-alive ensures if the other side is gone.
+   * Sends a Ping, and resolves with true once the other side has replied to it. Resolves with false
+   * if the connection closes first. If the other side is gone, the keep-alive closes the
+   * connection.
    */
   confirmAlive(): Promise<boolean> {
     return new Promise((resolve) => {

@@ -22,7 +22,10 @@ export interface DialOptions {
   readonly address: string;
   /** Identifies this side, and the node that it expects to reach. */
   readonly hello: Hello;
-  /** Covers TCP, TLS and the other side's hello, for each IP address. Excludes name resolution. */
+  /**
+   * The time limit for the TCP connection, the TLS handshake and the server's hello together. It
+   * applies separately to each IP address that is tried, and excludes name resolution.
+   */
   readonly connectTimeoutMs: number;
   /** Called only after `connected` has been fulfilled. */
   readonly handlers: ConnectionHandlers;
@@ -30,7 +33,10 @@ export interface DialOptions {
   readonly keepAlive?: KeepAliveOptions;
   /** Limit of the send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
-  /** Enables TLS with Node's own options. No identity is verified or reported. */
+  /**
+   * Enables TLS with plain Node.js options. Unlike `security`, it neither verifies nor reports
+   * which cluster node the certificate names.
+   */
   readonly tls?: ConnectionOptions;
   /**
    * Alternative to `tls`: enables TLS 1.3, and verifies the server's node identity against its
@@ -59,7 +65,8 @@ export interface Dialing {
   /** Whether the host name is still being resolved. */
   isResolving?(): boolean;
   /**
-   * Aborts the attempt and rejects `connected` with `closed`. Has no effect once it has settled.
+   * Aborts the attempt, and rejects `connected` with a `closed` error. Has no effect once
+   * `connected` has settled.
    */
   cancel(): void;
 }
@@ -191,7 +198,10 @@ function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outco
   return framed;
 }
 
-/** Defers the handlers until the caller has received the connection. */
+/**
+ * Creates the connection, but starts it asynchronously, so that no handler runs before the caller
+ * has received the connection.
+ */
 function startSoon(
   framed: FramedSocket,
   remoteHello: Hello,
@@ -228,8 +238,9 @@ function readHello(
 }
 
 /**
- * Checks the server's certificate. Before its hello arrives (`reply` is null), any node of the
- * cluster is accepted, so that a wrong node can still identify itself in its reply.
+ * Checks the server's certificate, first during the TLS handshake (`reply` is null) and again
+ * against the server's hello. The first check accepts any node of the cluster. If the wrong node
+ * was reached, it can thus still reply, and the error can name it.
  */
 function checkServer(
   certificate: RemoteCertificate | undefined,

@@ -4,7 +4,10 @@ import { dial, type Dialing, type DialOptions } from "./dial.ts";
 /** What all outgoing connections of a node, a client or a command have in common. */
 export type ConnectionSetup = Pick<DialOptions, "stack" | "tls" | "security" | "onConnected">;
 
-/** Opens outgoing connections with one {@link ConnectionSetup}, so that no call site can leave it out. */
+/**
+ * Opens outgoing connections. It applies the same {@link ConnectionSetup} to all of them, so that
+ * no caller can forget settings such as TLS.
+ */
 export class Dialer {
   readonly #setup: ConnectionSetup;
 

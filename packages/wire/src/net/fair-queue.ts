@@ -1,9 +1,9 @@
 /**
- * Jobs deferred to a later iteration of the event loop. Owners are served round-robin, one job
- * each, so a flood from one owner delays another by only one job at a time. Each owner's jobs stay
- * in order.
- *
- * The caller decides how many jobs run in a round, because each caller limits a different resource.
+ * A queue of jobs that are deferred to a later iteration of the event loop. A job can have an
+ * owner, such as a connection. Owners take turns, one job each, so a flood of jobs from one owner
+ * cannot starve the others. Each owner's jobs stay in order.
+ * Jobs run in rounds, one per scheduled callback. The queue's user decides how many jobs run in a
+ * round, because different users limit different resources.
  */
 export class FairQueue<Job extends object> {
   /**
@@ -40,7 +40,7 @@ export class FairQueue<Job extends object> {
     this.#clock.soon(this.#runRound);
   }
 
-  /** A job that is already waiting keeps its place. */
+  /** Queues `job`. If it is already queued, it keeps its place. */
   add(job: Job, owner?: object | string): void {
     const jobs = this.#jobsByOwner.get(owner ?? job);
     if (jobs === null || jobs?.has(job) === true) return;
@@ -55,8 +55,8 @@ export class FairQueue<Job extends object> {
   }
 
   /**
-   * Removes each job as it yields it, including those that are added meanwhile. An owner whose next job is
-   * not ready is passed over, and keeps its place.
+   * Dequeues and yields jobs in round-robin order, including jobs that are added during the
+   * iteration. If an owner's next job fails `isReady`, that owner is skipped and keeps its place.
    */
   *take(isReady?: (job: Job) => boolean): Generator<Job, void> {
     for (const [owner, jobs] of this.#jobsByOwner) {

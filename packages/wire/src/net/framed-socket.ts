@@ -11,8 +11,9 @@ import { OutgoingFrames, ownedFrame } from "./flow/outgoing-frames.ts";
 export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 
 /**
- * A large backlog is written one chunk at a time, so that even a slow reader causes drain events. A
- * reader that takes less than one chunk in the keep-alive's `silenceMs` counts as stalled.
+ * A large backlog is written in chunks of this size, so that even a slow reader causes drain
+ * events. The connection's keep-alive takes these as signs of progress: a reader that consumes less
+ * than one chunk within its timeout (`silenceMs`) counts as stalled.
  */
 const CHUNK_BYTES: number = 256 * 1024;
 
@@ -61,8 +62,9 @@ export class FramedSocket {
   readonly address: string;
   handlers: FramedSocketHandlers;
   /**
-   * A frame reader with admission control. If set, it receives all input from the next read on, and
-   * `handlers.onBody` is not called.
+   * A frame reader with admission control: it can stop at any frame until that frame may be
+   * processed. If set, it receives all input from the next read on, and `handlers.onBody` is not
+   * called.
    */
   admitted: AdmittedFrames | null = null;
   readonly #socket: ByteStream;
@@ -132,7 +134,8 @@ export class FramedSocket {
 
   /**
    * Whether the socket applies backpressure; if so, `onDrain` will follow. If this is false after a
-   * {@link flush}, no `onDrain` follows: less than 72 KiB remain, and they are being sent.
+   * {@link flush}, do not wait for `onDrain`. Up to 72 KiB may still be queued then (the socket's
+   * own buffer plus {@link COALESCED_BYTES}), but they are sent without a further call.
    */
   get isFull(): boolean {
     return this.#isFull;
@@ -214,9 +217,9 @@ export class FramedSocket {
   }
 
   /**
-   * Writes up to `maxBytes` of the queue. `#isFull` follows the result of `socket.write`, which
-   * alone shows whether a drain event will come. None comes if the operating system accepted
-   * everything at once, however large.
+   * Writes up to `maxBytes` of the queue. `#isFull` is set only if `socket.write` returns false,
+   * because only then will a drain event come to clear it. The size of a write is no guide: the
+   * operating system may accept even a large one at once.
    */
   #writeChunk(maxBytes: number): void {
     const chunks = this.#outgoing.take(maxBytes);
@@ -233,8 +236,9 @@ export class FramedSocket {
   }
 
   /**
-   * Writes after unsent data. The other side may have stopped reading, so `chunk` must not retain
-   * more memory than its own size.
+   * Writes to a socket that still has unsent data. If the other side has stopped reading, `chunk`
+   * stays queued for long. So `ownedFrame` copies it if it may be a view that keeps a much larger
+   * buffer alive.
    */
   #writeAfterUnsent(chunk: Uint8Array): unknown {
     this.#waitingWrites += 1;
@@ -311,8 +315,8 @@ export class FramedSocket {
   #split(chunk: Uint8Array): void {
     const { admitted } = this;
     if (admitted === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
-    // If the hello just enabled admission control, hand over any partial frame that arrived in the
-    // same read.
+    // Handling the hello (the connection's first frame) may just have set `this.admitted`. If the
+    // same read ended in a partial frame, move those bytes from the decoder to that new reader.
     this.admitted?.push(this.#decoder.takeUnfinished());
     admitted?.push(chunk);
   }

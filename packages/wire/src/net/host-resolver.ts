@@ -34,15 +34,16 @@ interface CacheEntry {
   failure: Error | null;
   resolvedAtMs: number;
   isInFlight: boolean;
-  /** The address that last led to the right node. */
+  /** The address that last reached the intended node. It is tried first. */
   preferred: string | null;
   readonly waiters: Set<() => void>;
 }
 
 /**
- * Resolves host names for all connections of a process. A lookup blocks one of two threads until it ends, so
- * each name has at most one in flight. Names are resolved again for each new connection, because they change;
- * the previous addresses serve while the name server is slow or down.
+ * Resolves host names for all connections of a process. By default, Node.js runs only two lookups
+ * at a time, each blocking a thread, so this class starts at most one lookup per name. A name is
+ * resolved again for each new connection, because its addresses can change. While the name server
+ * is slow or down, the previous addresses are used.
  */
 export class HostResolver {
   readonly #lookup: Lookup;
@@ -122,8 +123,8 @@ function toResolution({ addresses, failure, preferred }: CacheEntry): Resolution
 }
 
 /**
- * Resolves `host`, which may already be an IP address. Later dials then need not wait for a slow
- * lookup.
+ * Resolves `host`, which may already be an IP address. The resolver caches the result, so later
+ * connections need not wait for a slow lookup.
  */
 export function resolveHost(
   host: string,

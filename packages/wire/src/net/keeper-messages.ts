@@ -10,12 +10,15 @@ export interface KeeperRequest {
   readonly args: readonly unknown[];
 }
 
-/** One line from the keeper. Without an id, `error` reports a daemon that has exited by itself. */
+/**
+ * One line of JSON from the keeper to the test. `id` is that of the request that it answers. An
+ * `error` without an `id` reports that a daemon has exited unexpectedly.
+ */
 export interface KeeperReply {
   readonly id?: number;
   readonly result?: unknown;
   readonly error?: string;
-  /** The cluster's temporary directory, which the keeper reports first. */
+  /** The cluster's temporary directory. It is sent in the keeper's first line. */
   readonly folder?: string;
 }
 
@@ -37,7 +40,7 @@ export interface KeptCluster {
   readonly etcdEndpoints: readonly string[];
   /** The path of the new cluster key, or false without `secure`. */
   readonly credentials: string | false;
-  /** How the cluster's own client connects. */
+  /** The credentials and TLS options for the client that `startCluster` creates. */
   readonly security: {
     readonly credentials: string | false;
     readonly tls?: { readonly ca: string };

@@ -79,7 +79,8 @@ export interface ListenOptions {
   readonly port: number;
   /**
    * Maximum number of open sockets, including those still in the handshake. Further ones are
-   * refused. With `security` or `clients`, only established connections count, and nodes are never refused.
+   * refused. If the option `security` or `clients` is set, only established connections count, and
+   * connections from other nodes are never refused.
    */
   readonly connectionsMax: number;
   readonly clients?: ClientRules | undefined;
@@ -103,7 +104,10 @@ export interface ListenOptions {
   readonly keepAlive?: KeepAliveOptions;
   /** Limit of a send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
-  /** Enables TLS with Node's own options. No identity is verified or reported. */
+  /**
+   * Enables plain TLS with Node.js's own options. Unlike with `security`, no Quorate identity is
+   * verified or reported.
+   */
   readonly tls?: TlsOptions;
   /** Instead of `tls`: enables TLS 1.3 with identities, and limits on unauthenticated sockets. */
   readonly security?: ListenerSecurity | undefined;
@@ -235,8 +239,8 @@ class ListeningPort implements Listener {
     const { tls, security, helloTimeoutMs, connectionsMax } = this.#options;
     return this.#stack.createServer(
       {
-        // The newest socket may be a member's, so the stack must not drop it while others can be
-        // evicted.
+        // If `#unauthenticated` is in use, it limits the sockets by evicting some. A limit here
+        // would drop the newest socket instead, which may come from a cluster member.
         socketsMax: this.#unauthenticated === null ? connectionsMax + REFUSED_MAX : Infinity,
         security,
         tls: tls === undefined ? undefined : { handshakeTimeout: helloTimeoutMs, ...tls },

@@ -43,8 +43,8 @@ export interface NamedDialOptions {
 }
 
 /**
- * Dials a host name: resolves it, then tries its addresses until the right node replies at one. The
- * connect timeout applies to each address, and does not include the lookup.
+ * Dials a host name: resolves it, then tries its IP addresses until a handshake with the expected
+ * node succeeds. The connect timeout applies to each address, and does not include the lookup.
  */
 export class NamedDial {
   readonly #options: NamedDialOptions;
@@ -106,8 +106,8 @@ export class NamedDial {
     }
     const attempt = this.#options.dialAt(ip, () => {
       this.#wasAccepted = true;
-      // Cancel the other attempts: if one reached the same node, its hello would replace this
-      // connection.
+      // Cancel the other attempts. If a second one reached the same node and sent its handshake
+      // (hello), that node would drop this connection in favour of the newer one.
       this.#cancelAttempts(ip);
     });
     this.#attempts.set(ip, attempt);
@@ -173,8 +173,8 @@ export class NamedDial {
 }
 
 function relevanceRank({ kind, refusal, accepted }: ConnectionError): number {
-  // Rank an accepted connection above a refused one, so that a hung process is not reported as gone
-  // just because another of its addresses refuses.
+  // Prefer the error from an address that accepted the TCP connection over "refused" from another.
+  // A hung process still accepts, and "refused" would wrongly suggest that it has exited.
   if (accepted) return KINDS_BY_RELEVANCE.indexOf("reset");
   const rank = KINDS_BY_RELEVANCE.indexOf(kind);
   return rank === -1 || refusal?.code === "wrongNode" ? KINDS_BY_RELEVANCE.length : rank;

@@ -61,7 +61,10 @@ export interface ServerOptions {
   readonly socketsMax: number;
   /** Enables TLS. */
   readonly tls: TlsOptions | undefined;
-  /** Instead of `tls`: each socket uses TLS or plaintext, as its first byte says. */
+  /**
+   * An alternative to `tls` that serves TLS and plaintext on the same port. The first byte that a
+   * socket receives tells them apart.
+   */
   readonly security?: TlsSetup | undefined;
 }
 
@@ -82,7 +85,10 @@ export interface SecureDial {
 export interface ServerEvents {
   /** A socket was accepted. Called first, before any TLS handshake. */
   onSocket(socket: ByteStream): void;
-  /** The socket asks for TLS, under `ServerOptions.security`. The handshake waits for `start`. */
+  /**
+   * With `ServerOptions.security`, called when a client begins a TLS handshake. The server does not
+   * proceed with the handshake until `start` is called.
+   */
   onTlsOffered?(socket: ByteStream, start: () => void): void;
   /**
    * The stream is ready, and the callee owns it. With TLS it is a different object from `socket`.
@@ -123,11 +129,13 @@ export interface NetworkStack {
   /** If absent, `connect` and `listen` receive host names unresolved. */
   readonly resolver?: HostResolver;
   /**
-   * Whether waking the event loop takes time. If so, a connection may busy-poll for a fast reply.
+   * True if an idle event loop takes noticeable time to wake up when data arrives. A connection
+   * that expects a quick reply may then busy-poll to avoid that delay.
    */
   readonly wakesSlowly?: boolean;
   /**
-   * Called when a connection is closed for a protocol violation, which no correct program commits.
+   * Called when a connection is closed for a protocol violation. That never happens between correct
+   * programs.
    */
   onViolation?(error: Error): void;
 }

@@ -13,9 +13,9 @@ export interface PortClaim {
 }
 
 /**
- * Reserves at least `count` ports until they are released or this process exits. Listening on the
- * first port of a block keeps other claims away from the rest, even while their nodes are down.
- *
+ * Reserves at least `count` ports until they are released or this process exits. Ports are reserved
+ * in blocks of ten. This process listens on a block's first port as a lock, and other callers skip
+ * a locked block. So the block's other ports stay reserved even while no node listens on them.
  * @throws Error if too few are free.
  */
 export async function claimPorts(count: number): Promise<PortClaim> {

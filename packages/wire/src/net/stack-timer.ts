@@ -1,4 +1,7 @@
-/** A scheduled callback that can be canceled. */
+/**
+ * A scheduled callback that can be canceled. It comes from a `NetworkStack`, the interface to real
+ * or simulated sockets and timers.
+ */
 export interface StackTimer {
   /** Prevents the callback from running. Idempotent. */
   cancel(): void;

@@ -35,7 +35,8 @@ export class SystemServer implements StreamServer {
       this.#server = tlsModule().createServer(tls, onStream).on("tlsClientError", onFailed);
     }
     this.#server.maxConnections = socketsMax;
-    // Must run before the listener that checks the number of sockets.
+    // Prepended, so that the new socket is counted before the server's other `connection` listener
+    // checks the number of sockets.
     this.#server.prependListener("connection", (socket) => events.onSocket(socket));
   }
 

@@ -68,9 +68,10 @@ const READ_BYTES: number = 64 * 1024;
 let readBuffer: Buffer | null = null;
 
 /**
- * Connects with a shared read buffer. By default, a socket allocates a buffer for each read and
- * passes it through a stream, which for a small message costs more than a copy into Node's pool.
- * Data is not buffered, so the caller must add its listener in this event loop turn.
+ * Opens a plain TCP connection that reads into a shared buffer, and copies each chunk out of it.
+ * For small messages this is faster than Node's default, which allocates a new buffer for each read
+ * and passes it through a stream. Chunks are emitted even if nobody listens, so the caller must add
+ * its `data` listener in this event loop turn.
  */
 function connectPlain({ host, port }: Address): Socket {
   const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));

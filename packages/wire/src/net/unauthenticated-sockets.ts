@@ -5,7 +5,7 @@ import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 
 /** Limits on the sockets of a TLS port whose other side has not proved who it is. */
 export interface UnauthenticatedLimits {
-  /** Sockets from members' addresses do not count. */
+  /** The limit across all addresses. Sockets from cluster members' addresses do not count. */
   readonly totalMax: number;
   readonly perAddressMax: number;
 }
@@ -20,7 +20,10 @@ const RESERVED_PER_ADDRESS = 8;
 
 export interface UnauthenticatedOptions {
   readonly limits: UnauthenticatedLimits;
-  /** From accepting a socket to replying to its hello. */
+  /**
+   * The time allowed from accepting a socket to replying to its hello, the protocol's first
+   * message.
+   */
   readonly helloTimeoutMs: number;
   readonly stack: NetworkStack;
   isMemberHost(ip: string): boolean;
@@ -45,8 +48,9 @@ interface PendingSocket {
 }
 
 /**
- * Bounds what the sockets of a TLS port cost until they authenticate. At a limit, an idle socket is
- * closed in favor of the new one, so holding sockets open locks nobody out.
+ * Limits the resources that a TLS port's sockets can use before they authenticate. At a limit, an
+ * idle socket is closed to make room for the new one, so an attacker cannot lock others out by
+ * holding sockets open.
  */
 export class UnauthenticatedSockets {
   readonly #options: UnauthenticatedOptions;
@@ -96,7 +100,10 @@ export class UnauthenticatedSockets {
     this.#handshakeQueue.add(pending.tls);
   }
 
-  /** The socket is ready for its hello. Returns the time since it was accepted, in ms: the caller now enforces the deadline. */
+  /**
+   * Hands the hello deadline over to the caller, which is about to read the hello. Cancels the
+   * timer here, and returns the milliseconds since the socket was accepted.
+   */
   awaitHello(socket: ByteStream): number {
     const pending = this.#pending.get(socket);
     if (pending === undefined) return 0;
@@ -151,8 +158,8 @@ export class UnauthenticatedSockets {
   }
 
   /**
-   * Picks a socket to evict. The newest has sent nothing yet, so it is chosen if all others are
-   * making progress.
+   * Returns the oldest idle socket, for eviction. The socket that was just accepted counts as idle,
+   * because it has sent nothing yet. So it is chosen if all others are making progress.
    */
   #findIdle(group: Set<PendingSocket>): PendingSocket | undefined {
     return [...group].find(

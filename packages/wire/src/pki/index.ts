@@ -1,8 +1,8 @@
 /**
  * Creates and rotates cluster keys, and issues certificates (docs/guides/certificates.md).
- *
  * The first call that signs something loads an X.509 library, which adds a polyfill to the global
- * `Reflect`. So a node calls it on a thread of its own, and the client library never imports it.
+ * `Reflect`. To keep that polyfill out of users' programs, a node uses this module in a worker
+ * thread, and the client library never imports it.
  */
 export {
   type Authority,

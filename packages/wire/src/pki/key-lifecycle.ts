@@ -27,10 +27,12 @@ export async function createClusterKey(
 }
 
 /**
- * Adds a new CA, which signs from now on. The old CA certifies it, so that whoever trusts either of
- * them accepts its certificates. The old CA stays trusted, but its private key is dropped.
+ * Rotates the cluster key by adding a new CA, which signs all certificates from now on. The old CA
+ * cross-signs the new one, so peers that trust either CA accept the new certificates. The old CA
+ * stays trusted, but its private key is dropped.
  *
- * @throws ClusterKeyError if the previous rotation has not been finished by {@link retireClusterKey}.
+ * @throws ClusterKeyError if the previous rotation has not been finished by
+ * {@link retireClusterKey}.
  */
 export async function rotateClusterKey(
   old: ClusterKey,
@@ -52,8 +54,9 @@ export async function rotateClusterKey(
     usage: "cross",
     uri: null,
   });
-  // A self-signed certificate ends a chain, so it cannot be followed by the cross certificate. The
-  // admin therefore needs a leaf certificate to reach nodes that trust only the old CA.
+  // Normally the admin presents the CA's self-signed certificate. Nodes that trust only the old CA
+  // also need the cross certificate in the chain, but nothing can follow a self-signed certificate.
+  // So during a rotation the admin gets a separate leaf certificate.
   const admin = await signCertificate({
     validFromMs,
     expiresAtMs,

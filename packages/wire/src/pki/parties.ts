@@ -12,8 +12,8 @@ export function newPrivateKey(): string {
 }
 
 /**
- * The identity of the CA that owns `privateKey`, as a certificate's subject or issuer. Its name
- * contains its id, so that two CAs never share a name.
+ * Describes the CA that owns `privateKey` as a `Party`: the subject or issuer of a certificate. The
+ * common name includes an id derived from the CA's public key, so that two CAs never share a name.
  */
 export function authorityParty(clusterId: string, privateKey: string): Party {
   const id = authorityId(createPublicKey(privateKey).export({ type: "spki", format: "der" }));

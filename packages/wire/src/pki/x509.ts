@@ -15,7 +15,10 @@ export interface Party {
   readonly privateKey: string;
 }
 
-/** What a certificate may be used for. `cross` is a CA that another CA certifies. */
+/**
+ * What a certificate may be used for. `cross` is a cross-signed CA certificate: one CA signed by
+ * another.
+ */
 export type Usage = "root" | "cross" | "server" | "client";
 
 export interface CertificateFields extends Required<Validity> {
@@ -78,8 +81,9 @@ function publicKeyOf({ privateKey }: Party): x509.PublicKey {
 function usageExtensions(usage: Usage): x509.Extension[] {
   const { digitalSignature, keyCertSign } = x509.KeyUsageFlags;
   if (usage === "root" || usage === "cross") {
-    // A root has path length 1, so that it can cross-sign its successor. It needs digitalSignature
-    // because it is also the admin's TLS certificate.
+    // A root CA has path length 1, so that it can cross-sign the CA that replaces it. It needs
+    // digitalSignature because the admin presents the root certificate itself as a TLS client
+    // certificate.
     return [
       new x509.BasicConstraintsExtension(true, usage === "root" ? 1 : 0, true),
       new x509.KeyUsagesExtension(digitalSignature | keyCertSign, true),

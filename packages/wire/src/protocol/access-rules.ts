@@ -29,10 +29,10 @@ export function userDeletion(
 }
 
 /**
- * Whether the built-in CA has issued `serial` to this user.
- * - `recorded`: yes.
+ * Whether the built-in CA has issued the certificate with this `serial` to this user.
+ * - `recorded`: it has, and the store has a record of that.
  * - `possible`: there is no record, but a restore from an older backup may have lost it.
- * - `unknown`: no. A revocation then assumes that an external CA issued the certificate.
+ * - `unknown`: it has not. Revoking this serial treats it as a certificate from an external CA.
  */
 export function certificateStanding(
   { certificates }: UserInfo,

@@ -8,8 +8,8 @@ import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
 /**
- * Capability of a node that supports store level (data format version) 5: users, roles, and
- * commands that name their user.
+ * The capability that a node announces if it supports users, roles, and commands that name their
+ * user. These need level 5 of the data format.
  */
 export const ACCESS_CAPABILITY = "access";
 
@@ -47,16 +47,23 @@ const PERMISSION = t.tuple("permission", {
   ...BOUNDS,
 });
 
-/** How a user was authenticated. It is validated again for every request, so that revoking it takes effect. */
+/**
+ * How a user was authenticated. The credential is validated again for every request, so that a
+ * revocation also affects open connections.
+ */
 export type Credential =
   /** Issued with the cluster key: valid only while its serial is recorded for the user. */
   | { readonly kind: "certificate"; readonly serial: string }
   /**
-   * Issued by the operator's own CA, or between a backup and its restore: valid unless its serial was
-   * revoked for the user.
+   * A certificate of which the store has no record. Either the operator's own CA issued it, or it
+   * was issued after the backup from which the cluster was restored. It is valid unless its serial
+   * was revoked for the user.
    */
   | { readonly kind: "externalCertificate"; readonly serial: string }
-  /** `version` is the access revision at which the password was set. */
+  /**
+   * `version` is the value of `accessRevision`, the counter of access changes, when the password
+   * was set.
+   */
   | { readonly kind: "password"; readonly version: number };
 
 /** The authenticated sender of a request. */
@@ -88,8 +95,9 @@ function asPrincipal(value: unknown, field: string): Principal {
 }
 
 /**
- * The record of a certificate that was issued to a user. A record with the serial `ffffffff` is a
- * placeholder for all certificates issued between a backup and its restore. Its issuer is
+ * The record of a certificate that was issued to a user. A backup lacks the certificates issued
+ * after it was taken, so a restore adds one placeholder record for them all. The placeholder has
+ * the serial `ffffffff`, and its `issuer` holds the period that it covers:
  * `restore:FROM_MS-UNTIL_MS`.
  */
 export interface UserCertificate extends t.Of<typeof CERTIFICATE> {}

@@ -2,8 +2,9 @@ import type { Check } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
 /**
- * A gate is an injected fault that intercepts messages. For these client messages, it can delay the
- * message or crash the node. It cannot drop them, because TCP does not lose messages.
+ * The client messages that a {@link Gate}, an injected fault that intercepts messages, can match.
+ * The gate can delay such a message or crash the node. It cannot drop the message, because a
+ * client's TCP connection never loses a single message.
  */
 export const GATED_CLIENT_MESSAGES = ["Put", "PutReply", "ChangeMembers"] as const;
 
@@ -53,7 +54,8 @@ const KINDS = {
   },
   gate: {
     /**
-     * `hold` releases the messages when the gate is removed. `crash` kills the process with SIGKILL.
+     * What happens to a matching message. `hold` delays it until the gate is removed. `drop`
+     * discards it. `crash` kills the node's process with SIGKILL.
      */
     action: t.word(["hold", "drop", "crash"]),
     direction: LINK.direction,
@@ -80,7 +82,10 @@ export interface DiskFault extends t.ObjectOf<typeof KINDS.disk, { readonly kind
  */
 export interface Gate extends t.ObjectOf<typeof KINDS.gate, { readonly kind: "gate" }> {}
 
-/** A fault injected into one node, with its own expiry time. */
+/**
+ * An injected fault that targets one node's link, disk or messages. Each such fault expires on its
+ * own.
+ */
 export type AimedFault = WeakLink | DiskFault | Gate;
 
 export const AIMED_FAULT: t.Field<AimedFault> = t.variants("aimed fault", "map", KINDS);

@@ -11,8 +11,9 @@ export function unclearedBytes(sizeBytes: number): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Like `target.set(source, at)`, for when either is shared memory, which `set` copies byte by byte
- * and ten times slower. No other thread may write to either during the copy.
+ * A faster `target.set(source, at)` for arrays of which at least one is backed by a
+ * SharedArrayBuffer. For those, `set` copies byte by byte, which is ten times slower. No other
+ * thread may write to either array during the copy.
  */
 export function copyShared(source: Uint8Array, target: Uint8Array, at: number): void {
   const usesBufferCopy = source.length >= SMALL_BYTES && at + source.length <= target.length;

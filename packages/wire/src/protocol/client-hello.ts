@@ -3,7 +3,10 @@ import { SOFTWARE_VERSION } from "./software-version.ts";
 
 const NAME_MAX_UNITS = 64;
 
-/** A client's hello. It names no cluster and no node, so every node accepts it and identifies itself. */
+/**
+ * Builds the handshake message that a client sends first. `clusterId` and `to` are null, so any
+ * node accepts it, and replies with its own identity.
+ */
 export function clientHello(
   clientName: string,
   bootId: string,

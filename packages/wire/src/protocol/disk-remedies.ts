@@ -1,8 +1,8 @@
 /* Advice for disk problems, shared by a node's error messages and the CLI's reports. */
 
 /**
- * The `storageShortage` status of a node that can still append small entries. The CLI matches this
- * exact text, so it must not change.
+ * What a node reports as `storageShortage` when it has no room for a snapshot, but can still append
+ * small entries. The CLI matches this exact text, so it must not change.
  */
 export const NO_SNAPSHOT_ROOM = "the disk is full, with no room for the next snapshot";
 

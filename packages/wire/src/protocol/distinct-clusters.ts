@@ -52,8 +52,9 @@ function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
 }
 
 /**
- * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `old`. `node`
- * must have a leader, which rules out a single wiped node.
+ * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `old`. The sign
+ * is that one of the two refuses the other. A single wiped node is refused too, but it has no
+ * leader, so `node` is required to have one.
  */
 function isRebuilt(node: NodeStatus, old: NodeStatus): boolean {
   if (typeof old.origin !== "string" || !isWorkingMember(node)) return false;

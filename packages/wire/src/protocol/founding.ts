@@ -21,7 +21,10 @@ const RESTORE = t.map("restore", {
   sizeBytes: t.integer,
   /** The store's first revision, above every revision of the cluster that was backed up. */
   revision: t.integer,
-  /** The origin ids of the earlier clusters that the restored one supersedes, newest first. */
+  /**
+   * The origin ids of the earlier clusters that the restored one supersedes, newest first. A
+   * cluster gets a new origin id whenever it is created, restored or recovered.
+   */
   replaces: t.where(
     t.list(t.identifier),
     `a list of at most ${REPLACES_MAX} origins`,
@@ -42,11 +45,14 @@ const RESTORE = t.map("restore", {
  */
 export interface Reservation extends t.ObjectOf<typeof RESERVATION> {}
 export const RESERVATION = {
-  /** A reservation is superseded only by one with a higher ballot. */
+  /**
+   * The number of this attempt, as in Paxos. A reservation is superseded only by one with a higher
+   * ballot.
+   */
   ballot: t.integer,
   /** Sorted by id. */
   founders: FOUNDER_MAPS,
-  /** Absent for an empty cluster. */
+  /** Present only if the cluster is created from a backup. */
   restore: t.optional<RestorePlan | undefined>(RESTORE, null),
 };
 

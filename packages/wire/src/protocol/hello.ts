@@ -8,8 +8,8 @@ export const PROTOCOL_VERSION = 1;
 
 /**
  * Capability of a node that understands origins in configurations, and reports its own in its
- * hello. An origin is the id of a lineage: one history of a cluster, begun by a bootstrap, restore
- * or recovery.
+ * hello. A lineage is a cluster's history since it was bootstrapped, restored or recovered, and an
+ * origin is a lineage's id.
  */
 export const ORIGIN_CAPABILITY = "origin";
 
@@ -19,7 +19,10 @@ export const ORIGIN_CAPABILITY = "origin";
  */
 export const STORE_CAPABILITY = "etcd-store";
 
-/** Capability of a node that supports AimFault, ReadLog, ReadTrace and Measure. */
+/**
+ * Capability of a node that supports the requests for fault injection and inspection: AimFault,
+ * ReadLog, ReadTrace and Measure.
+ */
 export const LAB_CAPABILITY = "lab";
 
 /**
@@ -32,9 +35,10 @@ export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
 export const SHARED_EVENTS_CAPABILITY = "shared-events";
 
 /**
- * Capability of a node that supports store level (data format version) 3, and of a client that
- * wants to receive epochs. Level 3 adds random session ids, and epochs: random ids of leaderships,
- * which reveal diverged histories.
+ * Capability of a node that supports store level 3, and of a client that wants to receive epochs. A
+ * store level is a version of the data format. Level 3 adds random session ids and epochs. An epoch
+ * is one leader's time in office. It has a random id, so comparing epochs reveals diverged
+ * histories.
  */
 export const HISTORY_CAPABILITY = "history";
 
@@ -73,13 +77,13 @@ export interface Standing extends t.ObjectOf<typeof STANDING> {}
 const STANDING = { term: t.integer, votedFor: t.nullable(t.identifier), lastIndex: t.integer };
 
 /**
- * The state that a node has acknowledged to a peer as durable. `votedFor` is null if the peer does
- * not know it.
+ * What a node has told a peer that it has stored durably, as that peer remembers it. `votedFor` is
+ * null if the peer does not know the node's vote.
  */
 export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED> {}
 const ACKNOWLEDGED = {
   ...STANDING,
-  /** The last committed entry that it has acknowledged, in any term. */
+  /** The index of the last committed entry that the node has acknowledged, in any term. */
   commitIndex: t.integer,
 };
 
@@ -131,9 +135,9 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   isEmpty: t.optional(t.boolean, false),
   /**
-   * Node ids with their incarnations (data directory ids). While a cluster is forming: all that the
-   * sender knows, including its own, sorted by id. Afterwards: those of some members that the
-   * sender has admitted. Absent from a client.
+   * The nodes that the sender knows, each with its incarnation (data directory id). While a cluster
+   * is forming, this lists all of them, including the sender, sorted by id. Afterwards it lists
+   * some of the members that the sender has admitted. Absent from a client.
    */
   acquaintances: t.optional(FOUNDERS, null),
   /**
@@ -160,8 +164,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
   hasLeader: t.optional(t.boolean, false),
   /**
-   * From a node: the highest store level that it supports. If it is absent, the capabilities
-   * show it. Levels above 7 have no capability.
+   * From a node: the highest store level that it supports. If this field is absent, the level is
+   * inferred from `capabilities`. Levels above 7 have no capability, and are announced only here.
    */
   newestLevel: t.optional(t.integer, null),
   /**
@@ -169,7 +173,10 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    * an operator requests it. Absent means none.
    */
   heldLevel: t.optional(t.integer, null),
-  /** Only 0.3.0 sends and uses it: the memory that a peer has for keys and their history. */
+  /**
+   * The memory that the sending node has for keys and their history. Only release 0.3.0 sends and
+   * reads this field.
+   */
   versionsMaxBytes: t.optional(t.integer, null),
   /**
    * From a node: the version of the request set that it supports. The requests of 0.3.0 and earlier
@@ -218,8 +225,9 @@ export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
   /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
   replaces: REPLACES,
   /**
-   * Marks a node that runs on a copy of a member's data directory, and must never participate
-   * again. With `wrongIncarnation` that is the refused peer; with `wrongNode`, the refusing node.
+   * Whether one of the two nodes runs on a copy of a member's data directory, and so must never
+   * participate again. If `code` is `wrongIncarnation`, the copy is the refused peer. If it is
+   * `wrongNode`, the copy is the refusing node.
    */
   isCopy: t.flag,
   /** With `protocolVersion`: the node accepts only TLS connections. */

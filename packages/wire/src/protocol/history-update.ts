@@ -44,6 +44,9 @@ export const HISTORY_UPDATE = t.message("HistoryUpdate", 0x08, {
   origin: t.nullable(t.identifier),
   /** Consecutive, oldest first. */
   epochs: EPOCHS,
-  /** The origins that this one has superseded through a restore or recovery, newest first. */
+  /**
+   * The ids of the earlier histories that a restore or recovery has replaced with `origin`, newest
+   * first.
+   */
   replaces: REPLACES,
 });

@@ -41,8 +41,9 @@ export function parseIdentityUri(
 }
 
 /**
- * The configured name of a member. A node that joins by itself appends a dot and six hexadecimal
- * digits to its name, because a member id is never reused.
+ * The name that a member was configured with, such as `n1` for the id `n1.3fa9c2`. A member id is
+ * never reused, so a node that adds itself to the cluster forms its id by appending a dot and six
+ * hexadecimal digits to its name.
  */
 export function nameOfMember(id: NodeId): string {
   return id.replace(/\.[\da-f]{6}$/u, "");
@@ -50,9 +51,10 @@ export function nameOfMember(id: NodeId): string {
 
 /**
  * Whether the member `id` is provisional: it replaced a member of the same name, and no operator
- * has confirmed that. This status never expires, because the replacement may be a host that booted
- * without its data volume and stores its data on the root disk. That mistake may show only at its
- * next reboot, however much later.
+ * has confirmed the replacement.
+ * A replacement can be an accident: a host boots without its data volume, finds no data, and joins
+ * again with its data on the root disk. The mistake may go unnoticed until the host's next reboot,
+ * so the provisional status never expires.
  */
 export function isProvisional(id: NodeId, configuration: Configuration): boolean {
   const name = nameOfMember(id);

@@ -15,8 +15,9 @@ export type ClusterId = string;
 export type Incarnation = string;
 
 /**
- * Identifies a lineage: a log and everything derived from it. Separately bootstrapped servers have
- * different lineages, even under the same {@link ClusterId}. Same alphabet as {@link NodeId}.
+ * Identifies one bootstrap of a cluster, and so the log and all data that derive from it.
+ * Separately bootstrapped servers have different origin ids, even under the same {@link ClusterId}.
+ * Same alphabet as {@link NodeId}.
  */
 export type OriginId = string;
 

@@ -2,10 +2,11 @@ import { KEY_MAX_BYTES } from "./limits.ts";
 import type { KeyRange } from "./store.ts";
 
 /**
- * Returns an equivalent range whose bounds fit the key length limit. A derived bound, such as the
- * start of the next page, can exceed that limit.
- * If no valid key can be in the range, the result is an empty range located at the truncated start
- * key. That location ensures that a permission for the original range also covers the result.
+ * Returns a range that covers the same valid keys, but whose bounds fit the length limit. A
+ * computed bound, such as the start of the next page, can be longer than any valid key.
+ * If the range cannot contain a valid key, the result is an empty range that starts and ends at the
+ * truncated start key. That key is chosen so that a user with permission for the original range
+ * also has permission for the result.
  */
 export function withLegalBounds(range: KeyRange): KeyRange {
   const { key } = range;

@@ -1,6 +1,6 @@
 /*
- * Tracks buffers that are declared immutable ("lasting"). A large value in such a buffer is not
- * copied: the frame that carried it, the log and the store all share the same bytes.
+ * Tracks buffers that are declared immutable. A large value in such a buffer can be retained
+ * without a copy: the frame that carried it, the log and the store all share the same bytes.
  */
 import { unclearedBytes } from "./bytes.ts";
 

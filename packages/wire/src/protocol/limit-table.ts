@@ -1,10 +1,11 @@
 /*
- * The limits that a client can reach. The code reads its values here, `npm run fix` generates
- * docs/reference/limits.md from the rows and their headings, and a test exercises every row.
- *
- * Each row is its own export, so that a bundle holds only the rows that it uses. The state machine
- * enforces the store's limits when it applies an entry, so changing one needs a new store level
- * (data format version).
+ * The table of limits that a client can run into. Each export is one row, and its `beyond` says how
+ * each API reacts when the limit is exceeded. The code takes its limits from here, `npm run fix`
+ * generates docs/reference/limits.md from the rows and their headings, and a test exercises every
+ * row.
+ * The rows are separate exports so that a bundle holds only those that it uses. The state machine
+ * enforces the store's limits when it applies an entry, so all members must agree on them. Changing
+ * such a limit therefore needs a new store level (data format version).
  */
 import type { Limit } from "./limit.ts";
 

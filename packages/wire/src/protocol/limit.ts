@@ -1,6 +1,10 @@
 import type { RequestErrorCode } from "./error-codes.ts";
 
-/** What a node does beyond a limit, if it does not reply with an error. */
+/**
+ * What a node does when a limit is violated, if it does not reply with an error. `raises it` means
+ * that a value below a minimum is raised to that minimum. `evicts the idlest` drops the least
+ * recently active item to make room.
+ */
 type Reaction = "disconnects" | "waits" | "raises it" | "evicts the idlest" | "cancels the watch";
 
 type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange" | "PermissionDenied";
@@ -9,7 +13,7 @@ type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange" | "Perm
 export interface Limit {
   /** The limit, inclusive. */
   readonly value: number;
-  /** Whether smaller values are beyond the limit. Otherwise larger ones are. */
+  /** True if the limit is a minimum. Otherwise it is a maximum. */
   readonly isMinimum?: true;
   readonly unit: string;
   /** What is counted or measured. */

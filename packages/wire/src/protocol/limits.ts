@@ -1,4 +1,7 @@
-/* The limits of the wire format, under the names that the packages export. */
+/*
+ * The limits of the wire format, as exported constants. Most take their values from the `LIMITS`
+ * table.
+ */
 import * as LIMITS from "./limit-table.ts";
 
 /** Length prefix of a frame: an unsigned 32-bit integer, big-endian. */

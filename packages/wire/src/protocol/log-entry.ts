@@ -23,8 +23,8 @@ export interface LogEntry extends EntryId {
 }
 
 /**
- * The earliest and latest leader timestamps (wall clock) in a group of commands. A command without
- * a timestamp could have been written at any time.
+ * The earliest and latest timestamps in a group of commands, from the leader's wall clock. A
+ * command that has no timestamp is treated as if it could have been written at any time.
  */
 export interface StampRange extends t.Of<typeof STAMP_RANGE> {}
 export const STAMP_RANGE = t.map("stamps", { earliestMs: t.integer, latestMs: t.integer });
@@ -54,7 +54,10 @@ const ADDRESSES = sorted<MemberAddress>(
   ({ id }) => id,
 );
 
-/** A member and the incarnation (random id) of its data directory. */
+/**
+ * One of the original members of a cluster: its node id, and the incarnation (random id) of its
+ * data directory.
+ */
 export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
 const FOUNDER = { id: t.identifier, incarnation: t.identifier };
 export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER));
@@ -69,7 +72,7 @@ export const FOUNDERS = sorted<Founder>(
 );
 
 /**
- * An {@link Origin} lists at most this many predecessors, so that the list fits in a handshake
+ * The maximum length of `replaces` in an {@link Origin}, so that the list fits in a handshake
  * message.
  */
 export const REPLACES_MAX = 8;
@@ -82,9 +85,10 @@ export const REPLACED_ORIGINS = t.where(
 export const REPLACES = t.orEmpty(t.optional(REPLACED_ORIGINS, null));
 
 /**
- * Identifies a lineage: one history of a cluster, begun by a bootstrap, restore or recovery. A
- * leader creates the origin through the log once every member supports origins. A server with log
- * entries belongs to the lineage whose origin it reports.
+ * The unique identity of one lineage. A lineage is one unbroken history of a cluster: each
+ * bootstrap, restore or recovery starts a new one.
+ * The leader creates the origin by appending a configuration entry, once every member runs a
+ * release that supports origins. A server's origin says which lineage its log entries belong to.
  */
 export interface Origin extends t.Of<typeof ORIGIN> {}
 const ORIGIN = t.tuple(
@@ -93,8 +97,8 @@ const ORIGIN = t.tuple(
     id: t.identifier,
     /**
      * The current members that were already members when the origin was created, sorted by id. Only
-     * they can have entries without knowing the origin: a server that was added later started with
-     * an empty log.
+     * these servers can legitimately have log entries from before they knew the origin. Any server
+     * that was added later started with an empty log.
      */
     founders: FOUNDERS,
     /**
@@ -107,14 +111,14 @@ const ORIGIN = t.tuple(
 );
 
 /**
- * Marks a data directory whose cluster a restored or recovered one has superseded. A node never
- * starts on such a directory.
+ * The name of a file that marks a data directory as obsolete, because a restore or recovery has
+ * replaced its cluster. A node refuses to start on such a directory.
  */
 export const REPLACED_FILE = "replaced.json";
 
 /**
- * The `replaces` field of a lineage that succeeds `previous`, to spread into its {@link Origin}.
- * Empty if `previous` never had an origin.
+ * Builds the `replaces` field for the {@link Origin} of a cluster that replaces `previous`: the
+ * origin of `previous`, then the origins that it had replaced. Returns `{}` if there are none.
  */
 export function replacing(previous: {
   readonly origin?: OriginId | null;
@@ -149,11 +153,12 @@ const UNCHECKED_CONFIGURATION = t.tuple(
     /** Absent until the lineage has an origin. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**
-     * A node that joins automatically gets a suffixed id. If it replaces a member of the same name,
-     * it is provisional until an operator approves it. This lists the suffixed ids that are not
-     * provisional: an operator has named them in a change, or they were the first member with their
-     * name. Absent if there are none. An older release drops the list, which only makes
-     * replacements provisional again.
+     * The automatically joined members that need no further approval. Absent if there are none.
+     * A node that joins automatically gets its name plus a suffix as its id. If it replaces a
+     * member of the same name, it is provisional until an operator approves it. An id is listed
+     * here if an operator has named it in a membership change, or if it was the first member with
+     * its name.
+     * An older release drops this list. That is safe: it only makes replacements provisional again.
      */
     confirmed: unlessEmpty(IDS),
   },

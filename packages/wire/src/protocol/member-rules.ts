@@ -2,8 +2,9 @@
 import type { NodeStatus } from "./node-status.ts";
 
 /**
- * Whether this node's configuration is committed and not joint. Until then a change can be lost or
- * is only half done, and the leader rejects the next one (Raft §6).
+ * Whether this node's configuration is committed and not joint. An uncommitted membership change
+ * can still be lost, and a joint one is only half done. In both cases the leader rejects further
+ * changes (Raft §6).
  */
 export function isChangeComplete({
   commitIndex,

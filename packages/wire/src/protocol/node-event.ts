@@ -43,7 +43,7 @@ type Details = Readonly<Record<string, string | number | boolean | null>>;
 /** An event on a node, reported once. */
 export interface NodeEvent extends t.Of<typeof EVENT> {}
 const EVENT = t.map("event", {
-  /** Increases by one with each event of a process (`bootId`). */
+  /** Increases by one with each event. It starts over when the node's process restarts. */
   sequence: t.integer,
   kind: t.word<NodeEventKind>(NODE_EVENT_KINDS, "word"),
   severity: t.word<EventSeverity>(["info", "good", "warning", "bad"]),

@@ -20,11 +20,17 @@ const MEMBER = t.map("member", {
   address: t.address,
   /** Whether it currently votes, in either half of a joint configuration. */
   voter: t.boolean,
-  /** If an older node omits it, `voter` decides between `voter` and `learner`. */
+  /**
+   * Older nodes omit this field. The role is then "voter" if the `voter` flag is set, and otherwise
+   * "learner".
+   */
   role: t.decodedBy(MEMBER_ROLE, (value, name, { voter }) =>
     MEMBER_ROLE.decode(value ?? (voter === true ? "voter" : "learner"), name),
   ),
-  /** Present during a change if the member is a new voter, but not an old one. */
+  /**
+   * Present during a membership change if the member votes in the new configuration, but not in the
+   * old one.
+   */
   incoming: t.orNil(t.flag),
   /** Where it serves etcd's API. Absent if it does not, or has not connected since this node started. */
   etcdUrl: t.optional(t.text, null),
@@ -113,19 +119,23 @@ export interface NodeStatus extends t.Of<typeof STATUS> {}
 const STATUS = t.map("status", {
   clusterId: t.identifier,
   nodeId: t.identifier,
+  /** The unique id of the node's data directory. */
   incarnation: t.identifier,
   /** Changes with each start. */
   bootId: t.identifier,
   softwareVersion: t.shortName,
   /**
-   * The current data format version of the node's store. While an upgrade waits for an operator,
-   * the data directory's format version is reported instead. Null or absent from 0.2.0 and earlier,
-   * and from a node without data.
+   * The data format version of the node's store. While `isUpgradeHeld`, it is the version that the
+   * data directory requires, which is newer if an attempt to finish the upgrade was interrupted.
+   * Null or absent if the node has no data, or runs 0.2.0 or earlier.
    */
   format: t.defaulted(t.nullable(t.integer), null),
-  /** The newest data format that its version supports. Null or absent whenever `format` is. */
+  /** The newest data format that the node's software supports. Null or absent whenever `format` is. */
   newestFormat: t.defaulted(t.nullable(t.integer), null),
-  /** Whether its store keeps its format until an operator finishes the upgrade. Absent means false. */
+  /**
+   * Whether the store stays at its old data format until an operator finishes the upgrade. Absent
+   * means false.
+   */
   isUpgradeHeld: t.defaulted(t.boolean, false),
   pid: t.integer,
   uptimeMs: t.number,
@@ -200,7 +210,7 @@ const STATUS = t.map("status", {
    * or absent if the node knows none, or runs 0.1.
    */
   origin: t.defaulted(t.nullable(t.identifier), null),
-  /** The earlier origins that this cluster has superseded by a restore or recovery, newest first. */
+  /** The `origin` values that this cluster had before its restores or recoveries, newest first. */
   replaces: t.orNil(t.defaulted(REPLACED_ORIGINS, [])),
   /** Present while the node has no data and is not a member. It then reports an empty log. */
   waiting: t.defaulted(t.nullable<WaitingStatus>(WAITING_STATUS), null),
@@ -222,7 +232,7 @@ const STATUS = t.map("status", {
   storeMaxBytes: t.defaulted(t.integer, 0),
   /** The oldest revision that can be read. */
   compactRevision: t.defaulted(t.integer, 0),
-  /** When the store was at that revision, in ms since 1970. Null if that was not recorded. */
+  /** When the store was at `compactRevision`, in ms since 1970. Null if that was not recorded. */
   oldestRevisionAtMs: t.defaulted(t.nullable(t.integer), null),
   /**
    * The memory used by old revisions, which may fill the part of the quota that `storeBytes` leaves
@@ -231,8 +241,8 @@ const STATUS = t.map("status", {
   historyBytes: t.defaulted(t.nullable(t.integer), null),
   /**
    * Set if this node, as leader, had to compact revisions sooner than the `history-ms` setting
-   * asks. It names the limit that forced this: `quota`, `history-bytes` or (0.3.0) `memory`.
-   * Otherwise null.
+   * asks. It names the limit that forced this: `quota` or `history-bytes`. Release 0.3.0 may also
+   * report `memory`. Otherwise null.
    */
   historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
   /** Number of open leases. */
@@ -248,16 +258,20 @@ const STATUS = t.map("status", {
   faultsAllowed: t.later(t.boolean, false),
   /** Faults injected into the node's links. */
   faults: t.later(LINK_FAULTS, []),
-  /** Faults injected by `AimFault`. Its link faults also appear in `faults`. */
+  /** The faults injected by `AimFault` requests. Those that affect links also appear in `faults`. */
   aimedFaults: t.defaulted(t.list(AIMED_FAULT), []),
   /**
-   * Hash of the application at `lastApplied`. Null or absent without an application or a `hash`
-   * method. With a `hashVersion` N it begins with `N:`, and only equal versions are comparable.
+   * Hash of the application (the user's own state machine) at `lastApplied`. Null or absent if
+   * there is no application, or it has no `hash` method. If the application declares `hashVersion`
+   * N, the hash begins with `N:`. Only hashes of the same version are comparable.
    */
   applicationHash: t.defaulted(t.nullable(HASH), null),
   /** Null or absent from a node that runs 0.1. */
   security: t.defaulted(t.nullable<SecurityStatus>(SECURITY), null),
-  /** Describes the latest snapshot if it failed its check. The node then keeps its log. */
+  /**
+   * Set if the latest snapshot failed verification, and describes the failure. The node then does
+   * not compact its log.
+   */
   snapshotFailure: t.defaulted(t.nullable(t.text), null),
   /**
    * If the node is barred from the cluster because its data directory was cloned or rolled back:
@@ -269,8 +283,9 @@ const STATUS = t.map("status", {
   /** With the setting `slow`: how long each Raft message takes to reach this node. */
   messageDelayMs: t.optional(t.integer, 0),
   /**
-   * Set if the application has a hash, but the node has not computed it, so that `applicationHash`
-   * is null. The value is the application's `hashVersion`.
+   * The application's `hashVersion`, set only if the node skipped computing `applicationHash`. It
+   * tells that case apart from an application without a hash, since `applicationHash` is null in
+   * both.
    */
   skippedHashVersion: t.defaulted(t.nullable(t.integer), null),
 });

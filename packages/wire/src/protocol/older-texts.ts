@@ -46,7 +46,10 @@ export const NEEDS_TLS = t.decodedBy(t.flag, (value, _, { message }) => {
   return value === true || isImplied ? true : undefined;
 });
 
-/** The field `refusalCode` of a peer's status. An older node's refusal may imply it. */
+/**
+ * The field `refusalCode` of a peer's status. If an older node omits the field, the code is
+ * inferred from the text in `refusal`.
+ */
 export const REFUSAL_CODE = t.decodedBy(
   t.optional(t.identifier, null),
   (value, name, { refusal }) => {

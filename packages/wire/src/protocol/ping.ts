@@ -12,8 +12,8 @@ export type Pong = t.Of<typeof PONG>;
 export const PONG = t.message("Pong", 0x04, {
   nonce: namedInteger("nonce"),
   /**
-   * How long the sender was busy since the previous Ping, in ms. This delay is not due to the
-   * network. Absent means 0.
+   * How long the process that sends this Pong has been busy since the previous Ping, in ms. It lets
+   * the other side tell a busy process from a slow network. Absent means 0.
    */
   busyMs: t.optional(namedInteger("busyMs"), 0),
 });

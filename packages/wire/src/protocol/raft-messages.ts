@@ -11,6 +11,11 @@ import { decodeKeptEntries, recordPartsOf } from "./codec/entries.ts";
 import * as t from "./codec/schema.ts";
 import { CONFIGURATION, type LogEntry } from "./log-entry.ts";
 
+/**
+ * The codec for log entries, which travel as one binary field. Decoding copies them out of the
+ * frame, because the log keeps them. When encoding, `recordPartsOf` avoids copying large entries,
+ * and returns null for small ones.
+ */
 const ENTRIES = t.custom<readonly LogEntry[]>(
   "bytes",
   (value, name) => {
@@ -64,8 +69,9 @@ export const RAFT_CODECS = t.byType(
       prevLogTerm: t.integer,
       leaderCommit: t.integer,
       /**
-       * The leader's latest confirmation round. Followers echo it immediately, and a majority of echoes
-       * proves that it was still the leader after the round began (Diss. §6.4).
+       * The number of the leader's latest round of heartbeats. Followers copy it into their replies
+       * at once. When a majority has done so, the leader knows that it still led after the round
+       * began, as a linearizable read requires (Diss. §6.4).
        */
       round: t.integer,
       entries: ENTRIES,
@@ -118,8 +124,9 @@ export const RAFT_CODECS = t.byType(
       /** On failure, the term of the conflicting entry, or null if the log is too short. */
       conflictTerm: t.nullable(t.integer),
       /**
-       * On failure, the first index of that term, or the last index + 1 if the log is too short. 0 if
-       * the request had a stale term: the reply then carries no information about the log.
+       * On failure, the follower's first index with `conflictTerm`, or its last index + 1 if its
+       * log is too short. 0 if the request had a stale term: the reply then carries no information
+       * about the log.
        */
       conflictIndex: t.integer,
       round: t.integer,
@@ -200,8 +207,8 @@ export const RAFT_CODECS = t.byType(
     /** Log index of `configuration`, or 0 for the bootstrap configuration. */
     configurationIndex: t.integer,
     /**
-     * Distinguishes the sender's file from others with the same index: a transfer can resume only on
-     * identical bytes.
+     * Identifies the sender's snapshot file. Two snapshots of the same index may differ in their
+     * bytes, so an interrupted transfer can resume only with the same file.
      */
     snapshotId: t.identifier,
     totalBytes: t.integer,

@@ -2,7 +2,7 @@ import * as t from "./codec/schema.ts";
 import { ADDRESS_MAPS } from "./log-entry.ts";
 import { TERM_RUN, type TermRun } from "./node-status.ts";
 
-/** Capability of a node that supports Recover and ReadCopy. */
+/** Capability of a node that supports the requests of `quorate recover`: Recover and ReadCopy. */
 export const RECOVERY_CAPABILITY = "recovery";
 
 /**
@@ -12,6 +12,7 @@ export const RECOVERY_CAPABILITY = "recovery";
 export interface LogPosition extends t.ObjectOf<typeof POSITION> {}
 const POSITION = {
   id: t.identifier,
+  /** The unique id of the node's data directory. */
   incarnation: t.identifier,
   lastLogIndex: t.integer,
   lastLogTerm: t.integer,
@@ -34,7 +35,12 @@ const SURVIVOR = {
 export interface SurvivorLog extends t.Of<typeof LOG> {}
 const LOG = t.map("survivor log", {
   ...SURVIVOR,
+  /**
+   * The unique id of this generation of the cluster. Each restore or recovery starts a new
+   * generation.
+   */
   origin: t.nullable(t.identifier),
+  /** The ids of the earlier generations that this one has superseded. */
   replaces: t.list(t.identifier),
   /** The last entry that it knows to be committed, and the store's revision there. */
   commitIndex: t.integer,
@@ -81,8 +87,8 @@ export const SURVIVOR_STATE = t.map("survivor state", {
   /** The members that it is connected to. */
   connected: t.list(t.identifier),
   /**
-   * The plan for which the node is sealed, or else the plan of the recovery that made it a member.
-   * Null if there is none.
+   * For a sealed node, the plan of the recovery in progress. For a member of a recovered cluster,
+   * the plan of the recovery that created that cluster. Otherwise null.
    */
   plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
   /** The node runs on a cloned or rolled-back disk, and counts toward no quorum. */

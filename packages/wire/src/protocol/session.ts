@@ -8,7 +8,10 @@ export const OPERATION = t.tuple("session", {
   sessionId: t.integer,
   /** The write's sequence number in the session: 1, 2, 3, … A retry keeps its number. */
   serial: t.integer,
-  /** The client has received the replies to all lower serials, so the cluster can discard them. */
+  /**
+   * The client has received the reply to every write whose `serial` is below this number, so the
+   * cluster can discard those stored replies.
+   */
   ackedBelow: t.integer,
 });
 

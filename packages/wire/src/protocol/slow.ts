@@ -15,7 +15,10 @@ export function isSlow({ messageDelayMs = 0 }: Pick<NodeStatus, "messageDelayMs"
   return messageDelayMs > 0;
 }
 
-/** How long to wait for something that takes at most `usualMs` on an ordinary cluster. */
+/**
+ * Scales a timeout for slow mode: returns `usualMs`, multiplied by `SLOW.timeoutFactor` if `slow`
+ * is true.
+ */
 export function pacedMs(usualMs: number, slow: boolean | undefined): number {
   return slow === true ? usualMs * SLOW.timeoutFactor : usualMs;
 }

@@ -135,8 +135,8 @@ export interface WatchEvent {
 }
 
 /**
- * The operation that reads `selection`. The fields are copied one by one, because a spread of this
- * many is slow.
+ * Builds the range operation that reads `selection`. The fields are copied one by one, because
+ * spreading an object with this many fields is slow.
  */
 export function rangeOperation(selection: RangeSelection): Extract<Operation, { kind: "range" }> {
   return {

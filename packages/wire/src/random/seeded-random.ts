@@ -1,9 +1,10 @@
 import { RunningHash } from "./running-hash.ts";
 
 /**
- * A seeded random source (xoshiro128**). {@link SeededRandom.fork} gives each purpose its own, so an
- * extra draw for one purpose does not shift the others. Tests and recordings name seeds, so the
- * sequence for a seed must never change.
+ * A seeded random number generator (xoshiro128**). Use {@link SeededRandom.fork} to get a separate
+ * generator for each purpose, so that an extra draw for one purpose does not change the numbers for
+ * the others. Tests and recordings rely on specific seeds, so the sequence for a seed must never
+ * change.
  */
 export class SeededRandom {
   readonly #seed: string;

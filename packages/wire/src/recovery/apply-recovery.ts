@@ -19,11 +19,16 @@ import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
  * Errors that are retried. A restarting node causes them, and so does a concurrent recovery that is
- * further ahead.
+ * further ahead. `hidden` means that a survivor is connected to a member that this process cannot
+ * reach.
  */
 const TRANSIENT_CODES: readonly RecoveryErrorCode[] = ["unreachable", "hidden", "unfinished"];
 
 export interface RecoveryProgress {
+  /**
+   * `sealing` takes the surviving nodes out of the old cluster. The next three steps make a backup
+   * of the best surviving log. `founding` bootstraps the new cluster from that backup.
+   */
   readonly step: "sealing" | "copying" | "verifying" | "saving" | "founding";
   /** From 0 to 1, or null if the end is not known. */
   readonly fraction: number | null;

@@ -2,10 +2,11 @@ import type { LogIndex, Term } from "../protocol/ids.ts";
 import type { SurvivorLog } from "../protocol/recovery.ts";
 
 /**
- * Chooses the log that a recovery keeps. Candidates must contain every entry that any survivor
- * knows to be committed, and the most up-to-date candidate wins (Raft §5.4.1). The first condition
- * is needed because, among fewer nodes than a quorum, the most up-to-date log may lack a committed
- * entry (Raft Figure 8). Ties go to the earlier of `logs`, which must not be empty.
+ * Chooses which surviving node's log to keep when recovering from a lost quorum. Only logs that
+ * contain every entry known to be committed are considered, and the most up-to-date of them wins
+ * (Raft §5.4.1). Being up to date is not enough: among fewer nodes than a quorum, the most
+ * up-to-date log may lack a committed entry (Raft Figure 8). In a tie, the first in `logs` wins.
+ * `logs` must not be empty.
  */
 export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
   const highestCommitLog = logs.reduce((a, b) => (b.commitIndex > a.commitIndex ? b : a));

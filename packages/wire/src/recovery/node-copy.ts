@@ -13,8 +13,8 @@ import { describeTransientFailure } from "./survey.ts";
 const CHUNK_TIMEOUT_MS = 30_000;
 
 /**
- * Reads the backup file that a surviving node builds from its whole log during a recovery. Methods
- * throw RecoveryError.
+ * Reads a surviving node's copy of its data during a recovery. The copy is a backup file that the
+ * node builds from its whole log. Methods throw RecoveryError.
  */
 export class NodeCopy {
   readonly #caller: NodeCaller;
@@ -26,8 +26,9 @@ export class NodeCopy {
   }
 
   /**
-   * Waits until the node has written the file, for as long as `onWork` returns true. Returns the
-   * file's size.
+   * Polls until the node has written the file, and returns the file's size.
+   * @param onWork Gets the number of bytes that the node has processed so far. If it returns false,
+   * the wait fails.
    */
   async waitUntilWritten(onWork: (workedBytes: number) => boolean): Promise<number> {
     for (;;) {
@@ -45,7 +46,10 @@ export class NodeCopy {
     return data.slice(0, length);
   }
 
-  /** Reads the whole file, and checks that it is intact and ends where the plan says. */
+  /**
+   * Reads the whole file, and checks that it is intact and ends at the log index and term in the
+   * recovery plan.
+   */
   async verify(sizeBytes: number, onProgress: (bytes: number) => void): Promise<BackupSummary> {
     const { name, lastLogIndex, lastLogTerm } = this.#source;
     const decoder = new BackupDecoder();
@@ -69,8 +73,8 @@ export class NodeCopy {
   }
 
   /**
-   * Reads and verifies the file again and yields the store's snapshot in it, so that an identical
-   * backup file can be written.
+   * Yields the store snapshot that the file contains, so that the caller can write an identical
+   * backup file. This reads and verifies the file again.
    */
   async *content(
     sizeBytes: number,

@@ -9,9 +9,11 @@ import { assess, isSealed, checkSameCluster } from "./recovery-plan.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
- * How long to retry each of these errors, which can be transient just after a failure. For example,
- * the leader may not have stepped down yet, or a machine that has lost power may look connected
- * until its peers miss its pings.
+ * How long to retry each of these errors, which can be transient just after a failure.
+ * - `quorum`: the cluster seems to need no recovery, but its leader may be about to step down.
+ * - `unfinished`: a recovered cluster exists, but cannot serve yet.
+ * - `hidden`: an unreachable member still looks connected to a survivor. A machine that has lost
+ * power does so until its peers miss its pings.
  */
 const RETRY_MS_BY_CODE: Partial<Record<RecoveryErrorCode, number>> = {
   quorum: 2000,
@@ -23,7 +25,10 @@ export interface RecoveryTarget extends NodeCaller, Pick<InitOptions, "extraMs">
   readonly endpoints: readonly string[];
   /** The call fails after this long without progress. */
   readonly timeoutMs: number;
-  /** Scales the wait for a leader to step down, for a cluster that runs with the `slow` setting. */
+  /**
+   * Lengthens the retry times for a cluster with the `slow` setting, whose messages are delayed on
+   * purpose. Its leader takes longer to step down.
+   */
   readonly paced?: (usualMs: number) => number;
 }
 

@@ -1,15 +1,17 @@
 import { QuorateError } from "../protocol/errors.ts";
 
 /**
+ * Why a recovery from quorum loss failed. A recovery first seals the surviving members (takes them
+ * out of Raft and freezes their logs), and then creates a new cluster from them.
  * - `unreachable`: no node with data replies, or a surviving member has stopped replying.
  * - `denied`: a node does not accept the caller.
  * - `quorum`: the cluster has a leader, or enough voters to elect one.
- * - `sealedQuorum`: it has a quorum if the voters taken out by an unfinished recovery return.
- * - `hidden`: a member that the caller cannot reach is connected to a survivor.
- * - `mismatch`: the nodes do not belong together, or one runs too old a version.
+ * - `sealedQuorum`: it would have a quorum with the voters that an unfinished recovery has sealed.
+ * - `hidden`: the caller cannot reach a member, but a survivor is still connected to it.
+ * - `mismatch`: the nodes are not from the same cluster, or one runs too old a version.
  * - `moved`: the nodes' state no longer matches the recovery plan.
  * - `refused`: a survivor rejected a recovery step.
- * - `reserved`: it is too late to cancel.
+ * - `reserved`: it is too late to cancel, because a survivor has promised to join the new cluster.
  * - `unfinished`: the recovered cluster is being bootstrapped, but cannot serve yet.
  */
 export type RecoveryErrorCode =

@@ -6,6 +6,7 @@ import { bestLog, divergentEntries } from "./best-log.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { ReachedNode, Survey } from "./survey.ts";
 
+/** A member that is still reachable after the cluster has lost its quorum. */
 export interface Survivor extends ReachedNode {
   /**
    * The number of entries at the end of this node's log that the recovery drops, although they may
@@ -74,6 +75,10 @@ export function assess(survey: Survey): Assessment | RecoveryError {
   return { plan: createPlan(survivors, best, lost), survivors, source, lost, ignored };
 }
 
+/**
+ * Whether a recovery has taken the node out of the old cluster. In the phase `reserved`, the node
+ * has also promised to bootstrap the recovered cluster, which cannot be undone.
+ */
 export function isSealed({ phase }: ReachedNode): boolean {
   return phase === "sealing" || phase === "sealed" || phase === "reserved";
 }

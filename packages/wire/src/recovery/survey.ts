@@ -22,8 +22,8 @@ export interface Survey {
 }
 
 /**
- * Asks the endpoints, and every member that any of them names.
- *
+ * Queries the recovery state of the nodes at `endpoints`, and of every member that those nodes
+ * list.
  * @throws RecoveryError `denied` or `mismatch`.
  */
 export async function surveyNodes(
@@ -41,8 +41,9 @@ export async function surveyNodes(
       failures.set(address, node);
       return;
     }
-    // Prefer a reply from the node's own address: an endpoint may be a load balancer, which could
-    // route the next connection to another node.
+    // A node may reply at several addresses, and is recognized by its `incarnation` (the id of its
+    // data directory). Prefer the reply from its own address: an endpoint may be a load balancer,
+    // which could route the next connection to another node.
     const { incarnation, members } = node.log;
     if (!nodes.has(incarnation) || address === node.log.address) nodes.set(incarnation, node);
     // Require this cluster's id, because another cluster may have taken over a lost member's

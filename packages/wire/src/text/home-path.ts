@@ -1,10 +1,10 @@
 /**
- * Expands a leading `~` or `$HOME` in a path. A shell may leave it unexpanded in quotes or after a
- * flag's `=`, and never sees a path in a settings file.
- *
- * @param home is called only if expansion is needed, because a user may have no home directory.
- * @param exists whether the literal path exists. If so it is not expanded, because earlier releases
- * stored data in a directory literally named `~`.
+ * Expands a leading `~` or `$HOME` in a path. The shell does not always do that: the path may be
+ * quoted, be given as `--flag=~/x`, or come from a settings file.
+ * @param home returns the home directory. It is called only if needed, because a user may have
+ * none.
+ * @param exists tests whether a path exists. A path that exists as written is not expanded, because
+ * earlier releases may have stored data in a directory literally named `~`.
  */
 export function expandHome(
   path: string,

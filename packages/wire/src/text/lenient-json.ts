@@ -1,8 +1,9 @@
 import { parseShallowJson } from "./shallow-json.ts";
 
 /**
- * Matches a JSON string, or a trailing comma in an array or object. The closing quote is optional,
- * because an unterminated string would otherwise be rescanned from each escaped quote in it.
+ * Matches a trailing comma in an array or object. It also matches whole strings, so that commas
+ * inside them are skipped. A string's closing quote is optional to avoid quadratic time: otherwise
+ * an unterminated string would fail to match, and be scanned again from each escaped quote in it.
  */
 const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/gsu;
 

@@ -5,7 +5,9 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\
 
 /**
  * Escapes untrusted text for one line of a terminal, log or message. Control and bidirectional
- * characters become `\x1b`, `\n` or `\u202e`. A non-UTF-8 byte from `textOfBytes` becomes `\xfc`.
+ * characters become escapes such as `\x1b` or `\u202e`, and so do line breaks. `textOfBytes`
+ * decodes a byte that is not valid UTF-8 to a lone surrogate, which is shown here as the original
+ * byte, such as `\xfc`.
  */
 export function visibleText(text: string): string {
   return text.replace(

@@ -8,8 +8,8 @@ const DESCRIPTION_MIN_COLUMNS = 28;
 /** An indented label, a gap, and its description. */
 const ROW = /^( +\S.*? {2,})(\S.*)$/u;
 /**
- * The heading above example commands. Their descriptions go below them, so that a line can be
- * pasted.
+ * Matches the heading of a block of example commands. There, each description goes below its
+ * command, so that the command's whole line can be pasted into a shell.
  */
 const EXAMPLES = /^Examples:$/mu;
 
@@ -32,7 +32,8 @@ function fits(line: string): boolean {
 }
 
 function wrapBlock(block: string): string {
-  // A line of prose that ends within a sentence continues on the next one.
+  // Join each line of prose that ends mid-sentence with the next line, so that the text can be
+  // wrapped anew.
   const lines = block.replaceAll(/(?<=^\S.*[^.:\n])\n(?=\S)/gmu, " ").split("\n");
   const isDescriptionBelow =
     EXAMPLES.test(block) ||

@@ -1,4 +1,7 @@
-/** The rows of a trace, which the daemon writes and the CLI reads. Pure. */
+/**
+ * The row format of traces, which record a node's Raft events. The daemon writes traces and the CLI
+ * reads them. This module does no I/O.
+ */
 export { FROM_ELECTION, FROM_LATEST } from "./trace-starts.ts";
 export type { Cell, Cells, Row } from "./trace-rows.ts";
 export {

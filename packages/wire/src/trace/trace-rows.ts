@@ -1,7 +1,8 @@
 /*
- * A trace records the Raft core's inputs and outputs as rows of cells, listed in
- * docs/internals/recording-file.md. Frequent operations are written as plain values, so that
- * tracing allocates nothing and retains no message. Rare ones are one cell of JSON.
+ * A trace records the Raft core's inputs and outputs, one row each. A row is a list of primitive
+ * values, called cells; docs/internals/recording-file.md lists the layouts. Frequent operations use
+ * one cell per field, so that tracing allocates nothing and keeps no reference to a message. Rare
+ * operations are serialized as JSON into a single cell.
  */
 import type { LogEntry } from "../protocol/log-entry.ts";
 import type { RaftMessage } from "../protocol/raft-messages.ts";
@@ -16,7 +17,10 @@ export type Row = readonly Cell[];
 export type Cells = (Cell | undefined)[];
 export const END = undefined;
 
-/** Kinds of rows that record the effects of the preceding input. */
+/**
+ * Kinds of rows that record the effects of the preceding input. A `dice` row holds a random number
+ * that the core drew.
+ */
 const EFFECTS: ReadonlySet<unknown> = new Set([
   "dice",
   "result",

@@ -1,8 +1,9 @@
 import type { TracePage } from "../protocol/requests/lab.ts";
 
 /*
- * Special cursors that a trace reader can send instead of the previous page's cursor. Their
- * `bootId` matches no real process, so a node that does not support them starts at its oldest page.
+ * A node's trace of Raft events is read page by page, and the reader normally sends back the
+ * previous page's cursor. The special cursors here select a starting point instead. Their `bootId`
+ * matches no real process, so a node that does not support them starts at its oldest page.
  */
 type TraceCursor = Pick<TracePage, "bootId" | "position">;
 

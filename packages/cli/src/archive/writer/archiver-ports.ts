@@ -4,7 +4,7 @@ import type { BackupSummary } from "@quorate/wire/backup";
 
 import type { ArchiveTarget } from "../target.ts";
 
-/** The cluster. Its methods fail with a `RequestError` or a `BackupError`. */
+/** The cluster that is being archived. Its methods fail with a `RequestError` or a `BackupError`. */
 export interface ArchiveSource {
   read(after: LineagePosition | null, signal: AbortSignal): Promise<ReadEntriesReply>;
   /** Saves a backup to a local file, which exists until `use` has finished. */
@@ -30,7 +30,7 @@ export interface WriterProcess {
   readonly startTime: string;
 }
 
-/** The archiver updates these, and `/metrics` reads them. */
+/** The archiver's progress and counters, which it publishes at `/metrics`. */
 export interface ArchiveProgress {
   /**
    * The archive can restore every write that was acknowledged before this time on the
@@ -41,8 +41,8 @@ export interface ArchiveProgress {
   fullBackups: number;
   failures: number;
   /**
-   * Counts events, such as failed requests to the target, after which archived objects may be
-   * missing. An increase triggers a check of the archive.
+   * Counts incidents that may have lost archived objects, such as a failed request to the archive's
+   * storage. An increase triggers a check of the archive.
    */
   suspectedLosses: number;
 }

@@ -10,8 +10,8 @@ import { type StopSignals, writeLineage } from "./lineage-writer.ts";
 import { retry } from "./retry.ts";
 
 /**
- * At startup these errors are mistakes of the operator, and fatal. Later they may be transient, and
- * are retried.
+ * Error codes that end the archiver if they occur at startup, where they point to a mistake in its
+ * setup. Later the same errors may be transient, so they are retried.
  */
 const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
   "permissionDenied",
@@ -21,11 +21,13 @@ const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Archives the cluster continuously. An archive consists of lineages, each a separate sequence of
- * backups and log segments, named by the cluster's origin ID and a fork number. A restore or
- * recovery gives the cluster a new origin ID, and so starts a new lineage. If the cluster loses
- * entries that were already archived, a new lineage starts with the next fork number. Rejects with
- * the reason of `signals.stop`, or with a fatal error.
+ * Archives the cluster continuously. Rejects with the reason of `signals.stop`, or with a fatal
+ * error.
+ * Each unbroken history of the cluster is archived separately, as a "lineage" of backups and log
+ * segments. A lineage is named by the cluster's origin (a unique ID) and a fork number. A new one
+ * starts in two cases:
+ * - A restore or recovery has given the cluster a new origin.
+ * - The cluster has lost entries that were already archived. The fork number then increases.
  */
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;

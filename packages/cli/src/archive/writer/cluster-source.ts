@@ -20,21 +20,26 @@ import type { ArchiveSource } from "./archiver-ports.ts";
  */
 const OTHER_NODE_TIMEOUT_MS = 1000;
 /**
- * Added to the read timeout after a read has timed out, because the link may be slow. It applies
- * until a reply is smaller than `SMALL_REPLY_BYTES`.
+ * Extra time for reads after one has timed out, because large replies may be crossing a slow link.
+ * The extra time is dropped once a reply is smaller than `SMALL_REPLY_BYTES`.
  */
 const SLOW_LINK_MS = 30_000;
 const SMALL_REPLY_BYTES = 65_536;
 const LEADER_SEARCH_PAUSE_MS = 5000;
 
+/**
+ * Reads log entries and full backups from a live cluster, for the archiver. A second node's reply
+ * is used only if it has the same `origin` (the cluster's unique id) as the first reply.
+ */
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraMs = 0;
   const readFromLeader = leaderReader(client);
   let endpointProbes: Promise<unknown> | undefined;
   return {
     async read(after, signal) {
-      // Contact every endpoint before the first read, to detect one that belongs to another
-      // cluster. The client's own check waits only briefly for a slow endpoint.
+      // Contact every endpoint before the first read, so that the client notices if any belongs to
+      // another cluster. The client checks this by itself too, but waits only briefly for a slow
+      // endpoint.
       endpointProbes ??= Promise.allSettled(
         client.endpoints.map((one) =>
           client.status(one, { signal, timeoutMs: OTHER_NODE_TIMEOUT_MS }),
@@ -48,8 +53,9 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       });
       if (reply.records.length < SMALL_REPLY_BYTES) extraMs = 0;
       if (!reply.isCompacted) {
-        // Entries are timestamped by the leader's clock. A follower's reply without entries does
-        // not reveal that clock, so ask the leader.
+        // The archiver needs the leader's current time, because entries are timestamped by the
+        // leader's clock. A follower that has no new entries cannot supply that time, so ask the
+        // leader.
         const lacksTime = reply.summary?.isLeader === false && reply.records.length === 0;
         const leaderReply = lacksTime ? await readFromLeader(after, signal) : null;
         return leaderReply?.origin === reply.origin && !leaderReply.isCompacted

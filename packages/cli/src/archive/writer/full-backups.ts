@@ -41,9 +41,10 @@ export class FullBackups {
   #logSinceBackup: LineageListing["logSinceBackup"];
   #lastSegmentIndex: LogIndex;
   /**
-   * `progress.suspectedLosses` counts the events after which archived objects may be missing. This
-   * is its value when the archive was last checked. Null until the previous archiver's newest
-   * backup has been verified.
+   * The value of `progress.suspectedLosses` when the archive was last checked. That counter rises
+   * whenever archived objects may have been lost, for example after a failed storage request, so a
+   * different value means that a new check is due. Null until the first check, which also verifies
+   * the backup left by the previous archiver.
    */
   #suspectedLossesAtLastCheck: number | null = null;
 
@@ -116,8 +117,8 @@ export class FullBackups {
   }
 
   /**
-   * Verifies an earlier writer's full backup, and then rechecks the archive after each suspected
-   * loss of objects.
+   * Verifies the full backup left by the previous archiver. Then rechecks the archive whenever
+   * objects may have been lost.
    */
   async monitor(signal: AbortSignal): Promise<never> {
     const { clock, progress } = this.#ports;

@@ -23,8 +23,8 @@ export interface LineageListing {
   readonly fulls: readonly ArchivePart[];
   readonly lastSegment: ArchivePart | null;
   /**
-   * The segments have no gaps after this log index, so restoring the latest state needs a full
-   * backup at or after it.
+   * After this log index, the archived segments have no gaps. Only a full backup at or after this
+   * index can therefore be rolled forward to the latest state.
    */
   readonly gaplessAfterIndex: LogIndex;
   /** The segments after the newest full backup. */
@@ -34,7 +34,7 @@ export interface LineageListing {
 /**
  * Lists the full backups and the recent log segments. Segments are stored in folders called groups,
  * and only the groups that may contain segments after the newest backup are listed. `verify` is
- * called for those segments.
+ * called for those segments, and a segment that fails it counts as a gap.
  */
 export async function listLineage(
   target: ArchiveTarget,
@@ -44,8 +44,9 @@ export async function listLineage(
   const fulls = await listFulls(target, folder);
   const fullIndex = fulls.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
-  // Start one group earlier, because groups can overlap: an archiver that had already been replaced
-  // may have started a group in the middle of the new archiver's group.
+  // Start one group earlier, because the index ranges of groups can overlap. After a new archiver
+  // has taken over, the old one may still have started a group at an index that lies inside the new
+  // archiver's group.
   const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
   const logSinceBackup = { segments: 0, bytes: 0 };
   let lastSegment: ArchivePart | null = null;
@@ -109,9 +110,10 @@ export async function readHeader(
 }
 
 /**
- * The highest fork number in the archive for this origin. The origin is an ID that changes with
- * each restore or recovery. Within an origin, a new fork starts whenever the cluster's log diverges
- * from the archive.
+ * The highest fork number in the archive for `origin`. A lineage's folder is named after an origin
+ * and a fork number. The origin is an id that the cluster gets anew with each restore or recovery.
+ * The fork number increases when the origin is unchanged, but the cluster's log has diverged from
+ * the archive.
  */
 export async function lastFork(
   target: ArchiveTarget,

@@ -14,10 +14,14 @@ import { HEARTBEAT_MS, claimConflictError, WriterClaim, type WriterState } from 
 
 const RETENTION_EVERY_MS = 600_000;
 
+/**
+ * One continuous history of a cluster's data. A restore or a quorum recovery starts a new lineage,
+ * which gets its own folder in the archive.
+ */
 export interface Lineage {
   /**
-   * The first reply from the cluster. Its cluster id and origin id identify the lineage: the
-   * cluster's data between restores or recoveries.
+   * The first reply that the archiver got from this lineage. The cluster id and origin id in it
+   * identify the lineage.
    */
   readonly first: ReadEntriesReply;
   readonly name: string;
@@ -97,8 +101,8 @@ async function archiveClaimedLineage(
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fullBackups.recordGapThrough(index);
   });
-  // Restarting the archiver must not reset the reported lag, so derive it from the head object,
-  // which records where the archive ends. A head dated in the future is ignored.
+  // Restarting the archiver must not reset the reported lag. So compute the lag from `head`, the
+  // stored record of where the archive ends. Ignore that record if its time is in the future.
   if (fullBackups.baseBackup !== null && head !== null && head.timeMs <= first.timeMs) {
     progress.upToDateAtMs = clock.nowMs() - (first.timeMs - head.timeMs);
     progress.revision = head.revision;
@@ -159,8 +163,9 @@ async function archiveClaimedLineage(
 }
 
 /**
- * Throws if another archiver has started a newer fork of this lineage. It does so when it sees the
- * cluster's log diverge from the archive, which this archiver may not have noticed.
+ * Throws if this archiver no longer writes to the newest fork of the lineage. An archiver that sees
+ * the cluster's log diverge from the archive continues in a new folder, called a fork. Another
+ * archiver may have done that before this archiver noticed the divergence.
  */
 async function requireLastFork(ports: ArchiverPorts, { first, name }: Lineage): Promise<void> {
   const { origin, fork } = parseLineageName(name);

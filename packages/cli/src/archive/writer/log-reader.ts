@@ -18,12 +18,14 @@ const RECORD_BYTES = 256;
 export interface Batch {
   readonly entries: readonly LogEntry[];
   readonly bytes: number;
+  /** Whether entries just before this batch were compacted away before they could be read. */
   readonly followsGap: boolean;
   /**
    * How far the log has been read. `index` and `term` are those of the last entry read. The other
-   * fields are copied from `applied`, the replying node's applied position.
+   * fields, such as the revision, are copied from `applied`.
    */
   readonly position: LineagePosition;
+  /** How far the replying node has applied its log. */
   readonly applied: LineagePosition;
   readonly timeMs: number;
   /** A lower bound on the leader's current clock, or null if the reply gives none. */
@@ -36,15 +38,16 @@ export interface Batch {
    */
   readonly isDeferrable: boolean;
   /**
-   * When the batch was requested, if it reaches the node's last applied entry. Null if the node had
-   * later entries.
+   * The time of the request, if this batch ends at the node's last applied entry. Null if the node
+   * had more entries to read.
    */
   readonly caughtUpAtMs: number | null;
 }
 
 /**
- * Whether `reply` continues the same lineage as `firstReply`: the cluster has not been restored,
- * recovered or replaced, and its log has not diverged.
+ * Whether both replies come from the same lineage, that is, from one unbroken history of the log. A
+ * lineage ends when the cluster is restored, recovered or replaced, or when its log diverges from
+ * what was read.
  */
 export function isSameLineage(reply: ReadEntriesReply, firstReply: ReadEntriesReply): boolean {
   return (
@@ -69,10 +72,12 @@ export class LogReader {
   #position: LineagePosition;
   #followsGap: boolean;
   /**
-   * Whether `#position.revision` is known to be the store's revision at `#position.index`. The
-   * revision comes from the node's latest state, so it can be too high while there are unread
-   * entries. It can also be too high just after it changed, because a node reports the revisions of
-   * a lease expiry before it has finished applying that entry.
+   * Whether `#position.revision` is known to be the store's revision at `#position.index`. The node
+   * reports its latest revision, which can be ahead of that index in two cases:
+   * - Some entries are still unread.
+   * - The node is partway through applying a lease expiry, and already reports the new revisions.
+   * The revision is therefore trusted only if reading has caught up and the last two replies agree
+   * on it.
    */
   #isRevisionExact = false;
 

@@ -15,6 +15,10 @@ import { isSameLineage } from "./log-reader.ts";
 /** Where an archiver continues an archive that earlier archivers have written. */
 export interface Resumption {
   readonly reply: ReadEntriesReply;
+  /**
+   * The archived backups and log segments of this lineage: the cluster's history since it was last
+   * created, restored or recovered.
+   */
   readonly listing: LineageListing;
   readonly head: SegmentHeader | null;
   /**
@@ -25,10 +29,10 @@ export interface Resumption {
 }
 
 /**
- * Finds where to continue: after the last log segment, or else after a later full backup.
- * `lastSeenPosition` is the last cluster position that the previous archiver recorded. Returns
- * `otherHistory` if the cluster was restored or recovered, or its log has diverged from the
- * archive.
+ * Finds where to continue archiving. It tries the end of the last log segment first, and then the
+ * latest full backup if that is newer. `lastSeenPosition` is the last cluster position that the
+ * previous archiver recorded. Returns `otherHistory` if the cluster was restored or recovered, or
+ * its log has diverged from the archive.
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,
@@ -62,11 +66,12 @@ export async function findResumption(
 }
 
 /**
- * The position from which to resume reading: the end of the archive, plus the newest known epoch (a
- * marker by which the cluster detects a diverged log). The epoch normally comes from `lastSeenPosition`, which
- * the previous archiver saved in its lock object. That object can be stale, because a timed-out
- * upload may arrive late and overwrite a newer one. So the last segment's epoch is used if it is
- * newer.
+ * The position from which to resume reading: the end of the archive, together with the newest known
+ * epoch. An epoch identifies one period of leadership, and lets the cluster detect that its log has
+ * diverged from the archive.
+ * The epoch normally comes from `lastSeenPosition`, which the previous archiver saved in the
+ * archive's lock file. That file can be outdated, because an upload that timed out may still arrive
+ * and overwrite a newer version. If the epoch in `end` is newer, it is used instead.
  */
 function resumePosition(
   end: SegmentHeader | BackupHeader,

@@ -1,8 +1,9 @@
 /**
- * Deletes expired parts of the archive. Expiry is based on the age of a lineage (a cluster's data
- * between restores or recoveries). That age counts only the time during which the archive was kept
- * up to date, measured on monotonic clocks. So neither a wrong wall clock nor an outage can make
- * anything expire.
+ * Deletes expired full backups and log segments from the archive. The archive has one folder per
+ * lineage: a cluster's history from one restore or recovery to the next.
+ * Expiry is measured by the lineage's age, not by the date. The age is a stopwatch that uses a
+ * monotonic clock, and runs only while the archive is up to date. So neither a wrong wall clock nor
+ * an outage can make anything expire.
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
@@ -53,8 +54,9 @@ interface RetentionContext {
 
 export interface RetainedLineage extends RetentionContext {
   readonly clusterId: string;
-  /** The lineage's name. */
+  /** The name of the lineage, which is also the name of its folder. */
   readonly history: string;
+  /** The ids of the earlier lineages that this one has superseded through a restore or recovery. */
   readonly replaces: readonly OriginId[];
   /** The lineage's newest full backup. */
   readonly newestBackup: ArchivePart;
@@ -94,7 +96,8 @@ export async function deleteExpiredParts(
   const [, oldestIndex = 0] = writerState.marks[lastExpiredMark(writerState, retentionMs)] ?? [];
   const expired = (await listFulls(target, folder)).filter(({ index }) => index < oldestIndex);
   for (const base of expired.toReversed()) {
-    // Skip verifying the oldest backup: the segments before it cannot be restored anyway.
+    // Older data may be deleted only if `base` is intact. The oldest backup needs no such check:
+    // only segments precede it, and they are useless without an earlier backup.
     if (base !== expired[0] && !(await verify(base))) continue;
     if ((await deleteBefore(ports, folder, base, signal)) > 0) {
       log("info", `deleted the expired backups and changes before revision ${base.revision}`);
@@ -133,9 +136,9 @@ async function deleteIfEnded(
 }
 
 /**
- * Deletes the backups and segments before `newestBackup`, or all of them if `newestBackup` is null. Returns the
- * number of deleted backups. Backups are deleted before segments, so that after a crash every
- * remaining backup still has the segments that follow it.
+ * Deletes the backups and segments before the backup `base`, or all of them if `base` is null.
+ * Returns the number of deleted backups. Backups are deleted before segments, so that after a crash
+ * every remaining backup still has the segments that follow it.
  */
 async function deleteBefore(
   { target }: ArchiverPorts,
@@ -148,8 +151,8 @@ async function deleteBefore(
     signal.throwIfAborted();
     return target.delete(name);
   };
-  // Compare names rather than indexes, because `newestBackup` may have replaced a damaged backup at the
-  // same index.
+  // Compare names rather than indexes. `base` may have replaced a damaged backup at the same index,
+  // and the damaged backup must be deleted too.
   const fulls = (await listFulls(target, folder)).filter(
     ({ name }) => base === null || name < base.name,
   );

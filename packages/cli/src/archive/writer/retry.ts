@@ -13,10 +13,16 @@ interface RetryOptions {
   readonly what: string;
   readonly signal: AbortSignal;
   readonly pauseMaxMs?: number;
+  /** Returns true for an error that must be thrown instead of retried. */
   readonly isFinal?: (error: Error) => boolean;
 }
 
-/** Repeats `attempt` while the cluster, the target or the local disk fails. Warns once a minute. */
+/**
+ * Retries `attempt`, with exponential backoff, after errors from the cluster, the archive's storage
+ * or the local disk. Warns at most once a minute. A storage error (`TargetError`) may mean that
+ * archived objects are missing, so it increments `suspectedLosses`, which triggers a check of the
+ * archive.
+ */
 export async function retry<T>(
   { clock, log, progress }: ArchiverPorts,
   { what, signal, pauseMaxMs = 2000, isFinal }: RetryOptions,

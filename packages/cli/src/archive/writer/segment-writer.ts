@@ -18,8 +18,8 @@ import { retry } from "./retry.ts";
 import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 
 /**
- * A segment is written `SEGMENT_EVERY_MS` after the previous one, or sooner once `SEGMENT_BYTES`
- * are pending.
+ * A segment is an archive file with a run of log entries. It is written `SEGMENT_EVERY_MS` after
+ * the previous one, or sooner once `SEGMENT_BYTES` are pending.
  */
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_BYTES = 8 * 1024 * 1024;
@@ -35,10 +35,14 @@ const CHECK_EVERY_MS = 50;
 export interface SegmentWriterContext {
   readonly folder: string;
   readonly identity: Pick<SegmentHeader, "clusterId" | "history" | "replaces">;
+  /** The claim that makes this archiver the folder's only writer. It is renewed before writes. */
   readonly claim: WriterClaim;
   readonly logReader: LogReader;
   readonly fulls: FullBackups;
-  /** The head object, which records where the archive ends, as the previous archiver left it. */
+  /**
+   * The head that the previous archiver wrote. The head is a small file that records where the
+   * archive ends.
+   */
   readonly head: SegmentHeader | null;
   /**
    * The last log index in the segments written by earlier archivers, including segments that were
@@ -134,8 +138,9 @@ export class SegmentWriter {
       );
     }
     this.#position = last.position;
-    // If entries were skipped and no segment has been written since, the head may move to this
-    // position only once a full backup exists at the same index.
+    // The head must name a position that can be restored. After a gap (entries that were never
+    // archived), it therefore moves only once a new segment is written, or a full backup exists at
+    // exactly this index.
     const isArchived = !first.followsGap || fulls.verifiedBaseBackup?.index === header.index;
     if (lastNonEmptyBatch !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
       await this.#writeHead(batches, signal);
@@ -215,11 +220,12 @@ export class SegmentWriter {
     const { progress, retentionMs } = this.#ports;
     assert(caughtUpAtMs !== null, "the batch does not reach the end of the log");
     const elapsedMs = caughtUpAtMs - (this.#lastCaughtUpAtMs ?? caughtUpAtMs);
-    // Cap the elapsed time: a long interval means an outage, which must not count towards the
-    // retention period.
+    // Backups age towards deletion only while the archive is up to date. A long interval means an
+    // outage, so cap it.
     const upToDateMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
-    // Retention treats backups below this index as taken before now. An idle cluster stays at the
-    // index of its last full backup, so add one to include that backup.
+    // `recordAge` starts the retention period of the backups whose index is below `index`. An idle
+    // cluster stays at the index of its last full backup, so add one, or that backup would never
+    // age.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
     recordAge(this.#context.claim.notes, retentionMs, upToDateMs, index);
     this.#lastCaughtUpAtMs = caughtUpAtMs;

@@ -1,9 +1,10 @@
 /**
- * A claim is an advisory lock on the archive of one lineage (a cluster's data between restores or
- * recoveries). It is held by the archiver that created the highest `writer/GENERATION` object,
- * which it rewrites as a heartbeat. The claim avoids duplicate work, and safety does not depend on
- * it: even an archiver that has lost it without noticing adds only committed entries and backups,
- * and deletes only expired data.
+ * How often an archiver renews its claim, which is an advisory lock on one archive folder. The
+ * claim belongs to the archiver that created the `writer/GENERATION` object with the highest
+ * number. That archiver rewrites the object as a heartbeat. A cluster gets a new folder after each
+ * restore or recovery.
+ * The claim only avoids duplicate work. An archiver that has lost it without noticing is harmless:
+ * it adds only committed entries and backups, and deletes only expired data.
  */
 import type { LineagePosition } from "@quorate/wire";
 
@@ -19,9 +20,10 @@ const POLL_MS = 1000;
 /** The state that an archiver saves in its claim, for the next archiver to continue from. */
 export interface WriterState {
   /**
-   * The cluster's last recorded log position. The next archiver sends it to the cluster, which uses
-   * its epoch (a marker of the log's history) to detect divergence. That epoch is at least as new
-   * as the epoch of any archived data.
+   * The cluster's last recorded log position. It includes an epoch (one leader's time in office,
+   * with a random id) that is at least as new as any archived data. The next archiver sends the
+   * position to the cluster. If the cluster's history lacks that epoch, it has diverged from the
+   * archive.
    */
   seen: LineagePosition | null;
   /**
@@ -65,8 +67,8 @@ export class WriterClaim {
   }
 
   /**
-   * @param freeSpace is called if the last writer is gone and the claim cannot be stored, as on a
-   * full disk.
+   * Takes the claim, once the previous archiver is gone.
+   * @param freeSpace is called if the new claim cannot be stored, as on a full disk.
    * @throws CommandError `localConflict` if another archiver is alive.
    */
   static async acquire(
@@ -90,8 +92,8 @@ export class WriterClaim {
         if (isTargetFailure(error, "unreachable")) await freeSpace(claim.notes);
         throw isTargetFailure(error, "exists") ? claimConflictError(ports, folder, null) : error;
       });
-    // Read the old claim again: its holder may have resumed just before our takeover, and archived
-    // a later epoch.
+    // Read the old claim again. Its holder may have woken from a pause just before our takeover,
+    // and saved a newer `WriterState`.
     const rereadOldClaim = oldClaim === null ? null : await getIfExists(target, name);
     if (rereadOldClaim !== null) Object.assign(claim.notes, parseWriterState(rereadOldClaim));
     await claim.renew();
@@ -133,9 +135,9 @@ export class WriterClaim {
   }
 
   /**
-   * Call before a write, with the cluster's position when the data was read. Renews the claim if
-   * that position's epoch is not stored yet, or if another archiver may have taken the claim over
-   * during a pause or an outage.
+   * Call before writing to the archive. `seen` is the cluster's position when the data was read.
+   * Renews the claim if the stored claim does not have that position's epoch yet. Also renews it if
+   * the last renewal is so old that another archiver may have taken over.
    */
   async renewIfNeeded(seen?: LineagePosition): Promise<void> {
     const { notes: writerState } = this;
@@ -200,8 +202,8 @@ export async function listClaims(target: ArchiveTarget, folder: string): Promise
 }
 
 /**
- * Null if the claim is damaged. Its `WriterState` is then lost, which only delays the deletion of
- * expired data.
+ * Parses a stored claim, or returns null if it is damaged. A damaged claim loses its `WriterState`,
+ * so the retention time restarts at 0. That only delays the deletion of expired data.
  */
 function parse(bytes: Uint8Array | null): ClaimRecord | null {
   try {

@@ -10,6 +10,7 @@ export interface EventOrigin extends CausalLinks {
   readonly clusterId: string | null;
 }
 
+/** An event to be ordered. */
 export interface Occurrence {
   /** An estimate: the time of arrival, or the node's own clock. */
   readonly atMs: number;
@@ -18,8 +19,9 @@ export interface Occurrence {
 }
 
 /**
- * A repeatable event counts as the likely cause of another only if they were reported within this
- * time of each other. It is long enough for one reconnect.
+ * Some events can happen several times in one term. Such an event counts as the likely cause of
+ * another only if the two were reported within this time of each other. The time is long enough for
+ * one reconnect.
  */
 const RECENT_MS = 300;
 
@@ -65,8 +67,8 @@ export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): 
 }
 
 /**
- * An occurrence can require facts, such as "n3 is a candidate in term 8". Returns whether each of
- * them is established by one of `occurrences`.
+ * Whether `occurrences` contains a cause for every fact that the given occurrence requires. For
+ * example, a vote for n3 requires the fact "n3 is a candidate in term 8".
  */
 export function hasAllCauses({ origin }: Occurrence, occurrences: readonly Occurrence[]): boolean {
   return (origin?.requires ?? []).every((fact) =>

@@ -8,7 +8,10 @@ import { decodeEventName } from "@quorate/wire";
 /** How an event is connected to events on other nodes. Facts are opaque keys. */
 export interface CausalLinks {
   readonly establishes?: readonly string[];
-  /** Facts without which the event cannot happen. The first event that establishes one is a cause. */
+  /**
+   * Facts without which this event cannot happen. For each fact, the first event that establishes
+   * it is a cause of this event.
+   */
   readonly requires?: readonly string[];
   /**
    * Facts that probably led to the event. Several nodes may establish such a fact, and the event
@@ -16,13 +19,16 @@ export interface CausalLinks {
    */
   readonly mayFollow?: readonly string[];
   /**
-   * Facts that can be established several times in one term. The event closest in time that
-   * establishes one is assumed to be the cause.
+   * Facts that probably led to this event, and can be established several times in one term. Of the
+   * events that establish such a fact, the one closest in time is assumed to be the cause.
    */
   readonly mayFollowRecent?: readonly string[];
 }
 
-/** The facts that the dashboard can observe itself. */
+/**
+ * The facts that the dashboard can observe itself: a node is `down`, a node has `rejoined` after a
+ * partition healed, or the cluster was `rebuilt` with new data.
+ */
 export const OBSERVED_FACTS = {
   down: (id: NodeId): string => `down ${id}`,
   rejoined: (id: NodeId): string => `rejoined ${id}`,
@@ -88,8 +94,8 @@ function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks 
 }
 
 /**
- * The links of a role change that ends an election campaign. The cause is either one of those in
- * `followerLinks`, or a majority refusing its vote.
+ * The links of a role change that ends an election campaign. The candidate either heard from a
+ * leader or of a higher term (see `followerLinks`), or was refused by a majority of voters.
  */
 function campaignEndLinks(node: NodeId, event: NodeEvent): CausalLinks {
   const { from, previousTerm: term, refusedBy } = event.details;

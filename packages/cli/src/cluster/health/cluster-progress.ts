@@ -47,8 +47,8 @@ const IN_FLIGHT_MAX = 1_000;
 
 /**
  * Whether each of these nodes follows the leader, has all committed entries, and has applied nearly
- * all of them. Applying matters because a restarted node has its whole log at once, but blocks
- * reads until it has applied it.
+ * all of them. Having the entries is not enough: a restarted node finds its whole log on disk, but
+ * cannot serve reads until it has applied that log.
  */
 export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boolean {
   const { leader } = report;

@@ -68,6 +68,10 @@ function reportNode(node: NodeObservation, facts: ClusterFacts): NodeReport {
   };
 }
 
+/**
+ * The health values that are replaced by "minority" when the node is on the minority side of a
+ * partition.
+ */
 const OVERRIDDEN_BY_MINORITY: ReadonlySet<NodeHealth> = new Set([
   "ok",
   "no leader",
@@ -93,7 +97,10 @@ function withHighestTerm(statuses: readonly NodeStatus[]): NodeStatus | null {
   return statuses.toSorted((left, right) => right.currentTerm - left.currentTerm)[0] ?? null;
 }
 
-/** Counts the voters, and finds those that a partition leaves without a majority. */
+/**
+ * Counts the voters, and finds those that a partition leaves without a majority. `together` is the
+ * number of running voters on the partition's largest side.
+ */
 function countVoters(
   ids: ReadonlySet<NodeId>,
   statuses: readonly NodeStatus[],
@@ -127,10 +134,11 @@ function clusterHealth(report: Omit<ClusterReport, "health">): ClusterHealth {
 }
 
 /**
- * Assesses the cluster from what its nodes report, not from its intended layout. This is the single
- * source of cluster health for every command and screen.
- * @param knownLagging The lagging voters, which normally come from the leader's status. Pass them
- * when predicting the cluster's health with its leader down.
+ * Assesses the cluster from what its nodes report, not from its intended layout. Every command and
+ * the dashboard get the cluster's health from here.
+ * @param knownLagging The lagging voters. By default they are read from the leader's status. Pass
+ * them when predicting the cluster's health with its leader down, since there is then no such
+ * status.
  */
 export function reportCluster(
   observations: readonly NodeObservation[],

@@ -1,4 +1,7 @@
-/* Finds what is wrong with a cluster, and words it for `quorate status` and for `quorate why`. */
+/*
+ * Finds what is wrong with a cluster, and describes each problem for `quorate status` and for
+ * `quorate why`.
+ */
 import {
   describeFault,
   LOST_FILES_REMEDY,
@@ -118,8 +121,9 @@ export function statusesIn({ nodes }: UnassessedReport): NodeStatus[] {
 /** All findings, in the order in which `quorate status` lists them. */
 function collectFindings(facts: UnassessedReport): Finding[] {
   const members = memberNodes(facts);
-  // Problems of non-members do not affect health. The exception, in `formerMembers`, is a node that
-  // could serve clients from outdated data.
+  // A non-member's problems do not make the cluster unhealthy, so its `reasons` are dropped. The
+  // only non-members that do count are reported by `formerMembers`: they could serve clients from
+  // outdated data.
   const perNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
     facts.nodes.flatMap((node) =>
       [find(node)].flat().map((one) => (members.includes(node) ? one : { ...one, reasons: [] })),
@@ -228,8 +232,8 @@ function findNodeProblem(node: NodeReport): Finding {
 }
 
 /**
- * Reports full or stalled disks, grouping nodes with the same problem into one cause. Includes
- * nodes that their peers reject.
+ * Reports full or stalled disks, grouping nodes with the same problem into one cause. It reads the
+ * statuses rather than `health`, so it also covers a node whose health is `refused`.
  */
 function stuckDisks(facts: UnassessedReport): Finding[] {
   const stuck = statusesIn(facts).filter(
@@ -306,7 +310,7 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport
   ];
 }
 
-/** Members whose address leads to a node that rejects the leader. */
+/** Reports missing members at whose address some node answers, but refuses the leader's connection. */
 function wrongAddresses(
   nodes: readonly NodeReport[],
   { leader, mixedClusters }: UnassessedReport,
@@ -346,7 +350,10 @@ function brokenLinks(facts: UnassessedReport): Finding[] {
   return [{ reasons }, ...causes];
 }
 
-/** `Partitioned: {n1} | {n2 n3}` or, if the injected cuts form no separate sides, `Cut links: n1-n3`. */
+/**
+ * Reports links that injected faults have cut. The reason reads `Partitioned: {n1} | {n2 n3}` if
+ * the cuts split the cluster, and otherwise `Cut links: n1-n3`.
+ */
 function cutLinks(facts: UnassessedReport): Finding[] {
   const { cuts, nodes, members, together, quorum } = facts;
   if (cuts.length === 0) return [];
@@ -374,8 +381,9 @@ function cutLinks(facts: UnassessedReport): Finding[] {
 function degradedLinks(nodes: readonly NodeReport[]): Finding {
   const affectedNodes = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
-    // `aimedFaults` holds the injected faults that `injectedFaults` reports one by one. Skip a node
-    // with a link fault there, to avoid reporting it twice.
+    // A link fault that was injected with an AimFault request appears in both `faults` and
+    // `aimedFaults`. `injectedFaults` already reports everything in `aimedFaults`, so skip such a
+    // node here.
     return (
       faults.some(({ dropRate }) => dropRate < 1) &&
       !aimedFaults.some(({ kind }) => kind === "link")
@@ -455,8 +463,9 @@ function diskSpaceAdvice(facts: UnassessedReport): string[] {
 }
 
 /**
- * The advice to delete keys or compact, or "" if that cannot help. Both need a quorum to commit,
- * and help only a node that lacks space for its snapshot.
+ * The advice to delete keys or compact, or "" if that cannot help. Deleting and compacting need a
+ * quorum to commit. They only make the next snapshot smaller, so they do not help a node that
+ * cannot even append to its log.
  */
 function shrinkAdvice(full: readonly NodeReport[], facts: UnassessedReport): string {
   const leader = leaderStatus(facts);

@@ -12,7 +12,7 @@ export interface IdentifiedNodes {
   readonly members: readonly MemberStatus[];
   /** The queried nodes and all members, each once, sorted by id. */
   readonly nodes: readonly NodeObservation[];
-  /** Present if nodes of several clusters have replied. */
+  /** A warning for the user. Present only if nodes of several clusters have replied. */
   readonly mixedClusters?: string;
 }
 
@@ -107,8 +107,10 @@ function asForeign(node: NodeObservation, ownId: string | undefined): NodeObserv
 }
 
 /**
- * Marks nodes with data from before a restore or recovery as unreachable. They must not count, even
- * if they are the majority and have a leader and a higher term.
+ * Marks nodes as unreachable if their data is from before a restore or recovery. Each restore gives
+ * the cluster's data a new `origin` id, and up-to-date nodes list the earlier ids in `replaces`.
+ * The outdated nodes must not count, even if they are the majority and have a leader and a higher
+ * term.
  */
 function markSupersededNodes(nodes: readonly NodeObservation[]): NodeObservation[] {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);

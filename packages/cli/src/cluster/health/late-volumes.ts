@@ -35,8 +35,8 @@ export function withVolumeNote(
     const remedy = hasLeader
       ? "if it is the right one, stop the node, empty its data directory, and start it again"
       : `start the node on the disk that has the data of ${successor}, so that it votes again`;
-    // The outdated data may be on the volume, or on the root disk beneath its mount point, so the
-    // note does not say which disk is right.
+    // The note cannot say which disk is the right one. The old data may be on the volume. But if
+    // the volume is not mounted, the old data is on the root disk, under the mount point.
     const note = `runs on old data of ${node.id}, which ${successor} replaced. Check which disk is mounted: ${remedy}`;
     return { ...node, note };
   }
@@ -53,7 +53,10 @@ export function describeProvisional(id: NodeId): string {
 
 type VolumeCause = { code: "lateVolume" | "needsConfirmation"; text: string; remedy: string };
 
-/** The nodes that stay out of the cluster until an operator acts. */
+/**
+ * Lists the nodes that stay out of the cluster until an operator acts, each with the cause and its
+ * remedy.
+ */
 export function lateVolumeCauses({
   nodes,
   members,

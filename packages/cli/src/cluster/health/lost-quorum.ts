@@ -19,6 +19,10 @@ function isRecoverable(node: NodeReport): boolean {
   return role !== null || localState !== null || health === "starting";
 }
 
+/**
+ * Whether the node is refused because its data directory is a copy (`exclusion`), or is not the
+ * directory that its peers know for this member (`wrongIncarnation`).
+ */
 function hasWrongData(node: NodeReport): boolean {
   const { exclusion = null, peers = [] } = statusOf(node) ?? {};
   return exclusion !== null || peers.some(({ refusalCode }) => refusalCode === "wrongIncarnation");
@@ -39,8 +43,8 @@ export function isQuorumLost(
 }
 
 /**
- * Removes the advice to replace the member, for a cluster in which no member can or should be
- * replaced.
+ * Removes the advice to replace the member from a node's note. That advice is useless if the quorum
+ * is lost, and misleading if nodes of several clusters have replied (`isMixed`).
  */
 export function withoutReplaceAdvice(node: NodeReport, isMixed: boolean): NodeReport {
   if (node.health === "lost data") return { ...node, note: "its data is gone" };

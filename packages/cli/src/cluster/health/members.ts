@@ -17,6 +17,10 @@ export interface ReportedMember {
   readonly address: string;
   readonly role: MemberRole;
   readonly isLeader: boolean;
+  /**
+   * Set on a voter that replaced another member automatically, until an operator confirms it with
+   * `quorate member promote`.
+   */
   readonly provisional?: true;
   /** Null if the member was not queried, or no node in the report has this id. */
   readonly health: NodeHealth | null;

@@ -15,7 +15,11 @@ const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
   ["unreachable", "unreachable"],
 ];
 
-/** A phrase for each way in which nodes are missing. `isDetailed` adds why each is unreachable. */
+/**
+ * Describes the nodes that do not reply, with one phrase for each health state, such as `n2 and n3
+ * are paused`. With `isDetailed`, each unreachable node gets its own phrase, which includes the
+ * reason.
+ */
 export function missingPhrases(nodes: readonly NodeReport[], isDetailed: boolean): string[] {
   return MISSING_DESCRIPTIONS.flatMap(([health, description]) => {
     const matchingNodes = nodes.filter((node) => node.health === health);

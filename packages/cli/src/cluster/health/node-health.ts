@@ -9,7 +9,8 @@ import { quoteForShell } from "../../shell/shell-word.ts";
 /** The outcome of a status request to a node. */
 export type NodeAnswer =
   /**
-   * `via`: the node is not directly reachable, and the node at this endpoint fetched its status.
+   * The node's status arrived. `via` is present if the node is not directly reachable: it is the
+   * endpoint of another node that relayed the request.
    */
   | { readonly kind: "answered"; readonly status: NodeStatus; readonly via?: string }
   /** Nothing is listening at its address. */
@@ -55,7 +56,10 @@ export interface NodeObservation {
    * running. It is then not a member, so `answer` has no status.
    */
   readonly replaced?: "running" | "stopped";
-  /** The data directory of a local node whose last start failed. */
+  /**
+   * Present if this is a local node whose last start failed: the data directory that it failed to
+   * start on.
+   */
   readonly failedOn?: string;
 }
 
@@ -141,9 +145,10 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
 }
 
 /**
- * Why this node's peers refuse its connections, with the remedy; null if they do not. Both ends of
- * a refused connection report the refusal, so the status does not show which end was refused. This
- * assumes that it is never the leader or one of its followers.
+ * Why this node's peers refuse its connections, with the remedy; null if they do not.
+ * Both ends of a refused connection report the same refusal, so the refused end has to be inferred.
+ * The leader and its followers are assumed to be the ones that refuse. Without a leader, a node
+ * counts as refused if most of its connections report a refusal.
  */
 function refusalReason(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
@@ -329,7 +334,8 @@ export function reportedTermAt(
 }
 
 /**
- * Round-trip time from a node to its peer, in ms. Pings bypass injected delays, so those are added.
+ * Round-trip time from a node to its peer, in ms. The pings that measure it are exempt from
+ * injected link delays, so this adds those delays to the measurement.
  */
 export function roundTripBetween(
   from: NodeStatus | null,

@@ -23,8 +23,8 @@ export function pendingHosts(
     if (advertisedAddress === undefined || advertisedAddress === address || isReachable(address)) {
       return [];
     }
-    // The move also counts if the new address is one of the target's endpoints, because this
-    // command may not have connected to it yet.
+    // The new address need not have replied if it is one of the configured endpoints. This command
+    // may simply not have connected to it yet.
     const hasMoved = isReachable(advertisedAddress) || target.endpoints.includes(advertisedAddress);
     return hasMoved
       ? [`${id} has moved to ${advertisedAddress}, but is still a member at ${address}`]
@@ -33,7 +33,10 @@ export function pendingHosts(
   return [...absentHosts(target, report), ...moved];
 }
 
-/** The hosts of the configuration that have not joined, such as those that a recovery has left out. */
+/**
+ * Describes the hosts that are listed in `initial-cluster` but are not members, for example because
+ * a recovery left them out.
+ */
 export function absentHosts(target: Target, { members }: ClusterReport): string[] {
   if (members.length === 0) return [];
   const names = new Set(members.map(({ id }) => nameOfMember(id)));

@@ -30,13 +30,22 @@ export interface NodeReport extends NodeObservation {
   readonly note: string;
   /** Nodes to which its link is cut, in either direction. */
   readonly cutFrom: readonly NodeId[];
-  /** The cluster's {@link ClusterReport.isQuorumLost}, on which the advice for this node depends. */
+  /**
+   * A copy of {@link ClusterReport.isQuorumLost}, because the advice that is printed for this node
+   * depends on it.
+   */
   readonly isQuorumLost?: boolean;
-  /** A local node that is down, and that a recovery has left out of the cluster. */
+  /**
+   * True for a node of a local cluster if it is down and `quorate recover` has rebuilt the cluster
+   * without it.
+   */
   readonly isDroppedByRecovery?: boolean;
 }
 
-/** `waiting`: only nodes without data reply. */
+/**
+ * The cluster's overall health. `waiting` means that the only nodes that reply have no data yet,
+ * and wait to become part of a cluster.
+ */
 export type ClusterHealth =
   | "healthy"
   | "degraded"
@@ -74,9 +83,11 @@ export interface ClusterReport {
    * the leader's term.
    */
   readonly highestTerm: Term | null;
-  /** The number of voters, how many of them reply, and the size of a majority (Raft §5.1). */
+  /** The number of voters. */
   readonly size: number;
+  /** The number of voters that reply. */
   readonly up: number;
+  /** The size of a majority of the voters (Raft §5.1). */
   readonly quorum: number;
   /**
    * How many of the replying voters are on the largest side of a partition. Equals `up` if no link
@@ -96,8 +107,9 @@ export interface ClusterReport {
    */
   readonly lossesSafe: number;
   /**
-   * Whether a quorum needs members that have lost their data, or that are missing and cannot be
-   * started from this machine. If they never return, only `quorate recover` helps.
+   * Whether too few members are left to form a quorum. A member counts as gone if it has lost its
+   * data, or if it is missing and cannot be started from this machine. If those members never
+   * return, only `quorate recover` helps.
    */
   readonly isQuorumLost: boolean;
 }

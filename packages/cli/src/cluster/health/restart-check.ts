@@ -6,14 +6,15 @@ import { leaderStatus, statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
 /**
- * Decides, across successive reports, whether the next node can be restarted: every member works,
- * has caught up, and could take part in an election. Warnings do not count, because a restart is often
- * their remedy.
+ * Decides whether a rolling restart may go on to the next node. Call `blockers` with each new
+ * cluster report. A restart is safe once every member works, has caught up, and could take part in
+ * an election. Health warnings do not block it, because a restart is often their remedy.
  */
 export class RestartCheck {
   /**
-   * The index that every member must reach: the commit index when the last fault ended. It is
-   * fixed, because under load the members never show the same index at the same moment.
+   * The index that every member must reach to count as caught up: the leader's commit index in the
+   * first report without faults. A fault resets it. It does not follow the commit index, because
+   * under load the members would never all reach that moving target.
    */
   #targetIndex: LogIndex | null = null;
 
@@ -53,9 +54,9 @@ function pendingLeaderWork(leader: NodeStatus): string[] {
 }
 
 /**
- * Lists missing connections between voters. Unlike the health report, this includes nodes that have
- * just started: the leader may be restarted next, and the other voters then need these connections
- * for the election.
+ * Lists missing connections between voters. The health report tolerates these on a node that has
+ * just started, but this check does not. The leader may be restarted next, and the other voters
+ * then need these connections for the election.
  */
 function missingVoterLinks(members: readonly NodeStatus[], leader: NodeStatus): string[] {
   const voters = new Set(leader.members.filter(({ voter }) => voter).map(({ id }) => id));

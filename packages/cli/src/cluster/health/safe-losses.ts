@@ -3,8 +3,9 @@ import type { MemberStatus, NodeId } from "@quorate/wire";
 import { type LinkCut, partitionSides } from "./link-cuts.ts";
 
 /**
- * In a partial partition, every combination of lost nodes is tried, but only for up to this many
- * voters. A larger cluster is then assumed to tolerate no loss.
+ * Limits the exponential search in {@link safeLosses}, which tries every combination of lost nodes
+ * when the network is partially partitioned. With more voters than this, the search is skipped, and
+ * the cluster is assumed to tolerate no loss.
  */
 const SEARCH_VOTERS_MAX = 13;
 

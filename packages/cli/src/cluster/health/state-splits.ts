@@ -3,16 +3,18 @@ import type { NodeReport } from "./report-types.ts";
 import { statusOf } from "./node-health.ts";
 
 /**
- * Two or more groups of members, where each group has a different state machine state. A member
- * whose state is unknown is in no group.
+ * A divergence between members, as two or more groups whose state machines differ from each other.
+ * A member whose state is unknown is in no group.
  */
 type Split = readonly (readonly NodeReport[])[];
 
 /**
- * Finds members whose states have diverged. In a busy cluster, members periodically compare their
- * state hash with the leader's, and raise an alarm on a mismatch. An idle cluster runs no such
- * checks, so an alarm may be missing or out of date; but its members have all applied the same
- * entry, so their hashes can be compared directly.
+ * Finds members whose states have diverged. There are two sources of evidence:
+ * - Alarms. In a busy cluster, each member periodically compares its state hash with the leader's,
+ * and raises an alarm on a mismatch.
+ * - The reported hashes. An idle cluster runs no periodic checks, so its alarms may be missing or
+ * out of date. But all its members have applied the same entries, so their hashes can be compared
+ * directly.
  */
 export function stateSplits(members: readonly NodeReport[]): Split[] {
   const comparable = Map.groupBy(members, comparisonKey);

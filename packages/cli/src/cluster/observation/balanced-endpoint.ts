@@ -15,8 +15,8 @@ import { type NodeObservation, statusOf } from "../health/node-health.ts";
  */
 const CONNECTIONS_MAX = 10;
 /**
- * How long failed connections are retried. This is long enough to get past handshake timeouts on
- * two paused nodes.
+ * How long failed connections are retried. A balancer may pick a paused node, which costs one
+ * handshake timeout. This allows for two of those.
  */
 const SEARCH_MAX_MS = 3500;
 
@@ -61,7 +61,10 @@ export async function findMatchingStatus(
   }
 }
 
-/** Why the node `relay` did not supply the status of `member`, as far as its own status shows. */
+/**
+ * Explains why the node `relay` could not fetch the status of `member` on the client's behalf,
+ * judging by the relay's own status.
+ */
 export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): string {
   const isCut =
     relay.peers.some(({ id, connected }) => id === member && !connected) ||

@@ -34,8 +34,9 @@ export class ClusterMonitor {
   readonly #pollTimers: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
   /**
-   * Listeners are notified once per turn of the event loop. Building a report is slow on a busy
-   * machine, so a report per update would let the active nodes starve the others.
+   * Set while a notification is scheduled. Listeners are notified at most once per turn of the
+   * event loop, because each builds a report, which is slow on a busy machine. With a report per
+   * update, nodes that send many updates would keep the other nodes' updates from being read.
    */
   #pendingNotification: NodeJS.Immediate | null = null;
   #isClosed = false;

@@ -8,7 +8,10 @@ export type NodeUpdate =
   /** `via`: the endpoint that fetched the status, because the node is not directly reachable. */
   | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
   | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
-  /** `arePast`: the events happened before the first connection to this process. */
+  /**
+   * `arePast`: the events happened before the subscriber first connected to the node's current
+   * process.
+   */
   | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
   | { readonly kind: "tick" }
   | { readonly kind: "gap"; readonly lost: number };
@@ -29,8 +32,8 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
   /** Called on every call of `follow`, even if the address is already followed. */
   readonly onFollow?: (address: string, member: NodeId | null) => void;
   /**
-   * Called when `address`, which the user may have typed, turns out to be an alias: the same node
-   * also replies at its address in the member list.
+   * Called when a node turns out to be followed at two addresses: its address in the member list,
+   * and the alias `address`, for example one that the user typed.
    */
   readonly onDuplicate?: (address: string) => void;
 }

@@ -17,6 +17,10 @@ export interface KnownProcess {
   /** The most recently started process; null if none was recorded. */
   readonly run: Pick<RunFile, "pid" | "bootId"> | null;
   readonly dataLost: boolean;
+  /**
+   * Whether the node's data predates a restore or recovery of the cluster, so that the node refuses
+   * to start.
+   */
   readonly dataReplaced?: boolean;
   /** Set only if the node's last start failed: the path of its data directory. */
   readonly failedOn?: string | null;
@@ -86,8 +90,8 @@ export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
 }
 
 /**
- * Combines a node's reply with the state of its local process. `progress` is the startup progress
- * from the node's own file.
+ * Combines a node's reply with the state of its local process. `progress` comes from the file in
+ * which a starting node reports its progress.
  */
 export function observeNode(
   { id, address, local }: QueriedNode,
@@ -102,8 +106,8 @@ export function observeNode(
     received.kind === "answered" && local !== null
       ? checkAnswer(id, local, received.status)
       : received;
-  // Only a local node that refuses connections is inferred to be starting. One that accepts them is
-  // already listening, even if it does not reply.
+  // A local node that refuses connections may still be starting, so infer its progress. A node that
+  // accepts connections has already opened its port, even if it does not reply.
   const isRefusing = answer.kind === "refused" && local !== null;
   return {
     id,
@@ -141,8 +145,9 @@ function observeEmptyNode(address: string, received: NodeAnswer): NodeObservatio
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
-  // A matching pid is also accepted, because the boot ID changes when a node without data becomes a
-  // member. The reported pid is 0 if the user may not see it.
+  // A matching pid is also accepted, because a process that started without data gets a new boot ID
+  // when it becomes a member. So is pid 0, which a node reports to users who are not permitted to
+  // see its pid.
   const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;

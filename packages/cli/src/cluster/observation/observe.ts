@@ -55,7 +55,7 @@ async function observe(node: KnownNode, requestStatus: RequestStatus): Promise<N
   return observeNode(node, await queryNode(node, requestStatus), localStartProgress(node));
 }
 
-/** A local node's startup progress, from its own file. */
+/** The startup progress that a node on this machine has written to its progress file. */
 export function localStartProgress({ local }: KnownNode): StartProgress | null {
   return local === null ? null : readStartProgress(local);
 }
@@ -144,8 +144,9 @@ function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
 }
 
 /**
- * Fetches a member's status through the user's endpoints if its own address cannot be relied on.
- * Behind a load balancer, that address may be unreachable, or belong to an unrelated cluster.
+ * Replaces unreliable direct observations with statuses that the user's endpoints relay. If the
+ * cluster is behind a load balancer, a member's own address may be unreachable from here, or may
+ * belong to an unrelated cluster.
  */
 async function withForwarded(
   direct: readonly NodeObservation[],
@@ -175,8 +176,9 @@ async function withForwarded(
   };
   const nodes = await Promise.all(direct.map(verify));
   if (!usesBalancer || !nodes.some(hasNoConnection)) return nodes;
-  // What looks like a balancer may just be an alias of a member's address, such as localhost. So
-  // check whether those members also reply directly.
+  // An endpoint looks like a load balancer if it differs from the address of the member that
+  // replied. But it may just be an alias, such as localhost. So check whether the members that
+  // replied can also be reached at their own addresses.
   const probes = working
     .flatMap((node) => statusOf(node) ?? [])
     .map((status) => repliesDirectly(client, status));

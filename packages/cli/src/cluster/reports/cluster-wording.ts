@@ -3,7 +3,10 @@ import { cannotParticipate } from "../health/node-health.ts";
 import { votingGroups } from "../health/safe-losses.ts";
 import { isRecovering } from "../health/missing-nodes.ts";
 
-/** `2/3 up`, followed by any other count that affects the quorum. */
+/**
+ * Describes how many voters are up, followed by any other count that affects the quorum. For
+ * example, `3/3 up, 2 on one side` means that the largest side of a partition has 2 voters.
+ */
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], oldVoters] = votingGroups(members);
   const stuck = nodes.filter((node) => cannotParticipate(node) && voters.includes(node.id));
@@ -62,7 +65,10 @@ export function describeHealth(report: ClusterReport): { sign: "âœ“" | "!" | "âœ
   }
 }
 
-/** Whether only nodes without data reply, and none of them knows of a cluster. */
+/**
+ * Whether the cluster is waiting for `quorate init`: all nodes that reply are empty, and none of
+ * them knows of an existing cluster.
+ */
 export function isUninitialized({ health, nodes }: ClusterReport): boolean {
   return (
     health === "waiting" &&

@@ -26,7 +26,10 @@ const EXPIRY_WARNING_MS = { ca: 180 * DAY_MS, certificate: 30 * DAY_MS };
 const REDACTED_STATUS_NOTE =
   "Without the role monitor, this user cannot see logs, links, faults, sizes or warnings, so the health may be worse than shown.";
 
-/** The nodes' security, with the warnings about the command's own credentials. */
+/**
+ * The security report for the cluster's nodes, plus expiry warnings for the credentials that this
+ * CLI command uses.
+ */
 export function currentSecurity(report: ClusterReport): SecurityReport | null {
   const nowMs = Date.now();
   const security = reportSecurity(report, nowMs);
@@ -85,8 +88,8 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
       if (cert === undefined) return [];
       const isCa = cert === authority;
       const [fromMs, toMs] = [Date.parse(cert.validFrom), Date.parse(cert.validTo)];
-      // Warn only in the last quarter of the lifetime, because tools routinely renew short-lived
-      // certificates after two thirds of it.
+      // Warn no earlier than the last quarter of the lifetime. Tools routinely renew a short-lived
+      // certificate after two thirds of its lifetime, and that should cause no warning.
       const noticeMs = Math.min(
         EXPIRY_WARNING_MS[isCa ? "ca" : "certificate"],
         (toMs - fromMs) / 4,

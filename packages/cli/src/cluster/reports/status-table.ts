@@ -48,7 +48,10 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
 
 const numberCell = (value: number | null): string => (value === null ? "-" : String(value));
 
-/** Shows a non-voter's member role, which is more informative than "follower". */
+/**
+ * A voter's Raft role. For other members it shows the kind of membership, such as "learner", which
+ * says more than "follower".
+ */
 function roleCell({ role, memberRole }: NodeReport): string {
   if (memberRole === null || memberRole === "voter") return role ?? "-";
   return memberRole;

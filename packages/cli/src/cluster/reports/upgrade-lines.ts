@@ -6,7 +6,10 @@ import type { Hints } from "../../shell/hints.ts";
 import { statusOf } from "../health/node-health.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 
-/** The members that have replied, and have data. */
+/**
+ * The statuses of the members that have replied, except those that are still waiting for their
+ * first data.
+ */
 export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] {
   return nodes
     .flatMap((node) => statusOf(node) ?? [])
@@ -24,8 +27,8 @@ function describeVersion({ softwareVersion, newestFormat = null }: NodeStatus): 
 }
 
 /**
- * During an upgrade, the cluster can keep (hold) its old data format until `quorate
- * finish-upgrade`, to allow a rollback. Returns that format, or null if none is held.
+ * Returns the old data format that the cluster is holding, or null if it holds none. To hold a
+ * format is to keep using it until `quorate finish-upgrade`, so that an upgrade can be rolled back.
  */
 function heldFormat(statuses: readonly NodeStatus[]): number | null {
   // Consider only the members with the highest format, because a lagging member may not have
@@ -40,8 +43,8 @@ function heldFormat(statuses: readonly NodeStatus[]): number | null {
 }
 
 /**
- * Whether `finish-upgrade` has begun on the node: its data directory has the new format, but its
- * store does not.
+ * Whether `finish-upgrade` has begun on the node but not completed. The data directory is already
+ * marked with the new format, but the replicated store still uses the old format.
  */
 function isFinishingUpgrade({ isUpgradeHeld, format, newestFormat }: NodeStatus): boolean {
   return isUpgradeHeld === true && format === newestFormat;

@@ -71,9 +71,9 @@ async function setPassword(
 }
 
 /**
- * Revokes a certificate. An unknown serial is rejected here unless `--own-ca` is given, because the
- * cluster would accept it as one from an external CA, and a typo would then succeed without
- * revoking anything.
+ * Revokes a certificate. The cluster accepts any serial, because an external CA may have issued it,
+ * so a typo would succeed without revoking anything. This command therefore rejects a serial that
+ * the built-in CA cannot have issued to the user, unless `--own-ca` is given.
  */
 async function revokeCertificate(
   context: CommandContext,
@@ -97,6 +97,10 @@ async function revokeCertificate(
   await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], message);
 }
 
+/**
+ * The output of `user get`. An unrecorded period is the time between a backup and its restore. The
+ * cluster has lost its records of the certificates issued then, but still accepts them.
+ */
 function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
   const grantedRoles = roles.filter(({ name }) => user.roles.includes(name));
   const certificates = recordedCertificates(user).map(({ serial, issuer, expiresAtMs }) => {
@@ -271,7 +275,10 @@ function ownRoleChanges(user: string, prefixes: ReadonlyMap<string, PermissionTy
   return [{ kind: "addRole", role }, ...grants, { kind: "grantRole", user, role }];
 }
 
-/** Loads the code for certificates only when it is needed. */
+/**
+ * Prepares a new certificate and credentials file for `user`. The certificate code is imported
+ * here, so that other commands need not load it.
+ */
 async function newCredentials(
   context: CommandContext,
   user: string,

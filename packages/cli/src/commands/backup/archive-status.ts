@@ -39,8 +39,9 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
   const usable = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
-  // An archive can hold several lineages (a cluster's data between restores or recoveries). Give
-  // the restore advice for the damaged one, not for an intact one of another cluster.
+  // An archive can hold several lineages, even of different clusters. A lineage is a cluster's
+  // history between restores or recoveries. For the restore advice, prefer a lineage that has
+  // problems and has not been replaced.
   const lineage =
     usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
     usable.at(-1);

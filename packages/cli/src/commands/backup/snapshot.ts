@@ -252,8 +252,8 @@ function describeProgress(progress: BackupProgress | null): string {
 }
 
 /**
- * Explains a failure of the backup itself. Other errors are returned unchanged for `sendRequest`,
- * which diagnoses them by querying the nodes.
+ * Converts an error from writing, verifying or transferring the backup into a CommandError. Other
+ * errors are returned unchanged, so that `sendRequest` can diagnose them by querying the nodes.
  */
 function saveFailure(error: unknown, file: string, progress: BackupProgress | null): unknown {
   const retryCommand = `quorate snapshot save ${quoteForShell(file)}`;

@@ -76,7 +76,10 @@ export function addDataCommand({ program, runAction }: CommandLine): void {
   add("verify", "check every checksum, and rebuild the store in memory");
 }
 
-/** The helper program's output. Must match packages/node/src/inspection/directory-report.ts. */
+/**
+ * The JSON output of the child process that examines the directory. Must match
+ * packages/node/src/inspection/directory-report.ts.
+ */
 interface DirectoryReport {
   readonly verdict: "intact" | "repairable" | "damaged";
   readonly problem: string | null;
@@ -88,6 +91,10 @@ interface DirectoryReport {
   readonly advice: readonly string[];
 }
 
+/**
+ * Why the directory could not be examined. `subject` and `verb` are the two halves of the error
+ * message.
+ */
 type Refusal = Readonly<Record<"code" | "subject" | "verb" | "remedy", string>>;
 
 const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
@@ -95,7 +102,10 @@ const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
   locked: "localConflict",
 };
 
-/** Examines a data directory in the helper program, which has the node's storage code. */
+/**
+ * Examines a data directory in a child process (`#lab`), because that program includes the node's
+ * storage code.
+ */
 async function examineDirectory(
   job: Job,
   directory: string,

@@ -19,6 +19,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
 import { resolveTimeout } from "../../connection/connection-settings.ts";
 
+/** For each error code: the reason to exit with, followed by the remedies to suggest. */
 type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
 const DESCRIPTION =

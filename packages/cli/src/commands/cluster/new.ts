@@ -182,8 +182,9 @@ async function writeFiles(
   const conflicts = files.filter(
     (file) => mayReplace && file.mustBeCurrent && folder.conflictsWith(file),
   );
-  // Even though the update is about to fail, create the files that are meant for the user to edit.
-  // Their initial values may come from a conflicting file, which the user will replace next.
+  // The update is about to fail, and the user will then replace the conflicting files. Files that
+  // are meant for the user to edit may take their initial values from those files. So create them
+  // now, while the values are still there.
   if (conflicts.length > 0) {
     for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
   }
@@ -303,9 +304,9 @@ async function create(
     if (!shouldPack) return;
     await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
   };
-  // An update writes the configuration last, because the printed steps are derived from the
-  // difference between the old configuration and the new nodes. An interrupted update can then be
-  // repeated, and prints the same steps.
+  // An update writes the configuration last. The printed steps come from comparing the old
+  // configuration with the new node list. If the update is interrupted, the old configuration is
+  // still there, so running it again prints the same steps.
   if (options.update) await pack();
   files.push(folder.writeSettings(formatConfiguration(folder, platform)));
   if (!options.update) await pack();
@@ -316,9 +317,9 @@ async function create(
     ...(platform.warnings?.() ?? []),
     ...editedFileWarnings(files),
   ];
-  // Restart the existing nodes unless the update only changes the node list. This deliberately
-  // ignores which files changed: a repeated command changes none, but must still print the
-  // restarts.
+  // Print steps that restart the existing nodes, unless the update only changes the node list. Do
+  // not base this on which files changed: a second run of the same update changes no file, but must
+  // still print the restarts.
   const mustRestart =
     formatNodeList(folder.nodes) === formatNodeList(nodes) || addsEtcd(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);

@@ -34,8 +34,8 @@ start them instead: nothing is lost then.
 `;
 
 /**
- * Long enough for the surviving nodes to close and reopen their ports twice during the recovery,
- * and then elect a leader.
+ * The default of `--timeout`. It allows for the surviving nodes to close and reopen their ports
+ * twice during the recovery, and then to elect a leader.
  */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
@@ -94,6 +94,10 @@ function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
   };
 }
 
+/**
+ * The progress text for each step. Sealing takes a surviving member out of Raft and freezes its
+ * log. Founding bootstraps the recovered cluster, whose history is called a new lineage.
+ */
 const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
   sealing: "sealing the survivors",
   copying: "copying the best log",

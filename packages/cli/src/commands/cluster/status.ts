@@ -82,8 +82,8 @@ async function waitFor(
       waitMs,
       null,
     );
-  // The default `timeoutMs` grows once the cluster turns out to run in slow mode (`up --slow`), so
-  // read it again and wait for the remainder.
+  // `options.timeoutMs` can change during the first wait: its default is raised if the nodes report
+  // that they run in slow mode (`up --slow`). So read it again, and wait for the extra time.
   const firstMs = options.timeoutMs;
   const finalReport = (await until(firstMs)) ?? (await until(options.timeoutMs - firstMs));
   const { timeoutMs } = options;

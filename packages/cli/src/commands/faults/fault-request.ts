@@ -13,7 +13,11 @@ import {
   reportsOf,
 } from "../../target/observed-cluster.ts";
 
-/** A fault and the node to inject it into. */
+/**
+ * A fault and the node to inject it into. An `AimedFault` affects a single node: for example a
+ * failing disk, or a gate (a rule that holds or drops matching messages, or crashes the node on
+ * one).
+ */
 export interface FaultInjection {
   readonly id: NodeId;
   readonly fault: AimedFault;

@@ -39,6 +39,10 @@ function messageArgument(text: string): GatedMessage {
   });
 }
 
+/**
+ * Installs a gate on the node `name`. A gate is an injected fault that intercepts one type of
+ * message, and delays it, drops it or crashes the node.
+ */
 async function gate(
   context: CommandContext,
   name: string,

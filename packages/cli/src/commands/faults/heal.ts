@@ -50,8 +50,9 @@ function nodesToHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
 
 async function clearFaults(client: QuorateClient, address: string): Promise<void> {
   await client.setFaults(address, [], 0);
-  // The request above heals partitions. Link, disk and message faults (`aimedFaults`) need a second
-  // request. It is sent only if the node has such faults, because version 0.1 does not support it.
+  // `setFaults` clears only partitions. The faults that `quorate link`, `disk` and `gate` inject
+  // are listed in `aimedFaults`, and `aim(null, 0)` clears them all. Send that request only if
+  // there are any, because Quorate 0.1 does not support it.
   const { aimedFaults = [] } = await client.status(address);
   if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
 }

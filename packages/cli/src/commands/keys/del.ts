@@ -165,8 +165,8 @@ function isEveryKey([from, to]: Bounds, { prefix }: RangeFlags): boolean {
 }
 
 /**
- * Suggests the `revert` command that undoes the delete. `revert` accepts only a prefix, so for any
- * other range this uses the longest prefix that covers it.
+ * Suggests the `revert` command that undoes the delete. `revert` accepts only a prefix. If the
+ * deleted range was not given as a prefix, the suggestion uses the common prefix of its two bounds.
  */
 function undoAdvice(
   hints: Hints,

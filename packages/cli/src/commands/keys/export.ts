@@ -127,7 +127,7 @@ function resumePosition({ previousExport }: ExportFile, flags: ExportFlags): Exp
   return { prefix, revision, lastWrittenKey: lastKey, isHeaderWritten: true, count };
 }
 
-/** Adds to an error how to resume or restart the export. */
+/** Extends an error with advice on how to resume or restart the export. */
 function explain(
   error: unknown,
   file: string,

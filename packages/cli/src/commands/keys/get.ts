@@ -41,7 +41,7 @@ For a single key, only the value is printed, and a missing key exits with code 3
 --keys-only or --count-only, the output matches etcdctl's, and an empty result is a success.
 `;
 
-/** The age that a node reports if it has not yet heard from a leader. */
+/** The staleness that a node reports for a read if it has not yet heard from a leader. */
 const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
 
 /** Describes the age of a stale read, as part of a sentence. */
@@ -150,7 +150,8 @@ async function getKey(
     const isExact = valueOnly || !printer.isTerminal;
     if (printer.isHex) printer.bytes(hexText(found.value));
     else printer.bytes(isExact ? found.value : shownValue(found.value));
-    // With `--value-only`, add a newline only on a terminal, to keep the prompt off the value.
+    // With `--value-only`, add a newline only on a terminal, so that the shell prompt starts on its
+    // own line.
     if (!valueOnly || printer.isTerminal) printer.bytes("\n");
     if (ageMs === UNKNOWN_AGE_MS) printer.note(`(one node's state, ${describeAge(ageMs)})`);
     return;

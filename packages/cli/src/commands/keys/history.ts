@@ -46,7 +46,10 @@ const COLUMNS: readonly TableColumn[] = [
   { heading: "VALUE" },
 ];
 
-/** The list is printed as tables of at most this size, which bounds the memory for a long history. */
+/**
+ * A long history is printed as several tables, to bound the memory used. A table ends when it
+ * reaches either of these two limits.
+ */
 const TABLE_ROWS = 500;
 const TABLE_CHARACTERS: number = 1024 * 1024;
 const SHOWN_VALUE_BYTES = 80;

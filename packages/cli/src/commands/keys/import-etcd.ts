@@ -37,7 +37,10 @@ export interface ImportFlags extends InputFlags, SourceFlags {
 const NO_ACCESS: AccessPlan = { roles: [], users: [], notes: [] };
 const SHOWN_KEY_BYTES = 80;
 
-/** Copies one revision of a running etcd, or shows what that would do. */
+/**
+ * Imports the keys of a running etcd cluster, as of a single revision. With `--dry-run`, only
+ * prints what it would import.
+ */
 class EtcdImport {
   readonly #context: CommandContext;
   readonly #flags: ImportFlags;

@@ -90,8 +90,8 @@ class ImportRun {
     const { printer } = this.#context;
     const { format, isJsonLines } = this.#input;
     const text = `format: ${format} (${IMPORT_FORMATS[format]})`;
-    // Scripts expect exactly one line of output when importing a `quorate export` file, so the
-    // format is shown only as progress.
+    // When a `quorate export` file is imported, scripts expect the summary to be the only line of
+    // output. So print the detected format as a progress message instead.
     if (isJsonLines && !this.#flags.dryRun) printer.progress(text);
     else printer.line(text);
   }
@@ -129,7 +129,7 @@ class ImportRun {
     printer.document(kind, { ...fields, leftOut: skippedLeasedKeys, format, notes });
   }
 
-  /** Adds instructions for resuming the import to an error. */
+  /** Extends an error with instructions for resuming the import. */
   #explain(error: unknown): unknown {
     const isInterrupted = error instanceof Error && error.name === "AbortError";
     const cause: unknown = isInterrupted ? this.#signal.reason : error;

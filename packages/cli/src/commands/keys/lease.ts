@@ -71,8 +71,9 @@ async function keepAlive(
 }
 
 /**
- * Retries a renewal for as long as the cluster is unavailable. An outage does not count against the
- * TTL, so only the cluster can tell whether the lease has expired.
+ * Retries a renewal for as long as the cluster is unavailable. A lease's TTL does not run down
+ * during an outage, so the lease may still be alive however long this takes. Only the cluster can
+ * tell.
  */
 async function retryDuringOutage<Result>(
   { printer }: CommandContext,

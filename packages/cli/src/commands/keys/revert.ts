@@ -189,8 +189,9 @@ class RevertRun {
   }
 
   /**
-   * The revert command to suggest. It uses a revision, because a relative time such as `10m ago`
-   * would shift. It omits -y, because the preview may have changed by then.
+   * The revert command to suggest. It names a revision, because a relative time such as `10m ago`
+   * would mean another state later. It omits -y, so that the user confirms a new preview: the keys
+   * may have changed in the meantime.
    */
   #revertCommand(revision: number): string {
     return this.#command("revert", `--to-rev ${revision} `);

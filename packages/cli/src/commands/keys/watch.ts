@@ -61,8 +61,8 @@ async function watch(
 }
 
 /**
- * The revision to start from. Always does a read, so that a mistyped endpoint causes an error: the
- * watch itself would retry forever.
+ * The revision from which to watch. This sends a read even if `rev` is given, so that a mistyped
+ * endpoint causes an error. The watch itself would retry forever.
  */
 async function firstRevision(
   client: QuorateClient,
@@ -152,10 +152,7 @@ export function addWatchCommand({ program, args, runAction }: CommandLine): void
     });
 }
 
-/**
- * Counts the arguments after the first `--`. They form a command to run, and their position alone
- * does not identify them, because earlier arguments are optional.
- */
+/** Counts the arguments after the first `--`, which form the command to run for each change. */
 function countAfterDashes(args: readonly string[]): number {
   const at = args.indexOf("--");
   return at === -1 ? 0 : args.length - at - 1;

@@ -32,7 +32,10 @@ export interface StoppedNode {
   readonly ending: "stopped" | "killed";
 }
 
-/** Finds processes of nodes that have data but no `run.json`, by querying the nodes themselves. */
+/**
+ * Finds running nodes whose `run.json`, the file that records their process, is missing. Asks those
+ * nodes for their status and records their processes, so that they can be stopped.
+ */
 async function adoptUntrackedProcesses(cluster: LocalCluster): Promise<void> {
   const untracked = cluster
     .nodes()
@@ -65,8 +68,8 @@ function describeStopped(stopped: readonly StoppedNode[]): string {
 }
 
 /**
- * Deletes a cluster of which only a damaged metadata file (its "description") is left, without any
- * node data.
+ * Deletes a cluster that has no node data, only a damaged `cluster.json`. Messages call that file
+ * the cluster's "description".
  */
 async function purgeDescription(
   context: CommandContext,
@@ -89,6 +92,10 @@ async function purgeDescription(
   printer.document("DownResult", { name, stopped: [], purged: true, kept: [] });
 }
 
+/**
+ * Asks before deleting. Unless `location.kind` is `own`, the cluster's folder is treated as a copy
+ * of another cluster's folder.
+ */
 async function confirmPurge(
   context: CommandContext,
   cluster: LocalCluster,

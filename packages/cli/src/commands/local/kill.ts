@@ -185,8 +185,9 @@ function killFields(
 const ROLES_TIMEOUT_MS = 500;
 
 /**
- * Resolves when every running node has reported its state. Then the roles of the killed nodes are
- * known, and the streams that will report the next leader are open before the kill.
+ * Waits briefly for every running node to report its role. Call it before the kill, for two
+ * reasons: the output names each killed node's role, and the status streams must already be open to
+ * time the failover.
  */
 async function waitForRoles(monitor: ClusterMonitor): Promise<void> {
   const areAllRolesKnown = (report: ClusterReport): true | null =>

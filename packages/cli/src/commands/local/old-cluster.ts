@@ -36,8 +36,10 @@ export async function confirmRemoval(
 }
 
 /**
- * Deletes the old cluster or, for a restore, moves it aside. Throws first if the new cluster could
- * not be created. Returns the settings for the new cluster.
+ * Stops and deletes the old cluster. If the new cluster is restored from a backup, the old one is
+ * only moved aside, so that it can be put back if the restore fails. Before touching the old
+ * cluster, checks that the new one can be created, and throws if not. Returns the settings for the
+ * new cluster.
  */
 export async function removeOld(
   context: CommandContext,
@@ -87,10 +89,11 @@ export async function removeOld(
 }
 
 /**
- * Deals with an old cluster that was moved aside for a restore. If the restore has succeeded, the
- * old cluster is deleted. Otherwise it replaces the unfinished new cluster, unless a node has
- * already initialized the new cluster: then both are kept. Returns whether the old cluster was put
- * back. The caller must hold the cluster's lock.
+ * Deletes or puts back an old cluster that was moved aside for a restore.
+ * - If the restore has succeeded, the old cluster is deleted.
+ * - If it is unfinished, but a node has already initialized the new cluster, both are kept.
+ * - Otherwise the new cluster is deleted, and the old one is put back.
+ * Returns whether the old cluster was put back. The caller must hold the cluster's lock.
  */
 export async function deleteOrRestoreOld(
   context: CommandContext,
@@ -163,8 +166,8 @@ function printDeleted(context: CommandContext, name: string, kept: readonly stri
 export function inheritPorts(old: ClusterFile, settings: RequestedSettings): RequestedSettings {
   const [first] = old.nodes;
   if (first === undefined) return settings;
-  // Ports are consecutive, so if n1 was removed, the base port follows from the first remaining
-  // node's number.
+  // Work out n1's port, even if n1 was removed. Ports are consecutive: if the first node is n3 on
+  // port 7003, the base port is 7001.
   const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
   const port = Math.max(1, first.port - number + 1);
   const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });

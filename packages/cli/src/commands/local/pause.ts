@@ -40,7 +40,7 @@ const RESUME: PauseAction = {
   kind: "ResumeResult",
 };
 
-/** Signals one node. Returns its id if its state changed. */
+/** Signals one node. Returns `[id]` if its state changed, and otherwise an empty array. */
 function signalOne(
   context: CommandContext,
   cluster: LocalCluster,

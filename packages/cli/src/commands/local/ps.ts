@@ -23,7 +23,10 @@ function clustersToShow(context: CommandContext, options: PsOptions): AllCluster
   return { clusters: cluster === null ? [] : [cluster], unreadable: [] };
 }
 
-/** A cluster that cannot be read gets a row too, because its data is still there. */
+/**
+ * Builds the process table. An unreadable cluster gets a row too, because its data is still on
+ * disk.
+ */
 function tableOf(context: CommandContext, { clusters, unreadable }: AllClusters): Table {
   const { paint } = context.printer;
   const { columns, rows } = processTable(clusters, context.printer, Date.now());

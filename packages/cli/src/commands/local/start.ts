@@ -42,7 +42,10 @@ function describeNotDown(node: LocalNodeReport): string {
     : `${node.id} is already running (pid ${node.pid ?? "-"}).`;
 }
 
-/** A node has a boot ID once it has replied. That can be missing here only with `--no-wait`. */
+/**
+ * Says whether a launched node is listening yet. `bootId` is null until the node's first handshake.
+ * Only with `--no-wait` can the command get here before that handshake.
+ */
 function describeStartState({ bootId }: RunFile): string {
   return bootId === null ? "is loading its data, and will listen" : "is listening";
 }
@@ -85,8 +88,9 @@ async function waitForCatchUp(
   ids: readonly NodeId[],
   signal: AbortSignal,
 ): Promise<ClusterReport | null> {
-  // Count the nodes that were just started even if they have exited again, so that the catch-up
-  // report runs and explains why.
+  // Without a running majority nobody can catch up, so there is nothing to wait for. A node that
+  // was just started counts as running even if it has already exited, so that `reportCatchUp` is
+  // reached and explains the exit.
   const running = cluster
     .nodes()
     .filter(({ id, state }) => state === "running" || ids.includes(id));

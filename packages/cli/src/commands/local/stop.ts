@@ -36,7 +36,10 @@ interface StopOptions {
   readonly grace: number | null;
 }
 
-/** Resolves selectors to node ids, querying roles only if a selector needs them. */
+/**
+ * Resolves selectors such as `n2`, `all` or `leader` to node ids. The nodes are asked for their
+ * roles only if a selector names a role.
+ */
 export async function selectLocalNodes(
   context: CommandContext,
   cluster: LocalCluster,

@@ -344,8 +344,8 @@ function printRunning(
 }
 
 /**
- * If an earlier `up --from` exited before its restore finished, and the nodes have finished it
- * since, does that command's cleanup. Call once there is a leader.
+ * Cleans up after an earlier `up --from` that exited while its restore was still running. Does
+ * nothing unless the nodes have since completed that restore. Call this after a leader is elected.
  */
 async function finishRestore(context: CommandContext, cluster: LocalCluster): Promise<void> {
   const { file } = cluster;

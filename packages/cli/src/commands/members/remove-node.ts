@@ -50,7 +50,10 @@ export const KEEP_DATA: RemoveNodeOptions = {
   grace: null,
 };
 
-/** Queries the nodes directly, because a status stream may lag slightly. */
+/**
+ * Asks the nodes for their status now. A report from `ClusterMonitor` could be slightly out of
+ * date.
+ */
 function fetchReport(cluster: LocalCluster): Promise<ClusterReport> {
   return observeCluster(targetOf(cluster));
 }

@@ -116,7 +116,8 @@ async function benchKeys(
   const { consistency, valSize } = flags;
   const value = Buffer.alloc(valSize, "v");
   await withLoad(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
-    // Open every connection, and give the reads a key to find.
+    // Write the key that the benchmark's reads will fetch. Then read it with each client, so that
+    // every connection is open before measuring.
     const first = keys.keyAt(0);
     await pool.clientFor(0).put(first, value);
     await Promise.all(pool.all.map((client) => client.get(first)));

@@ -127,8 +127,8 @@ interface TargetConnection {
 async function requireAccess({ options }: CommandContext, target: Target): Promise<void> {
   await requireMonitor(target, "verify");
   await using client = connect({ endpoints: target.endpoints, timeoutMs: options.timeoutMs });
-  // Probe with a delete whose condition is never true. Only a denial matters here: the run itself
-  // detects other failures.
+  // Test write permission with a delete whose condition is never true, so that nothing changes.
+  // Errors other than a denial are ignored here, because the run itself detects them.
   await client
     .delete("verify-", { ifRevision: Number.MAX_SAFE_INTEGER })
     .catch((error: unknown) => {

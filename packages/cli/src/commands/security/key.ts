@@ -45,7 +45,10 @@ Each is safe to repeat and to interrupt, and changes only the file. See docs/gui
 
 const TARGET_HINT = "add --config or --endpoints, to see which members have this key";
 
-/** Rotation is suggested this long before the CA expires, which is when the nodes begin to warn. */
+/**
+ * Rotation is suggested this long before the CA expires. The nodes start warning about the expiry
+ * at the same time.
+ */
 const ROTATE_WITHIN_MS = 180 * 86_400_000;
 
 function clusterIdArgument(text: string): string {

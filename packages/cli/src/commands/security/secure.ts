@@ -36,8 +36,9 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const members = await pollMemberSecurity(context, target, () => true);
   const anyReplied = members.some(({ security }) => security !== null);
   const isReady = anyReplied && (force || findBlockers(members).length === 0);
-  // If the cluster is not ready, its leader may lack TLS and so be unreachable. Query it only if
-  // some member reports that TLS is already required.
+  // The query for the access settings goes to the leader over TLS. If the cluster is not ready for
+  // TLS, the leader may have no certificate, and the query would fail. So in that case, send it
+  // only if a member reports that TLS is already required.
   const mayAlreadyRequireTls = members.some(({ security }) => security?.mode === "required");
   const access =
     isReady || mayAlreadyRequireTls

@@ -55,6 +55,7 @@ interface DashFlags {
   readonly at?: number;
 }
 
+/** Recorded as the cause when the dashboard stops or kills a node. */
 const ACTION_SOURCE = "quorate dash";
 
 /** Converts a local node's report to the dashboard's model. */
@@ -126,9 +127,9 @@ function sendSignal(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGC
 }
 
 /**
- * The process actions that the dashboard's shortcuts trigger on a local cluster. Listing and
- * starting nodes reload the cluster's metadata file, because other commands may add or remove
- * nodes, or replace the whole cluster.
+ * Creates the actions with which the dashboard's shortcuts control a local cluster's processes.
+ * `list`, `start` and `restart` reload the cluster's metadata file first, because other commands
+ * may have added or removed nodes, or replaced the whole cluster.
  */
 export function createLocalActions(
   cluster: LocalCluster,
@@ -290,7 +291,10 @@ export function runShortcutCommand(
   });
 }
 
-/** Hands the terminal to the tour. If that fails, waits for Enter so that the user can read why. */
+/**
+ * Runs `quorate tour`, the guided demo, in this terminal. If it fails, waits for Enter so that the
+ * user can read the error.
+ */
 async function takeTour({
   script,
   environment,

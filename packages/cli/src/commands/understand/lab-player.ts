@@ -1,6 +1,6 @@
 /*
- * Plays stories (scripted Raft scenarios on real nodes) full-screen in a terminal: the tour, a
- * single story, or the course's menu of stories.
+ * Plays stories (scripted Raft scenarios on real nodes) full-screen in a terminal. It can play a
+ * single story, the introductory story ("the tour"), or stories picked from a menu ("the course").
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runDash, runScreen, whyPlain } from "../../dash/index.ts";

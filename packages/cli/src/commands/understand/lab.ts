@@ -219,8 +219,8 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
 }
 
 /**
- * When a story moves to its next scene. `fast`: immediately. `reading`: after a delay, or on Enter.
- * `step`: only on Enter.
+ * When a story continues after a pause in its narration. `fast`: immediately. `reading`: after a
+ * delay, or on Enter. `step`: only on Enter.
  */
 type Pace = "fast" | "reading" | "step";
 
@@ -232,7 +232,7 @@ const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
   check: "good",
 };
 
-/** How long each scene is shown at the `reading` pace. */
+/** How long each pause lasts at the `reading` pace. */
 const READING_MS = 20_000;
 
 /** Prints a story as it is played. */

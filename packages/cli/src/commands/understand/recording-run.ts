@@ -67,8 +67,8 @@ export async function withScratchFile(
 }
 
 /**
- * Validates output paths. An incident cannot be recorded twice, so existing files are overwritten
- * only with `force`, and the input never is.
+ * Validates output paths. An existing file may be a recording that cannot be made again, so it is
+ * overwritten only with `force`. The file `input` is never overwritten.
  */
 export function checkOutputs(
   paths: readonly string[],

@@ -112,7 +112,11 @@ export function addReportCommand({ program, runAction }: CommandLine): void {
     );
 }
 
-/** Renders a self-contained page without scripts. All text from nodes and users is escaped. */
+/**
+ * Renders the report as a self-contained HTML page without scripts. All text from nodes and users
+ * is escaped.
+ * @param episodes the elections and writes to draw as message sequence diagrams.
+ */
 export function reportPage(run: RunSummary, episodes: readonly Episode[]): string {
   const { clusterName, startMs, atMs, cluster } = run.finalState;
   const title = escapeMarkup(`Quorate: ${clusterName}`);

@@ -4,7 +4,10 @@ import type { LiveTraces } from "../live/live-traces.ts";
 import type { Caption } from "../story/caption.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
 
-/** A recording, ready to be stepped through. */
+/**
+ * A recording of a cluster's activity, loaded so that the user can step through it in the
+ * dashboard.
+ */
 export interface Replay {
   readonly clusterName: string;
   readonly rewindBuffer: RewindBuffer;
@@ -29,11 +32,11 @@ export interface DashboardOptions extends TaskOptions {
   readonly onQuit: (reason: ExitReason) => void;
   /** A recording to show instead of a live cluster. */
   readonly replay?: Replay;
-  /** The source of past elections and writes, for slow-motion replay. */
+  /** Provides the episodes: past elections and writes that the user can replay in slow motion. */
   readonly episodes?: EpisodeSource;
   /**
-   * A text shown above the cluster, when the tour or a scripted lab scenario hands its cluster over
-   * to the user.
+   * Explanatory text shown above the nodes. Set when the guided tour or a scripted scenario opens
+   * the dashboard, to let the user explore the cluster that it has set up.
    */
   readonly caption?: Caption;
   readonly traces?: Pick<LiveTraces, "at">;

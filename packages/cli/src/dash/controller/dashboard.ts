@@ -42,8 +42,9 @@ const DRAFT_MAX_LENGTH = 4_096;
 const MOMENTS_MAX = 1000;
 
 /**
- * The dashboard's state, independent of any screen: the cluster state and the UI state. Streams
- * call {@link dispatch}, the keyboard calls {@link press}, and a screen draws {@link model}.
+ * The dashboard's state, independent of how it is drawn: the cluster state and the UI state.
+ * Updates from the nodes arrive through {@link dispatch}, and key presses through {@link press}.
+ * The renderer draws the result of {@link model}.
  */
 export class Dashboard {
   readonly #options: DashboardOptions;
@@ -181,7 +182,8 @@ export class Dashboard {
 
   /**
    * Sends the first line of pasted text to the open prompt, if there is one. Pasted text must never
-   * act as shortcuts: in "body", "d" would ask to remove a node and "y" would confirm.
+   * act as shortcuts. Otherwise, pasting the word "body" would remove a node: "d" asks for the
+   * removal and "y" confirms it.
    */
   paste(text: string): void {
     const { mode } = this.#ui;
@@ -209,7 +211,8 @@ export class Dashboard {
       return;
     }
     const { action, changesCluster } = binding;
-    // The demo load can be stopped even while the screen is frozen.
+    // Changes to the cluster are refused while the screen shows a past state. Stopping the
+    // generated demo traffic is an exception.
     const stopsDemoLoad = action === "demoLoad" && this.#ui.isLoadRunning;
     const refusal =
       changesCluster && !stopsDemoLoad ? checkChangesAllowed(this.#permissions()) : null;

@@ -37,7 +37,8 @@ export class EntryReader {
     }
     const count = countUncachedEntries(entries, status);
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
-    // Under heavy load individual entries are not drawn, so do not fetch them.
+    // Under heavy load, one cell of the log view stands for several entries. Their contents are not
+    // shown then, so do not fetch them.
     if (entriesPerCell(this.#dashboard.model().view.scale, 1) > 1) this.#pause(RETRY_MS);
     else void this.#read(report.leader.address, count, status.lastLogIndex);
   }

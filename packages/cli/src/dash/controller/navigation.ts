@@ -97,8 +97,8 @@ function openHistory(model: ScreenModel): UiChange {
 }
 
 /**
- * Opens the selected node's page. On the sequence page, instead replays the election or write from
- * the selected step.
+ * Opens the selected node's page. The sequence page is an exception: it shows an election or a
+ * write as a sequence diagram, and there this starts a slow-motion replay from the selected step.
  */
 function inspect({ page, playback }: UiState): UiChange {
   if (page === "history") return {};
@@ -137,13 +137,17 @@ function select({ view: { rows }, selected }: ScreenModel, steps: number): UiCha
   return { selectedId: rows[clamp(position + steps, 0, rows.length - 1)]?.id ?? null };
 }
 
+/** While the user sets up a network partition, moves the selected node to another side of it. */
 function changeSide({ ui, selected }: ScreenModel, steps: number): UiChange {
   if (selected === null) return {};
   const side = clamp((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
   return { sides: new Map(ui.sides).set(selected.id, side), message: null };
 }
 
-/** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
+/**
+ * Moves the selection or scrolls the page's list. Scrolling to the end of the log or the event list
+ * turns auto-scroll back on.
+ */
 function move(model: ScreenModel, steps: number): UiChange {
   const { ui } = model;
   if (ui.mode === "help") {

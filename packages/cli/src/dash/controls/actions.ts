@@ -4,7 +4,7 @@ import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import type { Task, Fault, StatusMessage } from "./ui-state.ts";
 import type { FaultAction, KeyAction } from "./keymap.ts";
 
-/** The response to a key: run a task now, ask for confirmation first, or refuse with a reason. */
+/** The response to a key press: run a task now, ask for confirmation first, or refuse with a reason. */
 export type Plan =
   | { readonly kind: "run"; readonly task: Task }
   | { readonly kind: "ask"; readonly task: Task; readonly question: string }
@@ -23,7 +23,7 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
   return ["kill", "killLeader", "startOrRestart", "pauseOrResume"].includes(action);
 }
 
-/** Why the keys that change the cluster are disabled, or null if they are enabled. */
+/** Why the keyboard shortcuts that change the cluster are disabled, or null if they are enabled. */
 export function checkChangesAllowed(permissions: Permissions): string | null {
   if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
   if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";

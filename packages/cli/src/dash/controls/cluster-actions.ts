@@ -11,6 +11,7 @@ import type { ClusterAction } from "./keymap.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
 
+/** The labels of the sides into which the partition editor can split the nodes. */
 export const SIDES = ["A", "B", "C"] as const;
 
 /** Placeholder for a node that has no id yet. No real id contains a space. */
@@ -53,12 +54,12 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
 }
 
 /**
- * Plans a forced election timeout. It asks for no confirmation, so that the user can time out two
- * nodes within one message delay and cause a split vote.
+ * Plans a forced election timeout on a node. It asks for no confirmation, so that the user can
+ * cause a split vote by timing out a second node before the first node's vote requests arrive.
  */
 function planTimeOut({ id, address, status, local }: NodeRow): Plan {
-  // A stale status is enough here: a node that has just been restarted may accept the request
-  // before its new status arrives.
+  // Do not require an up-to-date status. A node that has just restarted may already accept the
+  // request, although the dashboard has not received its new status yet.
   if (status === null || (local !== null && local.state !== "running")) {
     return refuse(`${id} is not running, so it cannot time out`);
   }

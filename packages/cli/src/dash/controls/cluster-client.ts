@@ -5,8 +5,9 @@ import { streamClient } from "../../dash-state/stream.ts";
 
 /**
  * Holds the client for the dashboard's requests. A client is bound to the first cluster that it
- * reaches, and does not discover new members while idle. So it is replaced when the cluster is
- * created anew, or when none of its endpoints works any more.
+ * reaches, and does not discover new members while idle. So the client is replaced when the cluster
+ * is deleted and created again, which changes `generation`. It is also replaced when none of its
+ * endpoints works any more.
  */
 export class ClusterClient {
   readonly #cluster: () => ClusterState;

@@ -35,7 +35,10 @@ class LoadRun {
     this.#client = client;
   }
 
-  /** Never rejects. A lease that cannot be revoked expires. */
+  /**
+   * Stops the load and revokes its lease, which deletes the keys. Never rejects: if revoking fails,
+   * the lease expires by itself.
+   */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     this.#stopped.abort();

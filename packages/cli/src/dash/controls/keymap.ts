@@ -1,4 +1,4 @@
-/** The input mode, which selects the key bindings. */
+/** The input mode, which selects the key bindings. `slow` is a slow-motion replay. */
 export type Mode = "browse" | "confirm" | "write" | "filter" | "partition" | "help" | "slow";
 
 /** Keys that act on one node's process. */
@@ -77,7 +77,10 @@ export interface Binding {
   readonly footer: string | null;
   /** Description on the help page. */
   readonly help: string;
-  /** Whether it changes a node or the store. Disabled in read-only mode and while frozen. */
+  /**
+   * Whether the action changes a node or the store. Such actions are disabled in read-only mode,
+   * and while the user has frozen the display.
+   */
   readonly changesCluster: boolean;
 }
 

@@ -37,7 +37,7 @@ interface ShownHistory {
  */
 export interface Lookups {
   readonly nodeId: NodeId | null;
-  /** Null if the last request was for another page. */
+  /** Log entries. Null if the last lookup was for the keys page or the history page. */
   readonly entries: readonly DescribedEntry[] | null;
   readonly keys: readonly ShownKey[] | null;
   readonly history?: ShownHistory;

@@ -8,7 +8,7 @@ export const MOUSE_OFF = "\u001B[?1006l\u001B[?1000l";
 const PRESS = new RegExp(String.raw`${String.fromCharCode(27)}\[<(\d+);(\d+);(\d+)M`, "gu");
 const WHEEL: Readonly<Record<string, string>> = { 64: "up", 65: "down" };
 
-/** The target of a mouse action: a key, or a node's row. */
+/** What a mouse action stands for: a press of a keyboard key, or the selection of a node. */
 export type MouseTarget = { readonly key: string } | { readonly nodeId: string };
 
 /** Resolves the mouse reports in `input` against the screen's `lines`. */
@@ -48,8 +48,8 @@ const KEYS_BY_LABEL: Readonly<Record<string, string>> = {
 
 function clickTargets(lines: readonly string[], column: number, row: number): MouseTarget[] {
   const line = lines[row] ?? "";
-  // Tabs and shortcuts are on and below the last horizontal rule. Each starts with its key, and two
-  // spaces separate them.
+  // The footer starts at the last horizontal rule, and lists tabs and shortcuts. Each item is a
+  // keyboard key and its description, such as "q quit". Two spaces separate the items.
   const footerRow = lines.findLastIndex((text) => /^[─-]/u.test(text));
   if (row < footerRow || footerRow < 0) {
     const nodeId = nodeOfRow(lines, column, row) ?? nodeOfDiagram(lines, column, row);

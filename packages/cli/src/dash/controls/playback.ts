@@ -1,6 +1,7 @@
 /*
- * Pure functions that track and advance a playback position. What is played is a slow-motion replay
- * of an election or write (an "episode"), or a scripted lab scenario.
+ * Pure functions that track and advance a playback position. The dashboard plays two kinds of
+ * content: an episode, which is a slow-motion replay of one election or write, or a scripted
+ * scenario of `quorate lab`.
  */
 import type { Episode } from "../../playback/episode.ts";
 import { foldEpisode } from "../../playback/folded-steps.ts";
@@ -65,7 +66,10 @@ export function advance<Shown extends Playable>(
     : { ...playback, elapsed: 1, playState: "paused" };
 }
 
-/** Moves by `steps`, which may be infinite, and plays only the step that it reaches. */
+/**
+ * Jumps forward or back by `steps`, plays the step that it lands on, and then pauses. `Infinity`
+ * jumps to the last step, and `-Infinity` to the first.
+ */
 export function stepBy<Shown extends Playable>(
   playback: Playback<Shown>,
   steps: number,

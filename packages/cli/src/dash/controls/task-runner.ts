@@ -13,8 +13,8 @@ export interface TaskOptions {
   /** Writes a key and describes the result. Never rejects. */
   readonly write: (key: string, value: string) => Promise<StatusMessage>;
   /**
-   * Runs `quorate` with these arguments and describes the result. Never rejects. If absent, keys
-   * run no commands.
+   * Runs `quorate` with these arguments and describes the result. Never rejects. If absent,
+   * keyboard shortcuts run no commands.
    */
   readonly runCommand?: (
     words: readonly string[],
@@ -59,8 +59,9 @@ export class TaskRunner {
   }
 
   /**
-   * Partitions and heals are queued in order. A second membership change is refused instead,
-   * because the effect that the user confirmed was computed for the current members.
+   * Runs a `quorate` command. `partition` and `heal` commands queue behind each other. A membership
+   * change is refused while another is running: the user confirmed its effect on the current
+   * members, and those are about to change.
    */
   enqueueCommand(words: readonly string[]): void {
     const category = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";

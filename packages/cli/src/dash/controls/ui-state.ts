@@ -9,7 +9,10 @@ export interface Fault {
   readonly nodeId: NodeId;
 }
 
-/** What a key can trigger: a fault, a `quorate` command with these arguments, or the tour. */
+/**
+ * What a key can trigger: a fault, a forced election timeout, a `quorate` command with the
+ * arguments `words`, or the guided tour.
+ */
 export type Task =
   | Fault
   | { readonly kind: "timeOut"; readonly nodeId: NodeId; readonly address: string }
@@ -48,9 +51,15 @@ export interface UiState {
   readonly frozenMoment: ClusterMoment | null;
   /** Whether a recording is playing. */
   readonly isPlaying: boolean;
-  /** The moment that the user has marked, which the compare page compares with the shown moment. */
+  /**
+   * A point in time that the user has marked. The compare page shows how it differs from the one on
+   * screen.
+   */
   readonly markedMoment: ClusterMoment | null;
-  /** In mode `partition`: each node's side. The default is the first. */
+  /**
+   * In mode `partition`: the side of the network partition that each node is assigned to. A node
+   * without an entry is on the first side.
+   */
   readonly sides: ReadonlyMap<NodeId, number>;
   /** In mode `confirm`: the task that awaits confirmation. */
   readonly confirmation: { readonly task: Task; readonly question: string } | null;
@@ -58,15 +67,15 @@ export interface UiState {
   readonly draft: string;
   readonly message: StatusMessage | null;
   /**
-   * The election or write (episode) that is replayed in mode `slow`, and shown on the sequence
-   * page.
+   * The step-by-step replay of an episode (one election or one write). Mode `slow` plays it, and
+   * the sequence page shows it.
    */
   readonly playback: Playback | null;
-  /** Why the sequence page has no episode. Null while it is being loaded. */
+  /** Why the sequence page has no episode to show. Null while an episode is being loaded. */
   readonly noEpisodeReason: string | null;
   /**
-   * The moment at which an election was last replayed, so that the dashboard does not offer that
-   * replay again.
+   * The point in time for which the user last replayed an election. The dashboard offers a replay
+   * only for later elections.
    */
   readonly replayedAtMs: number | null;
   readonly isLoadRunning: boolean;

@@ -1,7 +1,10 @@
 import { graphemesOf, isNarrow, printable, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
-/** A position in cells or, where stated, in braille dots. */
+/**
+ * A position, measured in terminal character cells. A point called `dot` is measured in braille
+ * dots instead, which serve as pixels (see {@link DOTS}).
+ */
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -22,7 +25,10 @@ export const DOTS = { x: 2, y: 4 } as const;
 const BRAILLE_BLANK = 0x28_00;
 const BRAILLE_BITS = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as const;
 
-/** The cells of `text`, sanitized. The second cell of a wide character is empty. */
+/**
+ * Splits `text` into one string per terminal column, with unprintable characters replaced by "?". A
+ * character that is two columns wide is followed by an empty string.
+ */
 export function cellsOf(text: string): readonly string[] {
   if (isNarrow(text)) return text.split("");
   return graphemesOf(printable(text)).flatMap((glyph) => {

@@ -15,7 +15,10 @@ const LABEL_DISTANCE_MAX = 9;
 /** The fraction of its path that a lost message travels. */
 export const LOST_PATH_FRACTION = 0.6;
 
-/** Draws exactly `size.rows` painted lines of `size.columns`; null if the scene does not fit. */
+/**
+ * Draws the cluster diagram for a scene, which lists the nodes, links and messages of one frame.
+ * Returns exactly `size.rows` lines of `size.columns` columns, or null if the scene does not fit.
+ */
 export function diagramLines(
   scene: Scene,
   size: { readonly columns: number; readonly rows: number },

@@ -1,6 +1,6 @@
 /*
- * Draws messages in flight on horizontal lanes beside the logs, for screens that are too small for
- * the ring diagram of nodes.
+ * Draws messages in flight as arrows that move along horizontal lines ("lanes"), beside each node's
+ * log. Used when the terminal is too small to draw the nodes in a circle with arrows between them.
  */
 import type { NodeId } from "@quorate/wire";
 import { type Canvas, cellsOf, type Point } from "./canvas.ts";
@@ -22,9 +22,10 @@ interface Lane {
 const TRAVEL_MIN = 3;
 
 /**
- * Gives each node up to `perNode` lanes. A request and its reply both use a lane of the request's
- * receiver, so a broadcast spreads over several rows. If that node has no free lane, the message
- * uses a lane of the node at its other end.
+ * Assigns the messages to lanes, at most `perNode` for each node. A request and its reply are both
+ * drawn beside the node that receives the request. So a leader's broadcast is spread over its
+ * followers' rows. If that node has no free lane, the message is drawn beside the other node
+ * involved.
  */
 export function assignLanes(
   messages: readonly SceneMessage[],

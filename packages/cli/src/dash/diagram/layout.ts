@@ -50,7 +50,10 @@ const FLIGHT_ROWS = 4;
 const CLIENT_WIDTH = 10;
 const CURVE_SAMPLES = 240;
 
-/** The columns of one side of a partition. `side` is null for nodes that are on no side. */
+/**
+ * The screen area of one side of a network partition. `side` is null for the area of the nodes that
+ * belong to no side.
+ */
 export interface Region extends Rect {
   readonly side: SceneSide | null;
 }
@@ -59,9 +62,15 @@ export interface Region extends Rect {
 export interface Layout {
   readonly boxes: ReadonlyMap<NodeId, Rect>;
   readonly client: Rect | null;
-  /** Empty if all nodes share one ring. In a partition, the first row is left for headings. */
+  /**
+   * One region per side of a network partition, below the row of headings. Empty if all nodes share
+   * one ring.
+   */
   readonly regions: readonly Region[];
-  /** How many links within a side pass behind a third node, and so look like traffic to it. */
+  /**
+   * How many links between nodes of the same ring pass behind a third node's box. Such a link
+   * misleads, because it appears to end at that third node.
+   */
   readonly hiddenLinks: number;
 }
 
@@ -81,7 +90,8 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
   for (const groups of scene.sides.length > 0 ? [groupsOf(scene), singleGroup] : [singleGroup]) {
     const fitting: Layout[] = [];
     for (const box of scene.isAnimated === true ? ANIMATED_BOXES : BOXES) {
-      // Do not shrink to one-row boxes just to unhide links: they have no room for the node's role.
+      // A layout already fits, and smaller boxes are only being tried to keep links from passing
+      // behind them. That is not worth one-row boxes, which have no room for the node's role.
       if (fitting.length > 0 && box.height === 1) break;
       const layout = place(groups, area, box, scene);
       if (layout !== null && (layout.hiddenLinks === 0 || scene.isAnimated === true)) return layout;
@@ -151,7 +161,10 @@ function placeClientInMiddle(area: Rect, nodeBoxes: readonly Rect[]): Rect | nul
   return findSpotWithRowGap(1) ?? findSpotWithRowGap(0) ?? null;
 }
 
-/** Divides the width: each side gets room for one box, and a share of the rest by its size. */
+/**
+ * Divides the width among the sides of a partition. Each side gets room for one box, and sides with
+ * more nodes get more of the remaining width.
+ */
 function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[] {
   const dividerWidth = box.height > 2 ? 3 : 1;
   const spareWidth = area.width + dividerWidth - groups.length * (box.width + dividerWidth);
@@ -217,14 +230,20 @@ function* shapesOf(count: number, extent: Point, box: BoxSize): Generator<Point[
   if (count === 3) yield polygon(-1 / 12);
 }
 
-/** A point of the unit circle, clockwise from the top. A `roundness` below 1 makes it squarer. */
+/**
+ * A point on the unit circle. `turn` is the fraction of a full turn, clockwise from the top. A
+ * `roundness` below 1 bends the circle towards a square.
+ */
 function onCurve(turn: number, roundness: number): Point {
   const bend = (value: number): number =>
     Math.abs(value) < 1e-9 ? 0 : Math.sign(value) * Math.abs(value) ** roundness;
   return { x: bend(Math.sin(2 * Math.PI * turn)), y: bend(-Math.cos(2 * Math.PI * turn)) };
 }
 
-/** Points on a rounded square, equally far apart when distance is measured in boxes. */
+/**
+ * Evenly spaced points on a rounded square. Horizontal distance is measured in box widths and
+ * vertical distance in box heights, both including the gap.
+ */
 function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number): Point[] {
   const curve = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
     onCurve(at / CURVE_SAMPLES, 0.7),

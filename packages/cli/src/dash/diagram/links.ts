@@ -32,7 +32,7 @@ interface LineStyle {
   readonly tone: Tone;
   /** The node that an arrowhead points to. */
   readonly towards?: SceneNode;
-  /** Longest first. */
+  /** Alternative texts for the line's label, longest first. */
   readonly labels: readonly string[];
 }
 
@@ -194,11 +194,12 @@ function rateOf(link: SceneLink | undefined): number {
 }
 
 /**
- * Labels with the message rate and round-trip time. Small boxes get fewer figures, because there is
- * less room between them.
+ * Alternative labels with a link's message rate and round-trip time. Small node boxes have less
+ * room between them, so the round-trip time is dropped first, and then the rate.
  */
 function trafficLabels({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
-  // Omit a rate of 0: it covers the last complete second, so it is still 0 just after an election.
+  // Omit a rate of 0. The rate is measured over the last complete second, so just after an election
+  // it is 0 even on a link that is now active.
   const rate =
     perSecond === null || perSecond === 0 || boxHeight < 3
       ? []

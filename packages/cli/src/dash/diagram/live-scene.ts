@@ -6,8 +6,9 @@ import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/selec
 import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
 
 /**
- * Builds the diagram's scene from the nodes' latest statuses. It has no messages in flight, because
- * statuses do not report individual messages.
+ * Builds a `Scene` (the nodes, links and messages that the cluster diagram draws) from the nodes'
+ * latest statuses. Its list of messages is empty, because statuses do not report individual
+ * messages.
  */
 export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
   const { rows } = view;
@@ -162,8 +163,9 @@ export function sceneSides(
   groups: readonly (readonly NodeId[])[],
 ): SceneSide[] {
   if (cuts.length === 0) return [];
-  // Group the live nodes first. Unavailable nodes report no cuts, so two of them would appear to
-  // connect their sides.
+  // Group the live nodes first, and then add each other node to a side. A node that does not reply
+  // cannot report its cut links. If all nodes were grouped at once, the link between two such nodes
+  // would look intact, and would merge their two sides.
   const sides = partitionSides(live, cuts);
   for (const id of ids.filter((one) => !live.includes(one))) {
     const side = sides.find((nodes) => partitionSides([nodes[0] ?? id, id], cuts).length === 1);

@@ -42,7 +42,7 @@ const ROLE_STYLES: Readonly<Record<SceneNode["role"], RoleStyle>> = {
 
 const MEMBER_GLYPHS = { voter: "●", learner: "◇", joining: "+", leaving: "-" } as const;
 
-/** Below this share of its timeout, a timer is drawn as a warning. */
+/** An election timer gets the warning colour when less than this fraction of its timeout is left. */
 const TIMER_LOW = 0.35;
 const TIMER_LEVELS = "▁▂▃▄▅▆▇";
 
@@ -75,8 +75,8 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
 }
 
 /**
- * For a cluster in slow mode (`up --slow`): draws the node's role, its count of votes or
- * acknowledgements, and its election timer in the bottom edge.
+ * Fills a node's box for a cluster in slow mode (`up --slow`). The box shows the node's role and
+ * its count of votes or acknowledgements. The election timer is drawn in the bottom border.
  */
 function drawInternals(
   canvas: Canvas,
@@ -108,7 +108,10 @@ export function timerBar({ workings: internals }: SceneNode, width: number): Spa
   return [[`${bar} ${Math.ceil(timer.leftMs / 1000)}s `, share < 0.25 ? "warning" : "good"]];
 }
 
-/** Ways to show a node's note, or else its vote. Longest first. */
+/**
+ * Alternative texts for a node's status note, longest first. A follower without a note shows whom
+ * it voted for instead.
+ */
 export function noteVariants({ votedFor, note, role, id }: SceneNode): Span[][] {
   if (note !== null) return [[[note, "warning"]]];
   if (role !== "follower" || votedFor === null || votedFor === id) return [];

@@ -69,8 +69,8 @@ export function arrowOf(path: Path): string {
 }
 
 /**
- * The arrowhead at the end of a path to `box`. If the box has no frame, it points up or down at the
- * box's text.
+ * The arrowhead at the end of a path to `box`. A box of fewer than three rows has no frame. If the
+ * path ends above or below such a box, the arrowhead points vertically at the box's text.
  */
 export function arrowInto(path: Path, box: Rect): string {
   const y = cellAlong(path, 1)?.y ?? box.y;
@@ -78,7 +78,7 @@ export function arrowInto(path: Path, box: Rect): string {
   return y < box.y ? "▼" : "▲";
 }
 
-/** The cell that is `share` of the way along the path; null if the path is empty. */
+/** The cell at a position along the path, from 0 (start) to 1 (end). Null if the path is empty. */
 export function cellAlong(path: Path, share: number): Point | null {
   const dot = path[Math.round(Math.min(1, Math.max(0, share)) * (path.length - 1))];
   return dot === undefined ? null : cellAt(dot);

@@ -6,8 +6,8 @@ import type { SceneEntry } from "./scene.ts";
 const NAME_COLUMNS = 12;
 
 /**
- * Caches the entries' truncated display names: measuring text is slow, and every frame needs the
- * names in every log.
+ * Caches each entry's label, truncated to fit. Measuring text is slow, and every frame draws the
+ * labels in all nodes' logs.
  */
 const NAMES = new WeakMap<DescribedEntry, string>();
 
@@ -18,8 +18,9 @@ const NAMES = new WeakMap<DescribedEntry, string>();
 const FIGURE_ENTRY = /^put log=\d/u;
 
 /**
- * How many terms `followsJoint` searches back for the joint configuration (C_old,new). It may be
- * from an earlier term, because a later leader can append the C_new that ends it.
+ * How many terms `followsJoint` searches back. A configuration entry is drawn as C_new if the
+ * previous configuration is a joint one (C_old,new). That joint entry can be from an earlier term,
+ * if the leader changed between the two.
  */
 const TERMS_SEARCHED = 20;
 
@@ -33,8 +34,9 @@ interface StoredEntry {
 type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
 
 /**
- * Converts an entry of one node's log for drawing. It is shown as applied only if some node has
- * reported the outcome of applying it.
+ * Converts an entry of one node's log for the scene, which is the model that the diagram draws. An
+ * applied entry is shown with its outcome: applied, duplicate or refused. Until some node reports
+ * that outcome, the entry is shown as only committed.
  */
 export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntry {
   const { index, term } = stored;

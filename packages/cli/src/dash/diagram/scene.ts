@@ -3,7 +3,7 @@ import type { StepMessage } from "../../playback/episode.ts";
 
 /** Everything that the diagram draws. It may come from live statuses or from traces. */
 export interface Scene {
-  /** Clockwise from the top of the ring. */
+  /** The nodes are drawn as boxes in a ring, in this order, clockwise from the top. */
   readonly nodes: readonly SceneNode[];
   readonly links: readonly SceneLink[];
   /** Empty unless the cluster is partitioned. */
@@ -37,23 +37,29 @@ export interface SceneNode {
   readonly member: "voter" | "learner" | "joining" | "leaving";
   readonly term: number | null;
   readonly votedFor: NodeId | null;
-  /** A candidate's votes. `granted` is their total, for when `from` cannot name all the voters. */
+  /**
+   * A candidate's votes. `from` lists the voters that are known by name. If that list may be
+   * incomplete, `granted` gives the total.
+   */
   readonly votes: {
     readonly from: readonly NodeId[];
     readonly needed: number;
     readonly granted?: number;
   } | null;
-  /** 1: just reset. 0: about to expire. */
+  /** The fraction of the election timeout that remains: 1 when just reset, 0 when about to expire. */
   readonly electionTimer: number | null;
   readonly lastIndex: number | null;
   readonly commitIndex: number | null;
-  /** A few words, such as "no trace". */
+  /** A short remark to show in the node's box, such as "no trace". */
   readonly note: string | null;
-  /** Whether a small box shows its log rather than its note. */
+  /** Whether to show the log instead of the note, if the node's box has room for only one of them. */
   readonly prefersLogToNote?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocused: boolean;
-  /** The terms of the node's latest entries. Used in a replay, where `internals` is absent. */
+  /**
+   * The terms of the node's latest entries. Used when a recording is replayed, where `workings` is
+   * absent.
+   */
   readonly logTail?: NodeStatus["logTail"] | undefined;
   /** The node's internal Raft state: its log, election timer and progress towards a majority. */
   readonly workings?: NodeInternals;
@@ -68,8 +74,9 @@ export interface NodeInternals {
   /** Only on a leader: the next entry that it will send to each follower. */
   readonly nextIndex?: ReadonlyMap<NodeId, number>;
   /**
-   * The election timer. Every node's bar is scaled to `longestMs`, the longest possible timeout, so
-   * the node with the shortest bar times out first.
+   * The election timer, which is drawn as a shrinking bar. A full bar stands for `longestMs`, the
+   * longest possible timeout. All nodes use that scale, so the one with the shortest bar times out
+   * first.
    */
   readonly timer: { readonly leftMs: number; readonly longestMs: number } | null;
   readonly tally: Tally | null;
@@ -102,10 +109,13 @@ export interface SceneEntry {
   /** A user's command, such as `x=1`. Null for any other entry. */
   readonly name: string | null;
   /**
-   * The kind of an entry without a name. If absent, it is an internal entry, such as a session
-   * keep-alive. `joint` is C_old,new, `new` is the C_new after it, and `members` is any other
-   * configuration. `bare` is drawn as its term alone: an entry from a figure of the Raft paper, or
-   * one whose content is unknown.
+   * The kind of an entry that is not a user's command. Absent for internal entries, such as session
+   * keep-alives.
+   * - `joint`: C_old,new.
+   * - `new`: the C_new after it.
+   * - `members`: any other configuration.
+   * - `bare`: only its term is drawn, because its content is unknown or it comes from a figure of
+   * the Raft paper.
    */
   readonly kind?: "noop" | "members" | "joint" | "new" | "bare";
   /**

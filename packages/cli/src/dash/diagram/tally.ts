@@ -25,8 +25,8 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNewConfig === undefined) {
     const countText = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
-    // The text says "known", because more nodes on the screen may hold the entry than have
-    // acknowledged it to the leader.
+    // The text says "known" because the count includes only the copies that were acknowledged to
+    // the leader. The diagram may already show the entry on more nodes.
     const texts =
       index === undefined
         ? [
@@ -73,9 +73,8 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
 }
 
 /**
- * Wordings of one line that shows every node's progress towards a majority. If no node is
- * collecting a majority, the line lists the old and new voters of the joint configuration, if there
- * is one.
+ * Wordings of one line that shows every node's progress towards a majority. If no node is waiting
+ * for a majority during a joint configuration, the line lists the old and new voters instead.
  */
 export function tallyLineVariants({ nodes, joint = null }: Scene): Span[][] {
   const counts = nodes.flatMap(({ id, workings: internals }) => {

@@ -11,7 +11,7 @@ export interface LiveEvent extends TraceEvent {
 
 /** The Raft events read from the nodes' traces, and the contents of the entries that they mention. */
 export interface Activity {
-  /** Oldest first, on one clock. */
+  /** The events of all nodes, oldest first, with their times converted to a common clock. */
   readonly events: readonly LiveEvent[];
   /**
    * Looks up an entry's contents, preferring what `nodeId` itself reported. An index and a term
@@ -21,7 +21,10 @@ export interface Activity {
   readonly entryAt: (index: number, term: number, nodeId: NodeId) => DescribedEntry | undefined;
   /** For each node, the time up to which its trace has been read. If absent, all events are known. */
   readonly readUntilMs?: ReadonlyMap<NodeId, number>;
-  /** Why a running node's messages are missing, as a sentence. */
+  /**
+   * A sentence that tells the user why a running node's messages cannot be shown. Null if none are
+   * missing.
+   */
   readonly problem: string | null;
 }
 
@@ -31,8 +34,9 @@ export interface Activity {
  */
 export function isIdleHeartbeat(event: TraceEvent): boolean {
   const { before, after, detail, detailBefore, previous } = event;
-  // A heartbeat with a new ReadIndex round number still counts as a repeat, unless a read is
-  // waiting for that round. Only the leader's events show whether one is waiting.
+  // Each heartbeat carries a round number, with which the leader confirms ReadIndex reads. A
+  // changed number matters only if a read is waiting for it; otherwise the heartbeat still counts
+  // as a repeat. Only the leader's events show whether a read is waiting.
   const hasPendingRead = (detail?.readRound ?? detailBefore?.readRound ?? null) !== null;
   if (!isMessageEvent(event) || !repeatsPrevious(event.fact.message, previous, hasPendingRead)) {
     return false;

@@ -4,8 +4,9 @@ import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
 
 /**
- * Converts a traced entry for drawing. Only a command's contents must be looked up: the trace fully
- * describes other kinds of entry.
+ * Converts a log entry from a node's trace to an entry of the scene, the dashboard's animated
+ * diagram of the cluster. The trace omits the contents of commands, so those are looked up with
+ * `entryAt`.
  */
 function toSceneEntry(
   { nodeId, index, term, kind }: LoggedEntry,
@@ -31,7 +32,7 @@ export function sceneLog(
   return log.map((entry) => toSceneEntry(entry, activity, commitIndex, lastApplied));
 }
 
-/** A log entry with the name by which the narration refers to it. */
+/** A log entry with the name used for it in the narration, the text that explains the diagram. */
 export interface NamedEntry extends LoggedEntry {
   /** Such as `x=1`, `C_new` or `entry 4`. */
   readonly name: string;

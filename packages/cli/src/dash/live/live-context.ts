@@ -5,8 +5,8 @@ import { type Activity, isIdleHeartbeat, type LiveEvent } from "./activity.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 
 /**
- * How long an event counts as recent and may be narrated, as a multiple of the time that one
- * message takes to arrive.
+ * How long an event counts as recent, so that the dashboard may still describe it in words. The
+ * unit is the time that one message takes to arrive.
  */
 const RECENT_MESSAGE_DELAYS = 12;
 
@@ -22,8 +22,8 @@ export interface LiveContext extends Activity, ObservedFacts {
   /** The leaders that are running, highest term first. */
   readonly leaders: readonly LiveEvent[];
   /**
-   * The configuration of the latest leader, or else of the most up-to-date log. Null without a
-   * trace.
+   * The membership configuration of the leader with the highest term, or else of the node with the
+   * most up-to-date log. Null if no trace events have been received.
    */
   readonly configuration: Configuration | null;
 }
@@ -122,7 +122,10 @@ export function countVoters(
     : { ...countIn(votersOutgoing), inNewConfig: countIn(voters) };
 }
 
-/** Whether `peer` may be running, and the link between the two is cut in neither direction. */
+/**
+ * Whether node `id` may be able to reach `peer`: `peer` is not known to be unavailable, and their
+ * link is not cut in either direction.
+ */
 export function reaches(id: NodeId, peer: NodeId, { links, nodes }: ObservedFacts): boolean {
   const absence = nodes.find((node) => node.id === peer)?.absence ?? null;
   const isCut = links.some(

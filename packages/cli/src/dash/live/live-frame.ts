@@ -6,10 +6,11 @@ import { chooseSentence } from "./narration/sentence.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 import { type LiveContext, createLiveContext } from "./live-context.ts";
 
-/** All that the live page shows of one moment. */
+/** What the dashboard's live page shows at one moment. */
 export interface LiveFrame {
+  /** The diagram of the nodes and the messages between them. */
   readonly scene: Scene;
-  /** What is happening, and why. */
+  /** The caption, which tells the user what is happening and why. */
   readonly sentence: string;
   readonly problem: string | null;
   /** Whether the logs should be drawn, because an entry or a snapshot is being replicated. */

@@ -6,12 +6,12 @@ import { type LiveFrame, buildLiveFrame } from "./live-frame.ts";
 import { observedFacts } from "./observed-facts.ts";
 import { type Inspector, TraceTailer } from "./trace-tailer.ts";
 
-/** How far back events are used. It exceeds the duration of any election or write that is narrated. */
+/** The animation uses events up to this old. No election or write that it shows takes longer. */
 const WINDOW_MS = 30_000;
 const RETRY_MS = 1000;
 /**
- * An estimated clock skew below this is ignored, because it may only reflect the age of the node's
- * last trace record.
+ * An estimated clock skew below this is ignored. The skew is estimated from the timestamp of the
+ * node's last trace record, so a slightly old record looks like a small skew.
  */
 const SKEW_MIN_MS = 200;
 

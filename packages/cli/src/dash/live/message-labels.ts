@@ -5,6 +5,10 @@ import type { SceneMessage } from "../diagram/scene.ts";
 import { entriesBetween, namedEntries } from "./entries.ts";
 import { confirmers, isClientRead, type LiveContext } from "./live-context.ts";
 
+/**
+ * How the dashboard labels a Raft message. A routine message, such as a heartbeat, is drawn
+ * faintly.
+ */
 type Labels = Pick<SceneMessage, "label" | "shortLabel" | "isRoutine">;
 
 function nonRoutineLabels(label: string, shortLabel = label): Labels {
@@ -61,8 +65,8 @@ function appendLabels(message: Append, event: TraceEvent, context: LiveContext):
     const isRoutine = isBookkeeping(entriesBetween(event, prevLogIndex, lastIndex), term, context);
     return { label: `AppendEntries ${range}`, shortLabel: `entries ${range}`, isRoutine };
   }
-  // Match the term too: a receiver that rejected the message may have a different entry at that
-  // index.
+  // The entry is looked up in this node's log, so check its term too: a node that rejected the
+  // message may have a different entry at that index.
   const sentEntries = entriesBetween(event, prevLogIndex, lastIndex).filter(
     (one) => one.term === lastTerm,
   );
@@ -124,8 +128,8 @@ function successLabels(
 }
 
 /**
- * Whether all these entries are internal (not users' writes), belong to `term`, and do not include
- * the no-op that began it.
+ * Whether these entries are only the cluster's internal bookkeeping in `term`. Users' writes,
+ * membership changes, a new leader's no-op and entries of other terms do not count as bookkeeping.
  */
 function isBookkeeping(
   entries: readonly LoggedEntry[],
@@ -139,6 +143,7 @@ function isBookkeeping(
   );
 }
 
+/** Whether the reply answers a round of heartbeats that a client's read was waiting for. */
 function isReadRound({ term, round }: AppendEntriesReply, context: LiveContext): boolean {
   return context.recentEvents.some(
     ({ fact, detail }) =>

@@ -16,7 +16,7 @@ import { appendedBy, committedBy, namedEntries } from "./entries.ts";
 import { messageLabels } from "./message-labels.ts";
 import { type LiveContext, stateIfStillLeader } from "./live-context.ts";
 
-/** Durations, as multiples of the message delay. */
+/** Durations, as multiples of `messageDelayMs`, the time that a message takes between two nodes. */
 const DURATION_FACTORS = {
   /** How long an arrow stays on screen after its message has arrived. */
   linger: 0.3,

@@ -18,7 +18,10 @@ const UNKNOWN = {
 
 const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
 
-/** Builds the animated diagram's scene from the nodes' Raft event traces. */
+/**
+ * Builds the scene (the nodes, links and messages to draw) for one frame of the animated cluster
+ * diagram, from the nodes' Raft event traces.
+ */
 export function animatedScene(context: LiveContext): Scene {
   const { links, configuration } = context;
   const nodes = context.nodes.map((node) => toSceneNode(node, context));
@@ -28,7 +31,8 @@ export function animatedScene(context: LiveContext): Scene {
   const clientArrows = clientMessages(context);
   return {
     nodes,
-    // The messages themselves are drawn, so a link shows only its faults.
+    // Each message is animated individually, so a link needs no traffic indicators, and shows only
+    // its faults.
     links: links.map((link) => ({ ...link, perSecond: null, isReplicating: false })),
     sides: sceneSides(
       ids,
@@ -111,8 +115,9 @@ function nodeInternals(
   const { id, absence, timer = null, reportedLog = NO_LOG } = node;
   const state = context.stateByNode.get(id);
   const logEnd = state?.detail ?? reportedLog;
-  // One input to the Raft core can produce several trace events, and `detail` is the state after
-  // all of them. Drop the entries that were appended after this event.
+  // One input to the Raft core can produce several trace events. `state.after` is the state after
+  // the event being shown, but `state.detail` has the log after the last of those events. Drop the
+  // entries that the later events appended.
   const lastIndex = state?.after.lastIndex ?? Infinity;
   const log = sceneLog(logEnd, commitIndex ?? 0, context).filter(({ index }) => index <= lastIndex);
   const durableState = { log, snapshot: logEnd.snapshot };

@@ -38,8 +38,8 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
 }
 
 /**
- * The most recent count that reached a majority. It stays on screen for a while, because the
- * replies arrive almost together and it would otherwise vanish at once.
+ * The most recent tally that reached a majority. It is shown while nothing else is being counted.
+ * Replies arrive almost together, so a tally would otherwise vanish before the user could read it.
  */
 function lastMajority(
   state: LiveEvent,

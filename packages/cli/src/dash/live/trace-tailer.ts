@@ -8,20 +8,24 @@ import type { NodeRecord } from "../../playback/trace-event.ts";
 import type { Activity } from "./activity.ts";
 
 /**
- * The events kept per node: about eight minutes for an idle leader with four followers in slow mode
- * (`up --slow`).
+ * The most trace events kept per node. In a five-node cluster started with `quorate up --slow`, an
+ * idle leader produces this many in about eight minutes.
  */
 const EVENTS_MAX = 2000;
 const CACHED_ENTRIES_MAX = 5000;
 /**
  * The most trace pages that one read fetches. Without a limit a read might never end, because a
- * busy node can write pages as fast as they are fetched. A node retains fewer pages than this.
+ * busy node can write pages as fast as they are fetched. The limit is higher than the number of
+ * pages that a node keeps, so one read can still fetch a whole trace.
  */
 const PAGES_MAX = 48;
 
 export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "log">;
 
-/** Fetches what is new in the nodes' traces, and the contents of the entries that they mention. */
+/**
+ * Follows each node's trace (its record of Raft events), like `tail -f`. It also fetches the
+ * contents of the log entries that the events mention.
+ */
 export class TraceTailer {
   readonly #nowMs: () => number;
   readonly #keepsFullTrace: boolean;
@@ -59,8 +63,8 @@ export class TraceTailer {
     const byNode = this.#entryContents.get(`${index}@${term}`);
     const reports = [...(byNode?.values() ?? [])];
     const preferredReport = byNode?.get(nodeId) ?? reports.at(-1);
-    // Applying an entry has the same outcome on every node, so use the report of any node that
-    // already knows the outcome.
+    // Nodes report an entry's outcome only once they have applied it. The outcome is the same on
+    // every node, so prefer a report of the same entry that already includes it.
     return (
       reports.find(
         ({ text, outcome }) => text === preferredReport?.text && outcome !== undefined,

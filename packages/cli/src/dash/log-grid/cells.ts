@@ -17,6 +17,10 @@ export interface Cell {
   readonly legendSymbols: readonly LegendSymbol[];
 }
 
+/**
+ * The label of each kind of entry. `bare` is an entry that is drawn as its term alone, as when its
+ * content is unknown.
+ */
 const KIND_NAMES = {
   joint: "C_old,new",
   new: "C_new",

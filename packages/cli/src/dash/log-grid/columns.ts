@@ -77,8 +77,9 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
-    // A write shown as only its term would look like an internal entry. So allow that only for
-    // essential entries: the last of a log, or a conflict.
+    // If a command's text does not fit, its cell could show just the term, but would then look like
+    // an internal entry such as a no-op. So do that only for entries that must be shown: the last
+    // of a log, or one that conflicts with the leader's.
     const details: Detail[] = logs.some((log) => isEssential(log, index))
       ? ["commands", "terms"]
       : ["commands"];
@@ -142,8 +143,8 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     const index = Math.min(to, log.lastIndex);
     if (index < from || index <= log.snapshotIndex) return null;
     const cell = entryCell(log, index, style.detail);
-    // The nextIndex mark normally replaces the cell's left border. If the commit mark is on that
-    // border, leave a space for it inside the cell.
+    // The grid marks a log's commit index and its nextIndex on the borders between cells. If both
+    // marks fall on this cell's left border, leave a space inside the cell for the nextIndex mark.
     const holdsMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
     const left = holdsMark && from > 1 ? " " : margin;
     return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };

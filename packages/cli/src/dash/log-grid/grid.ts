@@ -27,12 +27,15 @@ export function gridHeight(logCount: number, linesPerLog: LinesPerLog): number {
   return 1 + logCount * linesPerLog + (linesPerLog === 2 ? 1 : 0);
 }
 
-/** The line on which the entries of log number `row` are. */
+/** The screen line that shows the entries of log number `row`. */
 export function lineOfLog(row: number, linesPerLog: LinesPerLog): number {
   return row * linesPerLog + (linesPerLog === 1 ? 1 : 2);
 }
 
-/** The line of indexes, and one line for each log. */
+/**
+ * Renders the grid in its compact form: a heading line with the log indexes, then one line for each
+ * log.
+ */
 export function gridLines(
   logs: readonly GridLog[],
   columns: readonly Column[],

@@ -1,8 +1,9 @@
 import type { Paint, Tone } from "../text/paint.ts";
 
 /**
- * The symbols in the log grid, with those that most need explaining first. Each has an id, a
- * symbol, a colour, and a long and a short meaning.
+ * The symbols in the log grid. The least obvious come first, because a legend that lacks room
+ * shortens or drops the last ones. Each has an id, a symbol, a colour, and a long and a short
+ * meaning.
  */
 const LEGEND_SYMBOLS = [
   ["conflict", "!", "bad", "conflicts with the leader", "conflict"],
@@ -55,7 +56,7 @@ export function legendLines(
   }
 }
 
-/** A legend of one line, for the bottom border of a panel of `columns`. */
+/** A one-line legend for the bottom border of a panel that is `columns` wide. */
 export function legendFooter(
   legendSymbols: ReadonlySet<LegendSymbol>,
   columns: number,

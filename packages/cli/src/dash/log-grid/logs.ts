@@ -1,4 +1,7 @@
-/* Builds the logs that the log grid draws, either from the diagram's scene or from node statuses. */
+/*
+ * Builds the data for the dashboard's log grid, which shows each node's Raft log as one row. The
+ * input is either node statuses or a `Scene`: the cluster state that the ring diagram draws.
+ */
 import type { NodeStatus, Term } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/health/node-health.ts";
 import type { LogScale, NodeRow } from "../../dash-state/select.ts";
@@ -28,8 +31,9 @@ interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
   /**
-   * The leader's commit index. Omitted if the terms of the leader's committed entries are partly
-   * inferred. Another node's committed entry is then never marked as a conflict.
+   * The leader's commit index. It is omitted when the logs are built from statuses, because
+   * `termAt` then infers the terms of some committed entries. Without it, {@link isConflict} never
+   * reports an entry that its own node has committed.
    */
   readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;

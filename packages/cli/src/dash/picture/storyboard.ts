@@ -9,7 +9,10 @@ import { toAscii } from "../text/ascii.ts";
 import { createPaint } from "../text/paint.ts";
 import type { Frame } from "./animation.ts";
 
-/** The recording around an election, and how to draw it. */
+/**
+ * The input for an animation of one election: the election's steps, the cluster statuses
+ * ("moments") that the dashboard recorded around it, and the display settings.
+ */
 export interface StoryboardInput {
   readonly rewindBuffer: RewindBuffer;
   readonly election: Episode;
@@ -37,14 +40,15 @@ const END_MS = 1500;
 const NO_LEADER_FRAME_MS = 2000;
 
 /**
- * How long a step is shown. A sentence that differs from an earlier one only in node names and
- * numbers needs less time to read.
+ * How long each step of the election is shown. A step comes with a sentence that explains it. It
+ * counts as `repeated`, and needs less time to read, if an earlier sentence differs only in node
+ * names and numbers.
  */
 const STEP_MS = { novel: 1800, repeated: 750 } as const;
 
 /**
- * The frames that show a step's message in flight: at which fractions of the step's time, and how
- * long each frame lasts.
+ * A step's message moves across the diagram in three frames, each shown for `frameMs`. `elapsed`
+ * gives the step's progress in each frame, from 0 to 1.
  */
 const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
 

@@ -4,7 +4,7 @@ import { CELL, PENS, SHAPE_PATTERN, shapeOf } from "./shapes.ts";
 const MARGIN = 10;
 const BASELINE = 12;
 
-/** The size at which the usual monospace fonts are as wide as a cell. */
+/** The font size at which a character of the usual monospace fonts is as wide as a terminal cell. */
 const FONT_SIZE = 13.3;
 
 /** Escapes text for XML or HTML, including attributes. Characters that XML forbids become "?". */
@@ -15,7 +15,7 @@ export function escapeMarkup(text: string): string {
     .replaceAll(/[&<>"']/gu, (sign) => `&#${sign.charCodeAt(0)};`);
 }
 
-/** Renders lines painted in 256 colours as a self-contained SVG. */
+/** Renders lines of terminal output, with ANSI 256-colour codes, as a self-contained SVG. */
 export function renderSvg(lines: readonly string[], columns: number, title: string): string {
   return svgDocument(
     [renderPieces(splitIntoPieces(lines))],
@@ -24,7 +24,10 @@ export function renderSvg(lines: readonly string[], columns: number, title: stri
   );
 }
 
-/** An SVG document of a screen of `size`, with these elements on its background. */
+/**
+ * Wraps `elements` in an SVG document, on a background the size of a terminal with these columns
+ * and rows.
+ */
 export function svgDocument(
   elements: readonly string[],
   size: { readonly columns: number; readonly rows: number },
@@ -42,8 +45,8 @@ export function svgDocument(
 }
 
 /**
- * The SVG elements that draw these pieces of a screen (see {@link Piece}): one path for each line
- * style and colour, and then the text.
+ * Renders pieces of terminal output (see {@link Piece}) as SVG elements. Box-drawing and block
+ * characters become paths, one for each line style and colour. The text follows them.
  */
 export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();
@@ -116,7 +119,7 @@ const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*
 const WORD = String.raw`(?:\u200D\S|\p{M}|[^\s\u2010-\u2BFF])+`;
 const PIECE = new RegExp(`${SHAPE_PATTERN}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
 
-/** Splits lines painted in 256 colours into pieces. */
+/** Splits lines of terminal output, with ANSI 256-colour codes, into pieces. */
 export function splitIntoPieces(lines: readonly string[]): Piece[] {
   return lines.flatMap((line, row) => {
     const parts = ["0", ...line.split(ANSI_STYLE_CODE)];

@@ -109,7 +109,10 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
   });
 }
 
-/** Compares the marked moment with the displayed one, and lists the events in between. */
+/**
+ * Compares the cluster at two points in time: the moment that the user marked, and the moment on
+ * screen. Also lists the events in between.
+ */
 export function comparePage(
   { view, ui }: ScreenModel,
   { columns, rows }: ScreenSize,

@@ -6,15 +6,16 @@ import type { KeyContext } from "../controls/cluster-actions.ts";
 
 /** Everything that is needed to draw a frame. */
 export interface ScreenModel extends KeyContext {
+  /** The log entries, keys and key history that were fetched for the current page. */
   readonly lookups: Lookups;
   /** The current frame of the live animation. Present only for a cluster in slow mode (`up --slow`). */
   readonly moment?: LiveFrame | null;
   /**
-   * A text shown above the cluster, after the tour or a lab scenario has handed that cluster over
-   * to the user.
+   * A text shown above the cluster. Present when the guided tour or a teaching scenario has ended,
+   * and has left its cluster for the user to explore.
    */
   readonly caption?: Caption | null;
-  /** When rewinding, which of the stored past cluster states is displayed, such as "12/40". */
+  /** When the user rewinds through past cluster states: which state is displayed, such as "12/40". */
   readonly position: string;
   readonly clusterName: string;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */

@@ -10,7 +10,10 @@ import type { ScreenModel, ScreenSize } from "./model.ts";
 const ENTRIES_MIN_ROWS = FRAME_ROWS + 2;
 const LABEL_COLUMNS = 10;
 
-/** One node: its roles, disk, process and peers, and its entries. */
+/**
+ * Renders the dashboard's page for the selected node: its role history, disk, process, peers and
+ * log entries.
+ */
 export function nodePage(
   model: ScreenModel,
   { columns, rows }: ScreenSize,

@@ -177,7 +177,10 @@ export function diagramPanel(
   return panel({ title: "Cluster", caption, footer }, size, paint, () => lines);
 }
 
-/** Graphs under load, and otherwise the latest entries. No lines if there is nothing to show. */
+/**
+ * Shows traffic graphs while the cluster is under load, and otherwise the latest log entries.
+ * Returns no lines if there is nothing to show.
+ */
 function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, hasKeyboard, ui } = model;
   if (size.rows < GRAPH_MIN_ROWS) return [];
@@ -213,7 +216,7 @@ function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): read
   return graphGrid(graphRows, size, paint);
 }
 
-/** The latest events below the leadership timeline. */
+/** A panel with the latest events. Its footer is a timeline of which node was leader. */
 export function feedPanel(
   { view }: ScreenModel,
   size: ScreenSize,
@@ -230,8 +233,8 @@ export function feedPanel(
 }
 
 /**
- * The last `rows` lines. If the current leader's election win is older than these, it replaces the
- * first one, so that it stays visible.
+ * The last `rows` lines of the feed. If the line about the current leader's election has scrolled
+ * out of them, it is shown in place of the top line.
  */
 function withElection(
   feed: readonly FeedLine[],

@@ -9,7 +9,11 @@ import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 const NAME_COLUMNS = 24;
 const SIDE_COLUMNS = 8;
 
-/** Shows each node in the column of its side, and the effect of that partition. */
+/**
+ * Draws the editor in which the user sets up a network partition. It has a row for each node and a
+ * column for each side of the partition. A line below says how the partition would affect the
+ * cluster.
+ */
 export function partitionEditor(
   model: ScreenModel,
   { columns, rows }: ScreenSize,

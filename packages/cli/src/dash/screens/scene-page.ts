@@ -7,6 +7,10 @@ import { blanks, noteLine } from "../widgets/layout.ts";
 import { ringFooter, sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
 import type { ScreenSize } from "./model.ts";
 
+/**
+ * A scene (the nodes, their logs and the messages in flight at one moment), with a sentence that
+ * explains it.
+ */
 interface NarratedScene {
   readonly scene: Scene;
   readonly sentence: string;
@@ -25,7 +29,7 @@ interface NarratedScene {
  */
 const SENTENCE_LENGTH = 230;
 
-/** Nodes, messages and logs above one sentence, in exactly `size.rows` lines. */
+/** Draws the scene with its explanatory sentence underneath, in exactly `size.rows` lines. */
 export function sceneLines(
   { scene, sentence, problem = null, needsLogs = true }: NarratedScene,
   size: ScreenSize,
@@ -54,8 +58,10 @@ export function sceneLines(
 }
 
 /**
- * Draws the first layout that fits: the ring diagram above the logs, the ring alone, or the logs
- * with messages on horizontal lanes beside them. Leaves `extraTextRows` free for a long sentence.
+ * Draws the first of these layouts that fits, leaving `extraTextRows` free for a long sentence:
+ * - the nodes arranged in a ring, with their logs underneath;
+ * - the ring alone, unless `needsLogs` is set;
+ * - the logs alone, with the messages on horizontal lanes beside them.
  */
 function picture(
   { scene, needsLogs }: { readonly scene: Scene; readonly needsLogs: boolean },

@@ -16,7 +16,10 @@ const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
 /** The logs are left out if the diagram would get fewer rows than this. */
 const DIAGRAM_MIN_ROWS = 17;
 
-/** One frame of slow motion: the diagram, the steps and the current sentence. */
+/**
+ * Draws one frame of the slow-motion replay of an episode (an election or a write). It shows the
+ * cluster diagram, the list of steps, and a sentence that explains the current step.
+ */
 export function slowMotionPage(
   { ui: { playback } }: ScreenModel,
   size: ScreenSize,
@@ -67,7 +70,10 @@ function playStateText(playback: Playback): string {
   return `${playback.playState === "playing" ? "► slow motion" : "‖ replay paused"} ×${playback.speed}`;
 }
 
-/** The sequence diagram of an election or a write, above the sentence of the marked step. */
+/**
+ * Draws the sequence diagram of an election or a write, with a sentence below it that explains the
+ * current step.
+ */
 export function sequencePage(
   { ui }: ScreenModel,
   size: ScreenSize,

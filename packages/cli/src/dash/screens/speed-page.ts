@@ -26,12 +26,12 @@ const HEADINGS = [
   "DISK",
 ];
 
-/** Extra table columns, shown if the screen is at least `columns` wide. */
+/** Extra table columns for wide terminals. `columns` is the minimum terminal width, in characters. */
 const EXTRA_COLUMNS = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
 
 /**
- * The total width that the table's text needs under load. The remaining width is spread over the
- * gaps between columns.
+ * The total width of the table's cells, in characters, when they show the long numbers of a busy
+ * cluster. The remaining width is spread over the gaps between columns.
  */
 const TEXT_COLUMNS = 88;
 

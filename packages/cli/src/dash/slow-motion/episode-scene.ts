@@ -13,8 +13,8 @@ export function hasClient({ steps }: Episode): boolean {
 }
 
 /**
- * The diagram's scene for step number `step`. `progress`, from 0 to 1, is how far the step's
- * messages have travelled.
+ * What the cluster diagram shows (its nodes, links and messages) at step number `step` of the
+ * episode. `progress`, from 0 to 1, is how far the step's messages have travelled.
  */
 export function episodeScene(episode: Episode, step: number, progress: number): Scene {
   const current = episode.steps[step];

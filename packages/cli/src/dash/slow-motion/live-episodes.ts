@@ -115,8 +115,9 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   /**
-   * Whether the last capture is still complete. It may not be if the election has no winner yet, if
-   * it was captured too early, or if another node has connected since.
+   * Whether the last capture covers this election, so that the traces need not be read again. It
+   * does not if another node has connected since, or if it began within `SETTLING_MS` of the win.
+   * While there is no winner, a capture counts only until the next one is allowed.
    */
   #isCaptured(leaderPeriod: LeaderPeriod | undefined): boolean {
     const capture = this.#capture;
@@ -237,8 +238,8 @@ interface TraceAccess {
 interface TraceRange {
   readonly start: Cursor | null;
   /**
-   * Without this limit, reading might never end: a busy node writes its trace about as fast as it
-   * can be read.
+   * The most pages to read. Without a limit, reading might never end: a busy node writes its trace
+   * about as fast as it can be read.
    */
   readonly pagesMax: number;
   /**

@@ -5,7 +5,7 @@ import type { LeaderPeriod, Timeline } from "../../dash-state/timeline.ts";
 import type { UiState } from "../controls/ui-state.ts";
 import type { Paint } from "../text/paint.ts";
 
-/** How long after an election its replay is offered. */
+/** For how long after an election the status line offers to replay it. */
 const OFFER_MS = 30_000;
 
 /** The leader that was elected in the last few seconds while the dashboard watched, or null. */
@@ -18,7 +18,10 @@ export function recentElection({ leaderPeriods }: Timeline, nowMs: number): Lead
   return earlier.length > 0 && earlier.every(({ term }) => term < last.term) ? last : null;
 }
 
-/** Appends the offer to replay an election, and the demo load's indicator, to the status line. */
+/**
+ * Appends notices to the status line, as far as they fit: an offer to replay a recent election, and
+ * an indicator that the dashboard is generating demo traffic.
+ */
 export function withNotices(
   status: string,
   { view, ui }: { readonly view: ClusterView; readonly ui: UiState },

@@ -13,8 +13,9 @@ import {
 const READING_TRACES_MESSAGE = { severity: "info", text: "reading the nodes' traces …" } as const;
 
 /**
- * Loads episodes (an election or a write, as steps to replay) for slow motion and the sequence
- * page, and advances the one that is playing.
+ * Loads and plays episodes. An episode is an election or a write, as a list of steps built from the
+ * nodes' traces. The dashboard replays it in slow motion, or draws it as a diagram on the sequence
+ * page.
  */
 export class Player {
   readonly #source: EpisodeSource | undefined;
@@ -76,9 +77,10 @@ export class Player {
   }
 
   /**
-   * Call after a key press has changed the view; `before` is the previous UI state. If the sequence
-   * page was opened or moved in time, loads the last episode at or before the displayed time,
-   * `atMs`.
+   * Updates the episode after a key press has changed the view. If the user opened the sequence
+   * page or chose another time on it, loads the last episode at or before that time.
+   * @param before The UI state before the key press.
+   * @param atMs The time that the dashboard now displays.
    */
   onViewChange(action: ViewAction, before: UiState, atMs: number): void {
     const uiStore = this.#uiStore;
@@ -96,7 +98,10 @@ export class Player {
     if (isOpened) this.#showSequence("election", atMs);
   }
 
-  /** Clears the live sequence page, because its episode belongs to a cluster that has been rebuilt. */
+  /**
+   * Clears the sequence page after the cluster was rebuilt, because its episode is from the old
+   * cluster. Does nothing if the user is viewing a past moment or a replay.
+   */
   clearAfterRebuild(): void {
     const { page, mode, frozenMoment } = this.#uiStore.ui();
     if (page !== "sequence" || mode === "slow" || frozenMoment !== null) return;

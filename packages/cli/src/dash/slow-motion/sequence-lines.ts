@@ -22,7 +22,10 @@ const HEAD_ROWS = 2;
  */
 const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
 
-/** Sentences are shown beside the lanes only if this many columns remain. */
+/**
+ * Each step has a sentence that describes it. The sentences are shown to the right of the lanes
+ * only if this many columns are free there.
+ */
 const SENTENCE_MIN_COLUMNS = 48;
 
 const ARROW_TONES = {
@@ -81,8 +84,9 @@ class Row {
 
 interface Layout {
   readonly lanes: readonly Lane[];
-  /** In terminal columns. `columns` is the width of all lanes together. */
+  /** The width of one lane, in terminal columns. */
   readonly pitch: number;
+  /** The width of all lanes together. */
   readonly columns: number;
   /** Whether each step's sentence is shown to the right of the lanes. */
   readonly hasSentences: boolean;
@@ -92,7 +96,10 @@ function columnOf({ pitch }: Layout, lane: number): number {
   return lane * pitch + Math.floor(pitch / 2);
 }
 
-/** A row with only the vertical lifelines. The lifeline of a node without a trace is dotted. */
+/**
+ * A row with only the vertical lifelines. A node's lifeline is dotted if no trace of its Raft
+ * events is available.
+ */
 function lifelines(layout: Layout): Row {
   const row = new Row(layout.columns);
   for (const [at, { isTraced }] of layout.lanes.entries()) {

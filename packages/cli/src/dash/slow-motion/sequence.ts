@@ -1,6 +1,6 @@
 /*
- * Pure functions that compute the contents of a sequence diagram, for both the terminal and the
- * report.
+ * Pure functions that turn an episode (the steps of one election or write) into a sequence diagram,
+ * for both the terminal and the report.
  */
 import type { NodeId } from "@quorate/wire";
 import type { Unavailability, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
@@ -8,6 +8,7 @@ import { messagesOf } from "../../playback/episode.ts";
 import { printable } from "../text/format.ts";
 import { hasClient } from "./episode-scene.ts";
 
+/** One participant's column in the diagram. */
 export interface Lane {
   /** Null for the client's lane. */
   readonly id: NodeId | null;

@@ -16,7 +16,10 @@ function wrapped(texts: readonly string[], columns: number, rows = Infinity): re
   return [...lines.slice(0, rows - 1), truncate(lines.slice(rows - 1).join(" "), columns)];
 }
 
-/** A page of `size`, with the current step's sentence at the bottom. `draw` fills the rows above it. */
+/**
+ * Draws a page of a step-by-step replay, with the sentence that explains the current step at the
+ * bottom. `draw` fills the rows above the sentence.
+ */
 export function pageWithSentence(
   playback: Playback,
   size: Size,
@@ -67,6 +70,10 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
   ]);
 }
 
+/**
+ * The hint for the `u` key, which switches between all steps and a shorter (folded) list in which
+ * related steps are merged.
+ */
 function foldingHint({ unfolded, foldedSteps }: Playback["episode"]): string {
   if (unfolded !== undefined) return ` · u unfolds all ${unfolded.steps.length}`;
   return foldedSteps === undefined ? "" : " · u folds them";

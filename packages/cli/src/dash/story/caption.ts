@@ -13,8 +13,8 @@ export interface Caption {
 export const CAPTION_MAX_LENGTH = 216;
 
 /**
- * Draws a caption. A short one is padded to the height of the longest, so that the diagram below
- * stays in place.
+ * Draws a caption. A short caption is padded to the rows that `CAPTION_MAX_LENGTH` characters need,
+ * so that the diagram below stays in place.
  */
 export function captionLines({ title, texts }: Caption, width: number, paint: Paint): string[] {
   const columns = Math.max(1, width - 2);

@@ -19,6 +19,7 @@ export interface FilmStep {
   readonly caption: Caption;
   /** The text that is new in this step. Its length sets the step's duration. */
   readonly sentence: string;
+  /** Whether the step comes from a simulation instead of real nodes. */
   readonly isSimulated: boolean;
   /** Returns the frame to draw when the step's animation has reached `progress`, from 0 to 1. */
   readonly frameAt: (progress: number) => LiveFrame;

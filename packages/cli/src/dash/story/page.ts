@@ -8,8 +8,8 @@ import { createPaint, type Paint } from "../text/paint.ts";
 import { blanks } from "../widgets/layout.ts";
 
 /**
- * Base class for a full-screen page with one line of key hints at the bottom. Ctrl-C ends the page
- * with the result 0, which is an exit code.
+ * Base class for a full-screen page with one line of key hints at the bottom. `ended` resolves with
+ * the page's result, or with the exit code 0 if the user presses Ctrl-C.
  */
 export abstract class Page<Result> implements Interactive {
   readonly #ended = Promise.withResolvers<Result | 0>();

@@ -28,8 +28,8 @@ interface PlayerOptions {
 }
 
 /**
- * Plays back the tour or a story (a scripted Raft lesson), with the same key bindings as the
- * dashboard's slow-motion mode.
+ * Plays back a `Film`: the recorded steps of the guided tour or of a story (a scripted Raft
+ * lesson). The key bindings are those of the dashboard's slow-motion mode.
  */
 export class StoryPlayer extends Page<"finished" | "left"> {
   readonly #options: PlayerOptions;

@@ -4,8 +4,8 @@ import type { DrawingStyle } from "../screens/frame.ts";
 import type { ScreenSize } from "../screens/model.ts";
 
 /**
- * A full-screen view that handles keyboard input: the dashboard, a story's player or the course
- * menu.
+ * A full-screen view that handles keyboard input, such as the dashboard, the player of a Raft
+ * lesson, or the menu of lessons.
  */
 export interface Interactive {
   lines(size: ScreenSize, style: DrawingStyle): readonly string[];

@@ -72,7 +72,10 @@ const ASCII_BY_GLYPH: Readonly<Record<string, string>> = {
   "▼": "v",
 };
 
-/** Converts a painted line to ASCII of the same width. Other characters become one "?" per cell. */
+/**
+ * Converts a line, which may contain colour codes, to ASCII of the same width. A character without
+ * a replacement becomes one "?" for each terminal cell that it takes.
+ */
 export function toAscii(line: string): string {
   return line
     .split(COLOUR_CODE)
@@ -91,8 +94,9 @@ function glyphToAscii(glyph: string): string {
 const BRAILLE_ROWS = [0x09, 0x12, 0x24, 0xc0] as const;
 
 /**
- * Approximates a braille character in ASCII: "#" if all dots are set, ":" for a steep stroke, or
- * else a mark at the height of the topmost dots.
+ * Approximates a braille character, which the dashboard uses to draw lines, in ASCII. It becomes
+ * "#" if all dots are set, ":" if at least three rows have dots, or else a mark at the height of
+ * the topmost dots.
  */
 function brailleToAscii(glyph: string): string | null {
   const dots = glyph.charCodeAt(0) - 0x2800;

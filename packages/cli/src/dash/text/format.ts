@@ -38,7 +38,10 @@ export function paintedWidthOf(text: string): number {
   return widthOf(text.replaceAll(COLOUR_CODE, ""));
 }
 
-/** Pads or truncates painted text to exactly `columns`. Truncated text loses its colours. */
+/**
+ * Pads or truncates "painted" text, which contains ANSI colour codes, to exactly `columns`.
+ * Truncated text loses its colours.
+ */
 export function fitPainted(text: string, columns: number): string {
   const missing = columns - paintedWidthOf(text);
   return missing < 0 ? fit(text.replaceAll(COLOUR_CODE, ""), columns) : text + " ".repeat(missing);

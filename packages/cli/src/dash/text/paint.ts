@@ -19,7 +19,7 @@ export type Tone =
   | "warning"
   | "bad"
   | "leader"
-  /** Keys, the selection and throughput. */
+  /** Keyboard shortcuts, the selected item, and throughput figures. */
   | "accent"
   /** Latencies. */
   | "latency"
@@ -29,7 +29,10 @@ export type Tone =
 /** Adds terminal colours to text. Painted text must not be painted again. */
 export interface Paint {
   tone(tone: Tone, text: string): string;
-  /** `solid` uses the term's colour as the background; `open`, as the foreground. */
+  /**
+   * Paints `text` in the colour assigned to a Raft term. `solid` uses that colour as the
+   * background, and `open` as the foreground.
+   */
   term(term: Term, text: string, fill: "solid" | "open"): string;
 }
 

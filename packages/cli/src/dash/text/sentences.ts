@@ -2,6 +2,7 @@ import { reportSecurity } from "../../cluster/health/security-report.ts";
 import { head, printable, truncate, widthOf } from "./format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 
+/** Rewrites the `quorate ...` commands in a text, so that this user can run them as shown. */
 type Hint = (text: string) => string;
 
 /** The cluster's state as sentences, for small terminals and screen readers. */

@@ -8,7 +8,10 @@ import { severityGlyph, severityTone } from "./event-lines.ts";
 import type { Paint } from "../text/paint.ts";
 import type { KeyContext } from "../controls/cluster-actions.ts";
 
-/** As many keys of the current mode as fit in one line. Disabled keys are in parentheses. */
+/**
+ * The footer: as many of the current mode's keyboard shortcuts as fit in one line. Disabled ones
+ * are in parentheses.
+ */
 export function footerLine(context: KeyContext, columns: number, paint: Paint): string {
   const items = footerItems(context);
   let width = items.reduce((sum, { text }) => sum + widthOf(text) + 2, 0);

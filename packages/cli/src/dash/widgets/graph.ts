@@ -10,7 +10,7 @@ export interface Series {
   readonly tone: Tone;
 }
 
-/** A graph with the present at the right. */
+/** A graph of values over time, with the newest sample at the right edge. */
 export interface Graph extends PanelHeading {
   /** When the samples were taken. Each describes the interval since the previous one. */
   readonly timesMs: readonly number[];
@@ -37,7 +37,10 @@ const DOT_BITS = [
 ] as const;
 const BRAILLE_BLANK = 0x2800;
 
-/** Fills `size` with lines of graphs. */
+/**
+ * Draws a grid of graphs that fills `size`. Each element of `lines` holds the graphs that appear
+ * side by side.
+ */
 export function graphGrid(
   lines: readonly (readonly Graph[])[],
   size: Size,

@@ -13,8 +13,9 @@ export interface HeaderInfo {
   readonly isReplay: boolean;
   readonly readOnly: boolean;
   /**
-   * If set, shown instead of the cluster state that the nodes' statuses report. For pages that are
-   * drawn from traces.
+   * If set, replaces the health, node count and leader that come from the nodes' status reports.
+   * Pages that are drawn from the nodes' Raft event traces set it, so that the header matches the
+   * page.
    */
   readonly state?: readonly HeaderPart[] | undefined;
 }
@@ -87,8 +88,8 @@ const WARNING_LABELS: Readonly<Record<SecurityWarning["code"], string>> = {
 };
 
 /**
- * The header's security label, which is omitted for plaintext on loopback. `quorate status`
- * explains the warnings.
+ * The header's security label: the first security warning, or else the TLS mode. A plaintext
+ * cluster on loopback gets no label. The label only names a warning; `quorate status` explains it.
  */
 function securityParts({ report, nowMs }: ClusterView): HeaderPart[] {
   const security = reportSecurity(report, nowMs);

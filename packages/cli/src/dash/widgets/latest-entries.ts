@@ -4,8 +4,8 @@ import type { Paint } from "../text/paint.ts";
 import { noteLine } from "./layout.ts";
 
 /**
- * The contents of the newest log entries. Internal bookkeeping entries are dimmed, and get only the
- * rows that the other entries leave free.
+ * Renders the newest log entries, one per row. The cluster's internal bookkeeping entries are
+ * dimmed, and are the first to be left out if there are too few rows.
  */
 export function latestEntries(
   { entries }: LogScale,

@@ -16,7 +16,10 @@ export function blanks(count: number): readonly string[] {
   return Array.from({ length: Math.max(0, count) }, () => "");
 }
 
-/** A table whose first row is the headings. The last column takes the remaining width. */
+/**
+ * Lays out a table whose first row holds the headings. `columns` is the available width in terminal
+ * cells. The table's last column takes whatever width remains.
+ */
 export function grid(
   rows: readonly (readonly (string | number | null)[])[],
   columns: number,
@@ -53,12 +56,18 @@ interface Size {
   readonly rows: number;
 }
 
-/** The sanitized texts on a panel's frame. */
+/**
+ * The texts on a panel's frame. The caller must already have removed unprintable characters from
+ * untrusted text.
+ */
 export interface PanelHeading {
   readonly title: string;
   /** At the top right. It is omitted if it does not fit beside the title. */
   readonly caption?: string;
-  /** Painted text in the bottom border, from the left. It is omitted if it does not fit. */
+  /**
+   * Left-aligned text in the bottom border, which may contain colour codes. It is omitted if it
+   * does not fit.
+   */
   readonly footer?: string;
 }
 
@@ -66,8 +75,9 @@ export interface PanelHeading {
 export const FRAME_ROWS = 2;
 
 /**
- * Draws a rounded frame of exactly `size`. `content` returns painted lines for the space inside the
- * frame, which has no padding. They are padded or cut to fit.
+ * Draws a rounded frame of exactly `size`. `content` is given the size of the whole space inside
+ * the frame, and returns the lines to show there, which may contain colour codes. The lines are
+ * padded or cut to fit.
  */
 export function panel(
   heading: PanelHeading,

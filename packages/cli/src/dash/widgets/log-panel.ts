@@ -27,7 +27,7 @@ const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined
   NEXT: ({ progress }) => progress?.nextIndex,
 };
 
-/** A narrower panel omits the index columns, and gives all its width to the logs. */
+/** A panel narrower than this omits the {@link INDEX_FIELDS}, and gives all its width to the logs. */
 const INDEXES_MIN_COLUMNS = 78;
 
 /**
@@ -73,8 +73,8 @@ export function logPanel(
 }
 
 /**
- * Draws the logs that the nodes' statuses report as a grid of boxes, with a caption that says what
- * one box stands for.
+ * Draws the nodes' logs as a grid of boxes, using the log summary in each node's status. Also
+ * returns a caption that says what one box stands for.
  */
 export function statusGrid(
   { scale }: ClusterView,

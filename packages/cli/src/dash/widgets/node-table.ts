@@ -14,9 +14,10 @@ import type { Paint, Tone } from "../text/paint.ts";
 
 interface Column {
   readonly title: string;
+  /** The width, in terminal cells. */
   readonly columns: number;
   readonly align: "left" | "right";
-  /** Plain text; it is fitted to the column and painted by the row. */
+  /** The cell's text, without padding or colour, which `nodeTable` adds. */
   readonly text: (row: NodeRow) => string;
   readonly tone?: (row: NodeRow) => Tone;
 }
@@ -143,7 +144,7 @@ function numeric(
   });
 }
 
-/** Marks a value from before contact was lost with a question mark. */
+/** Appends "?" to a value that may be outdated, because contact with the node has since been lost. */
 function markIfStale(row: NodeRow, text: string): string {
   return row.isStale && text !== "-" ? `${text}?` : text;
 }

@@ -31,6 +31,10 @@ const TIMER_WIDTH = 20;
 /** In a narrower panel, roles are abbreviated to leave space for long logs. */
 const FULL_ROLES_MIN_COLUMNS = 72;
 const SHORT_LOG_MAX_ENTRIES = 6;
+/**
+ * The width of the message lanes: the fraction of the panel reserved for them, and their maximum in
+ * characters.
+ */
 const LANE = { share: 0.25, maxWidth: 46 } as const;
 
 /** As the logs grow, the message lanes shift right in steps of this width, so that they rarely move. */
@@ -41,7 +45,10 @@ export function sceneLogsHeight({ nodes }: Scene, linesPerLog: LinesPerLog): num
   return FRAME_ROWS + gridHeight(nodes.length, linesPerLog) + 1;
 }
 
-/** The logs of a scene, with a legend in the bottom border and in any spare rows. */
+/**
+ * The panel that shows each node's log as a row of boxes. `scene` is the cluster state to draw. The
+ * legend goes in the bottom border and in any spare rows.
+ */
 export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): readonly string[] {
   const { linesPerLog, hasMessageLanes } = layout;
   const canvas = new Canvas(layout.columns - 2, Math.max(0, layout.rows - FRAME_ROWS));

@@ -137,8 +137,9 @@ function plot(
 }
 
 /**
- * The text of an empty graph: `text`, or "no samples yet" until there are the two samples that a
- * rate needs. Before then, an empty graph does not mean that the cluster is idle.
+ * The text of an empty graph. That is "no samples yet" until a rate can be computed, which takes
+ * two samples, and `text` afterwards. Showing a text such as "no writes" earlier would wrongly
+ * suggest an idle cluster.
  */
 function emptyText({ samples }: Traffic, text: string): string {
   return samples.some(({ readsPerSecond }) => readsPerSecond !== null) ? text : "no samples yet";

@@ -13,8 +13,9 @@ export interface CaptionOptions extends ClipOptions {
   /** Replaces the title, from here on. */
   readonly title?: string;
   /**
-   * A second caption, which replaces this one when a node wins an election. It is given in advance
-   * because the story cannot pause real nodes at that point.
+   * A second caption, which replaces this one when a node wins an election. The lesson's script
+   * must supply it in advance, because it cannot pause real nodes at the moment of the win to set a
+   * new caption.
    */
   readonly captionAfterElection?: string;
 }
@@ -52,8 +53,8 @@ export class FilmEditor implements Film {
   }
 
   /**
-   * Adds a still step in which the viewer reads the caption, or several if it is long. The caption
-   * stays on screen during the following steps.
+   * Shows a caption over a still picture, so that the viewer has time to read it. A long caption is
+   * split into pages, with one step each. The last page stays on screen during the following steps.
    */
   caption(text: string, options: CaptionOptions = {}): void {
     this.#title = options.title ?? this.#title;
@@ -93,8 +94,8 @@ export class FilmEditor implements Film {
     if (this.#caption === null) return;
     const { isSimulated = false } = this.recording.options;
     const frame = frameAt(1);
-    // Captions and checks refer to the logs, so once the logs panel is shown, it stays until the
-    // next election.
+    // Once the logs panel is shown, keep it for as long as there is a leader, because later
+    // captions may refer to the logs.
     const needsLogs = frame.needsLogs || (this.#needsLogs && leadersIn(frame.scene).length > 0);
     this.#needsLogs = needsLogs;
     this.steps.push({

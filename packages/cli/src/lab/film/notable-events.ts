@@ -1,6 +1,7 @@
 /*
- * Selects the trace events that are worth animating. Each event carries its node's whole state, so
- * any of them can be dropped.
+ * Selects the trace events that are worth animating. Dropping an event loses no state, because
+ * every event carries its node's whole state. A message has a send event and a receive event, and
+ * each is the other's `partner`.
  */
 import type { AppendEntriesReply } from "@quorate/wire";
 import { isIdleHeartbeat } from "../../dash/live/activity.ts";
@@ -23,8 +24,8 @@ interface MessageContext {
   readonly event: TraceEvent<MessageFact>;
   readonly arrives: boolean;
   /**
-   * Whether a client reads in this batch of events. If not, any read messages come from the nodes'
-   * internal reads.
+   * Whether this batch of events includes a client's read. If not, any ReadIndex traffic comes from
+   * the nodes' internal reads, and is not worth showing.
    */
   readonly hasRead: boolean;
   /** Whether the log of the message's sender changes later in this batch of events. */
@@ -97,9 +98,9 @@ export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
 }
 
 /**
- * Filters a wave (the events of one animation step). The diagram shows only the latest message on
- * each link, so this drops a heartbeat that would hide entries, and any snapshot chunk that would
- * hide the first chunk.
+ * Removes messages that would hide a more interesting one from `wave`, the events of one animation
+ * step. The diagram shows only the latest message on each link. So once entries or a snapshot chunk
+ * were sent on a link, later heartbeats and snapshot chunks on that link are dropped.
  */
 export function dropOverlapping(wave: readonly OrderedEvent[]): OrderedEvent[] {
   const busyLinks = new Set<string>();
@@ -126,8 +127,9 @@ function dedupKeys(context: MessageContext): string[] {
 }
 
 /**
- * The deduplication keys of an AppendEntries. Only a lost one needs a key: a delivered one is kept
- * anyway if it changes the receiver's state or if its reply is kept.
+ * The deduplication keys of an AppendEntries. Only a lost message gets a key, so that its first
+ * loss is shown. A delivered message needs none: it is kept if it changes the receiver's state, or
+ * if its reply is kept.
  */
 function appendDedupKeys(message: Append, { event, arrives, hasRead }: MessageContext): string[] {
   if (arrives || isIdleHeartbeat(event)) return [];

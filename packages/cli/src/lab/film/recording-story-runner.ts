@@ -13,7 +13,10 @@ import { addSimulation } from "./simulated-film.ts";
  */
 const DELAY_MS = 60;
 
-/** The nodes count as idle when no notable event has arrived for a few message delays. */
+/**
+ * The traces are read every `quietMs` (a few message delays), at most `roundsMax` times. The nodes
+ * count as idle once a read brings no new event to animate.
+ */
 const IDLE = { quietMs: 150, roundsMax: 40 } as const;
 
 /**
@@ -160,8 +163,9 @@ export class RecordingStoryRunner extends StoryRunner {
     const film = this.#film;
     const { ids, isSimulated = false } = film.recording.options;
     if (ids.length > 0 && !isSimulated) {
-      // In slow mode, refresh the statuses to sample the election timers. Otherwise leave them
-      // alone: the story's next check must see the statuses that it last waited for.
+      // In slow mode, where the nodes are slowed down for watching, refresh the statuses to sample
+      // the election timers. Otherwise keep the cached statuses. A story waits for a condition and
+      // then checks claims, and those checks must see the same statuses that ended the wait.
       if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
       film.addPendingClips();

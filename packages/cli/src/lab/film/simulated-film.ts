@@ -5,8 +5,8 @@ import type { Simulation } from "../story-runner.ts";
 import type { FilmEditor } from "./film-editor.ts";
 
 /**
- * Runs the simulation, and adds it to the animation `film`. Returns the nodes' states at two points
- * of the run, for the caller to check.
+ * Runs a simulated Raft scenario, and appends it to the lesson's animation, `film`. Returns
+ * `scenes`: the state of every node at two points of the run, for the caller to check.
  */
 export async function addSimulation(
   film: FilmEditor,
@@ -31,7 +31,10 @@ export async function addSimulation(
   return scenes;
 }
 
-/** Replays the simulator's cues (crashes, partitions and pages of trace events) into the animation. */
+/**
+ * Adds the simulator's events ("cues") to the animation. Each is a crash, a partition, or the new
+ * rows of the nodes' Raft traces.
+ */
 async function addCues(film: FilmEditor, cues: readonly SimulatedCue[]): Promise<void> {
   const { recording } = film;
   for (const cue of cues) {

@@ -33,7 +33,10 @@ const GAP_MS = 20 * FLIGHT_MS;
  */
 const FLIGHT_FRACTION_SHOWN = 0.8;
 
-/** A sample of the election timers reflects an event if it was taken at least this long after it. */
+/**
+ * When drawing an event, use a sample of the election timers taken at least this long after the
+ * event. An earlier sample might not show the event's effect yet.
+ */
 const SAMPLE_DELAY_MS = 300;
 
 type Timers = ReadonlyMap<NodeId, NodeInternals["timer"]>;
@@ -74,7 +77,12 @@ export class StoryRecording {
   readonly #down = new Set<NodeId>();
   readonly #timerSamples: { readonly wallMs: number; readonly timers: Timers }[] = [];
   #links: readonly SceneLink[] = [];
+  /** The current time on the virtual clock. */
   #nowMs = 0;
+  /**
+   * The real time that the recording has reached. It selects which sample of the election timers is
+   * drawn.
+   */
   #wallMs = 0;
 
   constructor(options: RecordingOptions) {
@@ -83,8 +91,8 @@ export class StoryRecording {
   }
 
   /**
-   * How many notable message deliveries and disk writes have been read but not yet turned into
-   * clips.
+   * How many message deliveries and disk writes have been read from the traces but not yet turned
+   * into clips. Only those worth animating count, so idle heartbeats do not.
    */
   get pendingCount(): number {
     return selectNotable(this.#pending(), new Set(this.#seenKeys)).filter(
@@ -131,7 +139,10 @@ export class StoryRecording {
     return clips;
   }
 
-  /** Returns no clip if these nodes are down already. */
+  /**
+   * Marks these nodes as down, and returns a clip that says so. Returns no clip if they are all
+   * down already.
+   */
   crash(ids: readonly NodeId[]): Clip[] {
     const crashed = ids.filter((id) => !this.#down.has(id));
     if (crashed.length === 0) return [];
@@ -255,8 +266,9 @@ export class StoryRecording {
   /** Returns a function that draws the recording as it is now, whatever is added to it later. */
   #createRenderer(): (laterMs: number, wallMs: number) => LiveFrame {
     const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#down)];
-    // Report every trace as unread, so that no message is inferred to be lost. The recording omits
-    // events, so a missing receive event proves nothing.
+    // `buildLiveFrame` treats a message as lost if the receiver's trace has been read far enough
+    // and shows no receipt. This recording leaves out events, so that would be wrong here. Claiming
+    // that no trace has been read prevents it.
     const readUntilMs = new Map(this.options.ids.map((id) => [id, 0]));
     const activity = {
       events: this.#events,
@@ -297,16 +309,16 @@ function hasVisibleChange(scene: Scene, before: Scene): boolean {
 }
 
 /**
- * A string for comparing scenes. It omits details that do not deserve an animation step, such as
- * internal log entries.
+ * A string for comparing two scenes (states of the cluster diagram). It omits details that do not
+ * deserve an animation step, such as internal log entries.
  */
 function sceneFingerprint({ nodes }: Scene): string {
   return JSON.stringify(
     nodes.map(({ role, member, term, votes, workings }) => [
       [role, member, term, votes, workings?.snapshot],
       workings?.log.filter(({ name, kind }) => name !== null || kind === "joint" || kind === "new"),
-      // For entries that are drawn as a bare term, compare only the terms: the narration does not
-      // mention a follower learning that they are committed.
+      // A "bare" entry is drawn as just its term. Ignore whether it is committed: the narration
+      // does not mention a follower learning that, so the change needs no step.
       workings?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
     ]),
   );

@@ -3,9 +3,9 @@ import type { OrderedEvent } from "../../playback/causal-order.ts";
 import { isTransition, type TraceEvent } from "../../playback/trace-event.ts";
 
 /**
- * Groups trace events into waves (animation steps), as if every message took the same time. A wave
- * holds the arrivals of the previous wave's messages, their effects, and the next sends. Each
- * node's events keep their order.
+ * Groups trace events into waves (animation steps), as if every message took the same time. In each
+ * wave, the messages sent in the previous wave arrive, and their receivers react and send new
+ * messages. Each node's events keep their order.
  */
 export function toWaves(order: readonly OrderedEvent[]): OrderedEvent[][] {
   const waves: OrderedEvent[][] = [];
@@ -41,7 +41,10 @@ function hasOutsideCause(event: TraceEvent): boolean {
   return isTimeout(event) || ["propose", "read", "start"].includes(event.fact.kind);
 }
 
-/** Candidates that time out before either receives the other's request share a wave. */
+/**
+ * Whether `event` is an election timeout in the same term as another timeout in `wave`. The two
+ * candidates then share that wave, because neither had received the other's request.
+ */
 function isConcurrentTimeout(event: TraceEvent, wave: readonly OrderedEvent[]): boolean {
   return (
     isTimeout(event) && wave.some((one) => isTimeout(one.event) && one.event.term === event.term)

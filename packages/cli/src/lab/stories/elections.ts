@@ -13,8 +13,9 @@ import {
 } from "./shared-steps.ts";
 
 /**
- * Forces a tied election with gates: injected filters that drop or hold a node's messages until
- * they are opened.
+ * A scripted scenario that forces a tied election. It controls the order of the votes with
+ * `lab.gate`, which drops or delays a node's matching messages, and returns a function that lets
+ * them through again.
  */
 export const splitVote: Story = {
   name: "split-vote",

@@ -3,8 +3,8 @@ import type { StoryRunner, Story } from "../story-runner.ts";
 import { leadersIn, termAt, UP_TO_DATE_DEFINITION } from "./shared-steps.ts";
 
 /**
- * Figure 8 of the Raft paper ends at this index. Later entries, which a real leader appends once
- * its first one commits, are not shown.
+ * The last log index that is drawn, as in Figure 8 of the Raft paper. A real leader appends further
+ * entries once the first entry of its term commits. Those are left out.
  */
 const LAST_INDEX = 3;
 
@@ -20,8 +20,9 @@ function nodesWithEntry2(lab: StoryRunner, term: number): string {
 }
 
 function runStepA(lab: StoryRunner): Promise<void> {
-  // Step (c) must deliver entry 2 but not entry 3. A message filter drops only whole messages, so
-  // entry 2 is made large enough to travel alone.
+  // Step (c) must deliver entry 2 but not entry 3. It uses `lab.gate`, which drops a node's
+  // matching messages and cannot drop part of a message. So entry 2 is made large enough to need an
+  // AppendEntries of its own.
   const logs = [[1, 2], [1, 2], [1], [1], [1]];
   return lab.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
 }

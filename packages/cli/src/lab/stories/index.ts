@@ -10,7 +10,10 @@ import { learner, naiveChange, removedServer, removeLeader } from "./members.ts"
 import { evenCluster, minority, splitBrain, staleRead } from "./partitions.ts";
 import { compaction, farBehind } from "./snapshots.ts";
 
-/** In the order of `lab list` and `lab run --all`. */
+/**
+ * The lab's stories, which are narrated Raft scenarios, in the order of `lab list` and `lab run
+ * --all`.
+ */
 export const STORIES: readonly Story[] = [
   splitVote,
   ...LEADER_CRASHES,

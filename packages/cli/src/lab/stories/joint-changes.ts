@@ -166,7 +166,7 @@ const CRASHES: readonly Crash[] = [
       await lab.caption(
         "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
       );
-      // Ignore errors: n1 may crash before it confirms that the message filter was removed.
+      // Ignore errors: the released replies make n1 crash, possibly before it confirms the release.
       await outcomeOf(releaseReplies());
       await untilCrashed(lab, "n1");
     },

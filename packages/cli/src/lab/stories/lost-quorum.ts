@@ -22,6 +22,10 @@ import {
 
 const RECOVERY_TIMEOUT_MS = 30_000;
 
+/**
+ * A narrated demo of `quorate recover`. The recovery starts a new lineage: a cluster history with a
+ * new id, which members and clients can tell from the old history.
+ */
 export const lostQuorum: Story = {
   name: "lost-quorum",
   question: "What if a majority of the nodes is lost for good?",

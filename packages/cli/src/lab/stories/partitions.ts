@@ -15,7 +15,10 @@ import {
 const LONG_TIMEOUT_NOTE =
   "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";
 
-/** Partitions a five-node cluster so that its leader, n1, is in the minority. */
+/**
+ * Partitions a five-node cluster so that its leader, n1, is in the minority. In these lessons,
+ * `say` writes the narration for text output, and `caption` the narration for the animated view.
+ */
 async function split(lab: StoryRunner): Promise<void> {
   lab.say(
     `The network is partitioned: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which can store it on only 2 of 5 nodes. ${LONG_TIMEOUT_NOTE}`,
@@ -27,7 +30,10 @@ async function split(lab: StoryRunner): Promise<void> {
   await writeWithoutCommit(lab, "old");
 }
 
-/** Lets the majority elect a second leader, then heals the partition. */
+/**
+ * Lets the majority elect a second leader, then heals the partition by calling `cutOff` without
+ * nodes.
+ */
 async function electAndHeal(lab: StoryRunner): Promise<void> {
   lab.say(
     "The other three nodes stop receiving heartbeats and elect n3. Another client writes x=new to n3.",

@@ -1,4 +1,7 @@
-/* Steps shared by several stories (scripted Raft lessons). */
+/*
+ * Steps shared by several stories (scripted Raft lessons). `lab.gate` intercepts a node's messages
+ * of one type. Stories intercept `PreVote` to keep a node from starting an election.
+ */
 import type { LogIndex, MembersChange, NodeId } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
@@ -32,8 +35,8 @@ export async function startIdleCluster(
   if (initialLeader !== leader) await transferLeadership(lab, initialLeader, leader);
   const client = lab.client(leader);
   await client.put("x", "1");
-  // The leader appends a maintenance entry after writes. Wait for it, because stories filter
-  // messages by log index, and must know the next one.
+  // After writes, the leader appends a maintenance entry. Wait for that entry, because stories
+  // filter messages by log index, and so must know which index the next write will get.
   await lab.poll("the log stops growing", async () => {
     await lab.untilCaughtUp(leader);
     return lab.node(leader).entries.at(-1)?.kind === "maintain";

@@ -19,13 +19,13 @@ export const slowTour: Story = {
 };
 
 /**
- * Experiments to suggest after the tour. The last one shows a node losing an election because its
- * log is outdated. It first kills a majority, so that no leader can repair that log in the
- * meantime.
+ * Experiments to suggest after the tour. In the last one, a node loses an election because its log
+ * is outdated. The user first kills a majority, so that there is no leader to bring that log up to
+ * date before the election.
  */
 export function thingsToTry(ids: readonly NodeId[], leader: NodeId): string[] {
-  // The two candidates are adjacent in the list, so that one key press moves from the first to the
-  // second.
+  // For the split vote, pick two followers that are adjacent in the node list. One key press then
+  // moves the selection from the first to the second.
   const candidates = ids.indexOf(leader) < 2 ? ids.slice(-2) : ids.slice(0, 2);
   const [first, second] = ids.filter((id) => id !== leader && !candidates.includes(id));
   return [
@@ -81,7 +81,8 @@ async function splitBrain(lab: StoryRunner): Promise<void> {
     { title: "Tour 5/6: A split brain" },
   );
   await lab.cutOff(oldLeader, minorityFollower);
-  // This client must give up, or it would retry at the next leader.
+  // The put of x=3 is aborted below. Otherwise its client would retry at the next leader, and x=3
+  // would be committed after all.
   const giveUp = new AbortController();
   const abandonedWrite = outcomeOf(
     lab.client(oldLeader, false).put("x", "3", { signal: giveUp.signal }),

@@ -37,8 +37,8 @@ export const compaction: Story = {
     await lab.caption(
       "These nodes take a snapshot after 32 KiB of log, and a client now writes that much. Each node then saves its keys and values by itself: no message is needed.",
     );
-    // In the animated version, a single large write triggers the first snapshot, so that the viewer
-    // can watch it.
+    // `isBasicRaft` is set when this story is recorded as an animation. There, a single large write
+    // triggers the first snapshot, so that the viewer can watch it being taken.
     if (lab.isBasicRaft) {
       await client.put("big", FILLER_VALUE.repeat(9));
       await lab.until("all nodes have a snapshot", () =>

@@ -6,9 +6,11 @@ import { systemCode } from "../../shell/file-failure.ts";
 import { readStoredCluster } from "./stored-cluster.ts";
 
 /**
- * Returns a cluster's canonical name, given a name whose folder may be a symlink. If the link's
- * target is in `stateRoot`, the target's name is canonical. If several links point to one folder
- * elsewhere (as after `cp -a` of a link), the name recorded in `cluster.json` is canonical.
+ * Returns the canonical name of a local cluster, which symlinks can give several names. If the
+ * folder `stateRoot/name` is a symlink:
+ * - to another folder in `stateRoot`, the result is that folder's name;
+ * - to a folder elsewhere, the result is the name of the link that `cluster.json` records. Several
+ * links may point to that folder, as after `cp -a` of a link.
  */
 export function canonicalName(stateRoot: string, name: string): string {
   const folder = join(stateRoot, name);

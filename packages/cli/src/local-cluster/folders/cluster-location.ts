@@ -20,8 +20,8 @@ export interface ClusterLocation {
   /** Whether the nodes are in the cluster's own folder, rather than one chosen with `up --dir`. */
   readonly isDataInClusterFolder: boolean;
   /**
-   * Whether `cluster.json` records this location. If not, it was moved or written by an older
-   * version.
+   * Whether `cluster.json` records this location. If not, the folder was moved, or an older version
+   * wrote the file.
    */
   readonly isRecorded: boolean;
   /** Whether the recorded location could be examined. If not, the original may still be there. */
@@ -128,7 +128,7 @@ function createCandidate(stateRoot: string, folder: string, stored: StoredCluste
   return { folder, stored, home: stored.home?.path ?? inferredPath };
 }
 
-/** The other folders in the state root that hold the same cluster. */
+/** The other folders that hold the same cluster in `stateRoot`, the directory of all local clusters. */
 function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
   const names = withFileErrorsOrNull(stateRoot, "read", () => readdirSync(stateRoot)) ?? [];
   return names.flatMap((name) => {

@@ -25,6 +25,7 @@ export interface ClusterLock extends Disposable {
 
 const RETRY_INTERVAL_MS = 25;
 
+/** One numbered lock file. Each acquisition of the lock creates the next. */
 interface Generation {
   readonly number: number;
   /** Null if released. */
@@ -32,12 +33,14 @@ interface Generation {
 }
 
 /*
- * The lock is the file `<name>.<generation>` with the highest generation. It contains the holder's
- * process identity, or is empty once released. A process acquires it by creating the next
- * generation, which only one can do (link(2) fails if the name exists), and then removes the older
- * ones. The highest is never removed, so a process that acted on a stale listing finds a higher one
- * afterwards and backs off. A dead holder is detected by its pid and start time, so no manual
- * cleanup is needed.
+ * Lock files are named `<name>.<generation>`, and only the highest generation counts. That file
+ * contains the holder's pid and start time, or is empty once released. A dead holder counts as
+ * released, so no manual cleanup is needed.
+ * To acquire a free lock, a process:
+ * 1. Creates the next generation. If several processes race, link(2) succeeds for only one of them.
+ * 2. Lists the files again, and backs off if there is a higher generation. That happens if it was
+ * slow, and recreated a generation that had already been used and removed.
+ * 3. Removes the older generations. The highest is never removed, because step 2 relies on it.
  */
 function listGenerations(directory: string, name: string): number[] {
   const prefix = `${name}.`;
@@ -53,8 +56,8 @@ function highestGeneration(directory: string, name: string): Generation {
     if (number === undefined) return { number: 0, holder: null };
     try {
       const path = join(directory, `${name}.${number}`);
-      // Check the size first: this works even if the file is unreadable because a command ran under
-      // sudo.
+      // An empty file is a released lock. Test the size before reading, because a file left by a
+      // command under sudo may be unreadable.
       if (statSync(path).size === 0) return { number, holder: null };
       return { number, holder: parseHolder(readFileSync(path, "utf8")) };
     } catch (error) {

@@ -90,8 +90,9 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
 }
 
 /**
- * Symlinks may be followed only in a cluster folder that is certainly the original. In a copy, they
- * point to the original cluster's data.
+ * Whether deletion may follow symlinks, which requires that the cluster folder is certainly the
+ * original. The user may have copied the folder, and the symlinks in a copy still point to the
+ * original cluster's data.
  */
 function mayFollowLinks({ kind, isRecordedPathChecked }: ClusterLocation): boolean {
   return kind === "own" && isRecordedPathChecked;
@@ -109,7 +110,11 @@ function isLink(path: string): boolean {
   return withFileErrorsOrNull(path, "accessed", () => lstatSync(path).isSymbolicLink()) === true;
 }
 
-/** Whether a node's folder may be deleted: its files name this cluster, or none names another. */
+/**
+ * Whether a node's folder may be deleted. If its files say which cluster they belong to, that must
+ * be this cluster. If they do not say, the folder must be inside the cluster's folder, or hold no
+ * data.
+ */
 function mayDelete(location: ClusterLocation, folder: string, ownership: Ownership): boolean {
   if (ownership !== "unknown") return ownership === "ours";
   return location.isDataInClusterFolder || isDataEmpty(join(folder, "data"));
@@ -182,7 +187,7 @@ export function isDamagedAndEmpty(stateRoot: string, name: string): boolean {
   }
 }
 
-/** Deletes the description of a cluster that has no nodes in its folder. No data is deleted. */
+/** Deletes the `cluster.json` of a cluster that has no nodes in its folder. No data is deleted. */
 export function deleteDescription(folder: string): void {
   remove(join(folder, "cluster.json"));
   removeIfEmpty(join(folder, "nodes"));

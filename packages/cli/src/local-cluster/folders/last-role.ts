@@ -2,7 +2,10 @@ import type { NodeId, Role } from "@quorate/wire";
 
 import { readLogTail } from "./node-log.ts";
 
-/** How many log lines are searched. Commits are not logged by default, so these cover a long time. */
+/**
+ * How many lines at the end of a node's text log are searched. By default a node writes no line for
+ * a commit, so this many lines reach far back in time.
+ */
 const LINES_MAX = 1000;
 
 const ROLE_AFTER_EVENT: ReadonlyMap<unknown, Role> = new Map([

@@ -20,8 +20,9 @@ export function rejectExistingKey(cluster: ClusterFile): void {
 }
 
 /**
- * Creates the key of a secure cluster that has never run. Call after writing `cluster.json`, so
- * that a `quorate up` that is killed in between leaves no orphaned key.
+ * Creates the cluster key for a secure cluster that has never run. Call it only after writing
+ * `cluster.json`. In the other order, killing `quorate up` between the two writes would leave a key
+ * file that belongs to no cluster.
  */
 export async function createKeyIfNew(cluster: ClusterFile): Promise<void> {
   const path = keyPathOf(cluster);

@@ -58,9 +58,8 @@ function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: s
 }
 
 /**
- * Creates a new cluster's `nodesFolder` folder in `directory`, which must not be in use by another
+ * Creates the folder "nodes" for a new cluster in `directory`, which must not be in use by another
  * cluster. Returns a function that undoes this.
- *
  * @throws CommandError `localConflict` or `failed`, leaving nothing behind.
  */
 export function makeNodesFolder(

@@ -66,7 +66,10 @@ export function requireNodeData(
   });
 }
 
-/** Whether the node has recorded that a restored or recovered cluster has superseded its own. */
+/**
+ * Whether the data directory is marked as belonging to a cluster that a restore or recovery has
+ * since replaced.
+ */
 export function isDataSuperseded(dataDirectory: string): boolean {
   return existsSync(join(dataDirectory, REPLACED_FILE));
 }

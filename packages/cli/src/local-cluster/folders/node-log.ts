@@ -177,7 +177,8 @@ function newestLines(file: LogFile, end: number, count: number): string[] {
   if (count === 0) return [];
   const chunks: Buffer[] = [];
   let newlines = 0;
-  // One extra newline is needed: it ends the line before the first.
+  // Read more than `count` newlines, because the oldest wanted line starts after the newline of the
+  // line before it.
   for (let start = end; start > 0 && newlines <= count + 1;) {
     const length = Math.min(CHUNK_BYTES, start);
     start -= length;

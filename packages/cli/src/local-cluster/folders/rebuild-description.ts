@@ -102,8 +102,9 @@ function wasRemoved(nodeDirectory: string): boolean {
 }
 
 /**
- * Rebuilds a lost `cluster.json` from the nodes' logs, where each start records the whole cluster.
- * Returns null if no log has such a record.
+ * Rebuilds a local cluster's lost `cluster.json` from the nodes' log files. Whenever a node starts,
+ * it logs its configuration, which lists all members. Returns null if no log file has such a
+ * record.
  */
 function rebuildDescription(folder: string, name: string): StoredCluster | null {
   const nodesFolder = join(folder, "nodes");
@@ -122,7 +123,8 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     directory: newest.dataDirectory.replace(/\/nodes\/[^/]+\/data$/u, ""),
     nodes: members.map((member) => ({ ...member, joining: false })),
     removedIds,
-    // If any node has data, the cluster has run, and no node may start with an empty log.
+    // If any node has data, the cluster has already run. It must not be bootstrapped again, because
+    // a node that lost its data would then start with an empty Raft log.
     bootstrapped: ids.some((id) => listFolder(join(nodesFolder, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
     ...(newest.isSlow ? { slow: true } : {}),

@@ -8,14 +8,14 @@ import { type JsonFields, readJsonFields } from "./json-file.ts";
 export const FORMAT_VERSION = 2;
 
 /**
- * The `cluster.json` format of a secure cluster. Earlier releases must reject it, because they
- * would start the nodes without the cluster key.
+ * The `formatVersion` in a secure cluster's `cluster.json`. It has its own number so that earlier
+ * releases reject the file: they would start the nodes without the cluster key.
  */
 export const SECURE_FORMAT = 3;
 
 /**
- * The format while a restore is unfinished. Earlier releases must reject it, because they would
- * bootstrap an empty cluster.
+ * The `formatVersion` while a restore is unfinished. It has its own number so that earlier releases
+ * reject the file: they would bootstrap an empty cluster.
  */
 export const RESTORING_FORMAT = 4;
 
@@ -98,7 +98,7 @@ export interface ClusterFile extends PortOffsets {
    * bootstrapped again: under its old id it could vote twice in one term (Raft §5.2).
    */
   readonly bootstrapped: boolean;
-  /** Its nodes require TLS and authentication, with the key in `directory`. Absent: plaintext. */
+  /** Set if the nodes require TLS and authentication. The cluster key is then in `directory`. */
   readonly secure?: true;
   /** The nodes' `max-txn-ops`. Absent: the default. */
   readonly maxTxnOps?: number;
@@ -120,7 +120,10 @@ export interface ClusterFile extends PortOffsets {
 
 /** `cluster.json` as stored. Its paths may be out of date if the folder was moved. */
 export interface StoredCluster extends ClusterFile {
-  /** The folder in which it was written, or null if an older version wrote it. */
+  /**
+   * The folder that held this file when it was written. Null if the file is from an older version,
+   * which did not record the folder.
+   */
   readonly home: FolderIdentity | null;
 }
 

@@ -23,9 +23,9 @@ const READ_ONLY_FLAGS = ["--permission", "--allow-fs-read=*", "--no-experimental
  * How thoroughly an application module is checked.
  * - `link`: checks only the syntax and the imports.
  * - `run`: also creates the application, under the node name n1.
- * - `{ runAs }`: creates it under a name that no node uses, so that a module that names its files
- * after its node does not touch a running node's files. The name is that of a node about to be
- * added, or else a placeholder such as n0.
+ * - `{ runAs }`: like `run`, but under a name that no node uses. A module may derive its file names
+ * from the node name, and must not touch a running node's files. `runAs` is the name of a node
+ * about to be added, or else a placeholder such as n0.
  */
 type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isPlaceholderName: boolean };
 
@@ -37,9 +37,10 @@ interface ModuleProblem {
 }
 
 /**
- * The most thorough check of an application module that is safe while these nodes exist. Several
- * local nodes already run the module side by side, so one more instance is harmless. With a single
- * running node, a second instance might reset a file that the node is using.
+ * The most thorough check of an application module that cannot harm the running nodes. If the
+ * cluster has several nodes, the module already copes with several instances on this machine, so
+ * one more is harmless. A module written for a single node may not: a second instance might reset a
+ * file that the node is using.
  * @param newId The node that the command will create, if any. No files are in use under that name.
  */
 export function safeDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
@@ -71,15 +72,19 @@ async function findModuleProblem(app: string, depth: CheckDepth): Promise<Module
   if (typeof depth === "string") return await loadModule(app, depth, "n1");
   const firstFault = await loadModule(app, "run", depth.runAs);
   if (firstFault === null || !depth.isPlaceholderName) return firstFault;
-  // The module may have failed only because of the placeholder name. Retry as n1, but read-only, so
-  // that it cannot touch the files of the real n1. That can make a valid module fail too, so only
-  // the same failure in both runs shows that the module is broken.
+  // The module may have failed only because of the placeholder name. Retry as n1, but read-only, to
+  // protect the files of the real n1. A valid module can fail the retry too, if it needs to write.
+  // So report a failure only if both runs fail in the same way, and otherwise fall back to the
+  // `link` check.
   const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
   if (fault === null || fingerprint(fault) === fingerprint(firstFault)) return fault;
   return await loadModule(app, "link", "n1");
 }
 
-/** A failure without the working directory, which differs between runs. */
+/**
+ * The text by which two failures are compared. It omits the temporary directory's name, which
+ * differs between runs.
+ */
 function fingerprint({ details }: ModuleProblem): string {
   return details.replaceAll(/quorate-check-\w+/gu, "");
 }
@@ -97,7 +102,8 @@ async function loadModule(
   );
   const flags = `--name ${name} --data-dir data --cluster-id check --initial-cluster ${name}=127.0.0.1:1`;
   try {
-    // A file, because a process that the module starts could keep a pipe open.
+    // Capture stderr in a file instead of a pipe. A process that the module starts could keep a
+    // pipe open, and the child's `close` event would never fire.
     await using stderr = await open(join(cwd, ".stderr"), "w+");
     const child = spawn(
       process.execPath,
@@ -110,7 +116,8 @@ async function loadModule(
         killSignal: "SIGKILL",
       },
     );
-    // The exit code is not enough: the module itself may have called process.exit.
+    // The child reports its result in a message. Exit code 0 would not prove success, because the
+    // module itself may call `process.exit`.
     let fault = undefined as ModuleProblem | null | undefined;
     child.on("message", (message: { fault?: ModuleProblem | null }) => {
       if (message.fault !== undefined) fault = message.fault;

@@ -25,8 +25,7 @@ const RETRY_MAX_MS = 150;
 const RETRY_GROWTH = 1.05;
 
 /**
- * Connects, exchanges hellos and disconnects, to identify the listener.
- *
+ * Finds out which node listens at an address: connects, exchanges `Hello` messages and disconnects.
  * @throws ConnectionError if nothing listens, another node replies, or the handshake times out.
  */
 export async function handshake(target: HandshakeTarget, timeoutMs: number): Promise<Hello> {

@@ -35,8 +35,8 @@ export interface LocalNodeReport {
   /** Its data is from before a restore or recovery, so it refuses to start. */
   readonly dataReplaced?: boolean;
   /**
-   * The node's data directory, set only if its last process exited during startup without having
-   * been stopped.
+   * If the node's last start failed, the data directory that it failed to start from. A start has
+   * failed if the process exited during startup without having been stopped.
    */
   readonly failedOn?: string | null;
   /** Why its state is unknown or it cannot run here, or null. */
@@ -45,6 +45,10 @@ export interface LocalNodeReport {
   readonly logPath: string;
 }
 
+/**
+ * Describes a cluster folder that duplicates another. It says "the same as" if it is unknown which
+ * of the two is the copy.
+ */
 function describeCopy({ kind, original }: ClusterLocation): string {
   const other = basename(original ?? "");
   return kind === "copy" ? `a copy of ${other}` : `the same as ${other}`;

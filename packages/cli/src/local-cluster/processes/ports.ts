@@ -30,8 +30,8 @@ export function portsFrom(base: number, count: number): number[] {
 }
 
 /**
- * The first base port at or above `fromPort`, in steps of 100, that starts `count` ports which are
- * free and not `reserved`.
+ * Finds `count` consecutive ports that are free and not `reserved`, and returns the first. It tries
+ * `fromPort`, `fromPort` + 100, and so on. Null if there are none.
  */
 export async function findFreeBasePort(
   host: string,
@@ -53,6 +53,7 @@ export interface PortOwner {
   readonly program: string;
 }
 
+/** The code for the state LISTEN in /proc/net/tcp. */
 const LISTENING = "0A";
 
 function listeningInodes(port: number): Set<string> {
@@ -105,8 +106,8 @@ export function findPortOwner(port: number): PortOwner | null {
   );
   if (pid === undefined) return null;
   const program = readLines(`/proc/${pid}/comm`)[0] ?? "";
-  // `comm` holds the name that Node.js gives its main thread, so a Quorate daemon is recognized by
-  // its command line.
+  // For a Node.js process, `comm` is only the name of its main thread, whichever script it runs. So
+  // look for the Quorate daemon in the command line.
   const isDaemon = /\/quorated(?:\.js)?\0/u.test(readLines(`/proc/${pid}/cmdline`)[0] ?? "");
   if (isDaemon) return { pid: Number(pid), program: "quorated" };
   return { pid: Number(pid), program: program === "" ? "a program" : program };

@@ -23,8 +23,9 @@ function queryProc<Answer>(query: () => Answer): Answer | null {
 }
 
 /**
- * Whether a node's process was started in this folder, judging by its working directory, which
- * follows a rename. Null if that cannot be determined, or the directory was deleted.
+ * Whether a node's process was started in `folder`. This compares the process's working directory,
+ * so it works even if the folder was renamed since. Null if the directory cannot be read or was
+ * deleted.
  */
 export function wasStartedIn(pid: number, folder: string): boolean | null {
   return queryProc(() => {
@@ -52,7 +53,8 @@ function startedAt(startTime: string): string {
 }
 
 /**
- * Finds the process running in a node's folder without using `run.json`. Null if none can be found.
+ * Finds the process running in a node's folder by scanning `/proc`, without the pid that is
+ * recorded in `run.json`. Null if none is found.
  */
 export function findProcessIn(
   folder: string,

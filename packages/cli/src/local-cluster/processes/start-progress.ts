@@ -35,7 +35,10 @@ export function readStartProgress(
   }
 }
 
-/** Whether this process wrote the file, rather than an earlier one that was killed. */
+/**
+ * Whether `reported` is valid progress from the process `pid`. The file may have been left by an
+ * earlier process that was killed.
+ */
 function isProgressOfProcess(reported: unknown, pid: number): reported is StartProgress {
   if (typeof reported !== "object" || reported === null) return false;
   const fields = reported as Partial<Record<keyof StartProgress | "pid", unknown>>;
@@ -48,9 +51,9 @@ function isProgressOfProcess(reported: unknown, pid: number): reported is StartP
 }
 
 /**
- * The progress of a node that refuses connections. A node that has not completed a handshake since
- * it was started is still starting, even before it reports progress. `reported` is the result of
- * {@link readStartProgress}.
+ * The startup progress of a node that refuses connections, or null if it is not starting.
+ * `reported` is the result of {@link readStartProgress}. Without a report, a running process that
+ * has never completed a handshake (its `bootId` is null) counts as starting, at 0 %.
  */
 export function inferStartProgress(
   { pid, run }: { readonly pid: number | null; readonly run: Pick<RunFile, "bootId"> | null },
@@ -60,7 +63,7 @@ export function inferStartProgress(
   return reported ?? (hasNotAnsweredYet ? { percent: 0, doing: "begins", moves: 0 } : null);
 }
 
-/** More nodes than this are summarized. */
+/** If more nodes than this are starting, `describeStarts` gives a summary instead of listing them. */
 const LISTED_MAX = 5;
 
 /**

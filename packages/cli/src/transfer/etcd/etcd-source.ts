@@ -33,8 +33,8 @@ export class EtcdSource {
   readonly #settings: SourceSettings;
   readonly #clients: readonly etcd.EtcdClient[];
   /**
-   * Each member's login, shared by concurrent calls so that they do not each make etcd hash the
-   * password.
+   * The login at each member. Concurrent calls share it, because every login costs etcd a slow
+   * password hash.
    */
   readonly #logins = new Map<etcd.EtcdClient, Promise<void>>();
   #clientIndex = 0;
@@ -87,8 +87,8 @@ export class EtcdSource {
 
   #callOptions(): etcd.CallOptions {
     const { signal, timeoutMs } = this.#settings;
-    // The first reply is small, so it gets the shorter timeout. An address that drops packets is
-    // then reported quickly.
+    // `#clusterId` is null until etcd first replies. The import's first call has a small reply, so
+    // it does not need the long timeout. An address that drops packets is then reported quickly.
     const limitMs = this.#clusterId === null ? timeoutMs : Math.max(timeoutMs, ATTEMPT_TIMEOUT_MS);
     return { signal, timeoutMs: limitMs, isIdleTimeout: true, metadata: REQUIRE_LEADER };
   }

@@ -13,13 +13,13 @@ export class LeaseCopier {
   readonly #client: QuorateClient | null;
   readonly #isAliveById = new Map<LeaseId, boolean>();
 
-  /** With a null `client`, nothing is granted, and it only finds out which leases have expired. */
+  /** With a null `client`, the copier grants nothing, and only finds out which leases have expired. */
   constructor(source: EtcdSource, client: QuorateClient | null) {
     this.#source = source;
     this.#client = client;
   }
 
-  /** Copies those of `leases` that it has not seen before. */
+  /** Copies `leases`, skipping those that an earlier call has handled. */
   async copy(leases: readonly LeaseId[]): Promise<void> {
     const unseenIds = [...new Set(leases)].filter((id) => !this.#isAliveById.has(id));
     for (let at = 0; at < unseenIds.length; at += IN_FLIGHT_MAX) {

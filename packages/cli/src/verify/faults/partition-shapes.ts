@@ -28,8 +28,9 @@ export interface PartitionedCluster {
 }
 
 /**
- * The links to cut. They always include some of the leader's, so that the effect is observable.
- * Returns null if there are too few nodes for the shape.
+ * Chooses the links to cut for a partition of the given shape. At least one link of the leader is
+ * always cut, so that the partition has a visible effect. Returns null if there are too few nodes
+ * for the shape.
  */
 export function partitionOf(
   shape: PartitionShape,

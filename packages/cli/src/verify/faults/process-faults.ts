@@ -11,10 +11,11 @@ import { Rotation } from "./rotation.ts";
 const LOCK_TIMEOUT_MS = 30_000;
 const REASON = "quorate verify";
 
-/** A process that is blocked in disk I/O stops only once that completes. */
+/** How long to wait for SIGSTOP to take effect. A process in disk I/O finishes the I/O first. */
 const STOP_WAIT_MS = 2_000;
 const POLL_MS = 5;
 
+/** The variant ("shape") of a fault, which says which nodes it targets. */
 type VictimShape = "leader" | "follower" | "majority" | "all";
 
 /** The reason why the nodes cannot be signalled. */

@@ -61,8 +61,9 @@ export class Backend {
   }
 
   /**
-   * The sender for the call's user. It stays usable after the call's token expires.
-   * @throws EtcdError if that token is not valid now.
+   * The {@link Sender} that sends native requests as the call's user. It stays usable after the
+   * call's auth token expires.
+   * @throws EtcdError if the token is already invalid.
    */
   senderOf(call: Call): Sender {
     const caller = this.callers.identify(call);

@@ -16,8 +16,8 @@ interface ConnectionCallers {
   /** Identified by the connection's certificate, or anonymous. */
   readonly defaultCaller: Caller;
   /**
-   * Keyed by password version, which is unique across users. A new token for the same password maps
-   * to the same caller.
+   * The callers that use a token, keyed by password version. That number identifies one password of
+   * one user, so all tokens obtained with that password map to the same caller.
    */
   readonly byPassword: Map<number, Caller>;
 }
@@ -78,6 +78,7 @@ export class Callers {
     return this.#tokens?.isCached(token) ?? true;
   }
 
+  /** The user or host whose share of the node's memory budget pays for the caller's requests. */
   ownerOf(caller: Caller): Owner {
     return budgetOwner(caller, this.#parts.service.access.policy);
   }

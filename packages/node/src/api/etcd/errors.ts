@@ -86,7 +86,8 @@ export function toGrpcStatus(
 
 /**
  * Chooses etcd's error for an unauthenticated caller. `invalid auth token` makes clients log in
- * again, so it is not sent to anonymous or certificate users.
+ * again with their password. Anonymous callers and certificate users cannot do that, so they get
+ * other errors.
  */
 function unauthenticated(caller: Caller | undefined): RefusalMapping {
   const principal = caller?.principal;

@@ -41,6 +41,10 @@ export function delayUntilFirstRevision(
   return Object.fromEntries(entries) as Partial<Handlers>;
 }
 
+/**
+ * Waits until the store has left revision 0. `pacedMs` lengthens the timeout if the cluster runs in
+ * slow motion (the setting `slow`).
+ */
 async function awaitFirstRevision({ store, clock, slow }: Dependencies, call: Call): Promise<void> {
   const endMs = clock.nowMs() + pacedMs(WAIT_MAX_MS, slow);
   while (store.revision === 0) {

@@ -22,8 +22,8 @@ export class MemoryCharge {
   }
 
   /**
-   * Replaces the charge if the budget allows `bytes`. Otherwise returns the shortfall, and the
-   * previous charge is released too.
+   * Releases the current charge, then charges `bytes` if the budget allows it. Returns null on
+   * success. Otherwise returns the shortfall, and nothing is charged any more.
    */
   trySet(account: Account, use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
     this.release();

@@ -9,8 +9,9 @@ import type { NodeTls } from "../../security/port-security.ts";
 import type { NodeService } from "../../service/node-service.ts";
 
 /**
- * The node components that the etcd front end depends on. Every request goes through `service`
- * first; only after that may a range be read directly from `store`.
+ * The node components that the etcd API depends on. Every request must first pass through
+ * `service`, the handler of native requests. A range request may then read its keys directly from
+ * `store`.
  */
 export interface NodeParts {
   readonly clusterId: ClusterId;
@@ -23,7 +24,7 @@ export interface NodeParts {
   >;
   /** The quota of the store. */
   readonly storeMaxBytes: number;
-  /** The node's `slow` setting, which lengthens its timeouts. */
+  /** Whether the node runs in slow mode (`quorate up --slow`), which needs longer timeouts. */
   readonly slow?: boolean;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;

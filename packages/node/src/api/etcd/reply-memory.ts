@@ -7,9 +7,9 @@ import type { Call } from "./rpc.ts";
 export const UNRESERVED_MAX_BYTES = 2048;
 
 /**
- * Builds a reply whose size is known only after reading it. `read` passes the size so far to
- * `fitsBudget`, and returns null if the memory budget refuses it. `read` then runs again once enough
- * memory is reserved.
+ * Builds a reply whose size is not known in advance, within the memory budget. As `read` collects
+ * data, it must call `fitsBudget` with the size so far, and return null if the answer is false.
+ * This function then waits until that much memory is reserved, and calls `read` again.
  * @throws EtcdError
  */
 export async function readWithinBudget<Reply>(
@@ -59,9 +59,10 @@ export class ReplyMemory {
   }
 
   /**
-   * Releases the reservation, and waits for a new one of `bytes`. If the budget refuses, this waits
-   * again as long as the `progress` counter changes (earlier replies are being read, and will free
-   * memory), unless `bytes` would not fit even without those replies.
+   * Releases the reservation, and waits for a new one of `bytes`. `progress` returns a counter that
+   * changes when the client reads earlier replies, which frees memory. If the budget refuses but
+   * the counter has changed, this waits again, unless `bytes` would not fit even with those replies
+   * freed.
    * @throws EtcdError
    */
   async awaitReservation(bytes: number, progress: () => number = () => 0): Promise<void> {

@@ -21,14 +21,17 @@ export interface ClientConnection {
   readonly isEncrypted: boolean;
   /** From its verified certificate. */
   readonly identity: Identity | null;
-  /** Calls `listener` once the connection has closed, which may be now. */
+  /** Calls `listener` when the connection closes, or immediately if it is already closed. */
   onClose(listener: () => void): void;
   /**
-   * `caller` has logged in here. The connection counts as authenticated while one of its callers is
-   * a valid user.
+   * Records that `caller` has logged in on this connection. The connection counts as authenticated
+   * as long as any such caller is still a valid user.
    */
   noteLogin(caller: Caller): void;
-  /** Backpressure: calls `read` once the client can take a reply that may be large, which may be now. */
+  /**
+   * Backpressure: calls `read` when the connection has room for a possibly large reply, or
+   * immediately if it has room now.
+   */
   whenWritable(read: () => void): void;
   /**
    * Reports the size of the data just read from the store. All reads in one event loop iteration
@@ -40,8 +43,8 @@ export interface ClientConnection {
 export interface Call {
   readonly connection: ClientConnection;
   /**
-   * Charged for all memory that the call holds. It belongs to the call's user, because a proxy's
-   * connection has many users.
+   * The memory budget account that is charged for all memory that the call holds. The account is
+   * chosen by the call's user, because one connection from a proxy carries the calls of many users.
    */
   readonly account: Account;
   /** From the metadata `token` or `authorization`. */
@@ -59,7 +62,10 @@ export interface Call {
    * arrived. Otherwise null. Such a client may still be reading, or may have given up.
    */
   readonly halfClosedRequestAtMs: number | null;
-  /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
+  /**
+   * Calls `listener` when the call ends, or immediately if it has already ended. Returns a function
+   * that removes the listener.
+   */
   onEnd(listener: () => void): () => void;
   /** Reports that this lock or election call has written its key, and now waits for other clients. */
   noteWaiting(): void;

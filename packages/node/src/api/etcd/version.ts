@@ -1,7 +1,7 @@
 /**
  * The etcd version that Quorate reports. Clients and kubeadm refuse old versions, and Kubernetes
- * uses watch progress requests only with recent ones. It has no suffix, because Patroni parses it
- * as numbers.
+ * uses watch progress requests only with recent ones. The string has no suffix such as "-quorate",
+ * because Patroni parses each part as a number.
  */
 export const ETCD_VERSION = "3.7.1";
 

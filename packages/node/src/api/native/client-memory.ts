@@ -8,13 +8,14 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import type { CallerMemory } from "../../service/request-context.ts";
 
 /**
- * Queued output below this size is covered by the connection's fixed charge. It is usually sent
- * within the same event loop iteration.
+ * Queued output below this size is not charged to the memory budget separately: the fixed amount
+ * charged for each connection covers it. Such output is usually sent within the same event loop
+ * iteration.
  */
 export const QUEUED_MIN_BYTES = 4096;
 /**
- * Buffer sizes are polled at this interval, because no event reports that the kernel took the last
- * bytes, or that a paused socket has read ahead.
+ * The interval at which a connection's buffer sizes are polled. They can change without any event:
+ * when the kernel takes the last queued output, and when a paused socket buffers more input.
  */
 const RECOUNT_MS = 100;
 
@@ -24,13 +25,14 @@ const RECOUNT_MS = 100;
  */
 const LEASE_HOLDER_WAIT_MS = 250;
 /**
- * After a request is refused for lack of memory, later requests do not wait for memory for this
- * long. Otherwise each request of a backlog would wait in turn, only to be refused.
+ * For this long after a request is refused for lack of memory, the connection's requests fail at
+ * once if memory is still short. Otherwise each request of a backlog would wait in turn, only to be
+ * refused.
  */
 const FAIL_FAST_MS = 1000;
 /**
- * The input that a paused socket buffers. Paused connections together may hold an eighth of the
- * users' memory pool.
+ * How much input a socket may buffer while reading is paused. `mayPause` uses this to limit all
+ * paused connections together to an eighth of the users' memory pool.
  */
 const PAUSED_BYTES: number = 160 * 1024;
 
@@ -88,7 +90,10 @@ export class ClientMemory implements CallerMemory {
     this.account.release(use, bytes);
   }
 
-  /** As {@link Account.reserve}, but it never keeps the connection's later requests waiting for long. */
+  /**
+   * Like {@link Account.reserve}, but cuts the wait short after a recent refusal or if the client
+   * holds a lease. The connection's later requests are queued behind this one.
+   */
   reserve(
     use: MemoryUse,
     bytes: number,

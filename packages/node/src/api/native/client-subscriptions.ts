@@ -8,7 +8,7 @@ import type { RequestContext } from "../../service/request-context.ts";
 import type { ClientMemory } from "./client-memory.ts";
 import { withoutAuditEvents } from "./older-clients.ts";
 
-/** The measured memory of a subscription. */
+/** The memory that one subscription takes, as measured. */
 const SUBSCRIPTION_BYTES = 8 * 1024;
 
 export interface ClientSubscriptionsOptions {

@@ -8,9 +8,10 @@ export function isLongPoll(request: ClientRequest): boolean {
 }
 
 /**
- * One connection's long-polling queries. Like watches, they are limited only by the memory budget.
- * If they counted as pending requests, they could pause the connection and block the very command
- * that they wait for.
+ * Tracks one connection's long polls: queries that wait for the application's state to change. Like
+ * watches, they are limited only by the memory budget. They do not count as pending requests,
+ * because the node stops reading a connection that has too many of those. It would then never read
+ * the command that the queries wait for.
  */
 export class ClientWaiters {
   readonly #memory: CallerMemory;

@@ -8,7 +8,7 @@ import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 
-/** The measured memory of a watch, without its keys. */
+/** The memory that one watch takes, as measured, excluding its keys. */
 const WATCH_BYTES = 2560;
 
 /**
@@ -151,9 +151,9 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   /**
-   * Requests memory for the next message. If the budget refuses, the watch waits again, and falls
-   * behind meanwhile. The watch is ended only if the memory is held by connections and watches,
-   * because waiting does not free that.
+   * Requests memory for the next message. After a refusal it normally asks again, and the watches
+   * fall behind while they wait. It returns the refusal, which ends a watch, only if waiting cannot
+   * help. That is the case when open connections and watches hold the memory.
    */
   #requestMemory(): "granted" | "wait" | Refusal {
     const { account, largestBytes } = this.#options.memory;
@@ -216,8 +216,8 @@ export class ClientWatches implements WatchSink, ReplySource {
 }
 
 /**
- * The memory of a watch. Its range is counted three times, because the watcher and the index of all
- * watches each keep a copy.
+ * The memory of a watch. Its key range is stored three times: in the request, in the watcher, and
+ * in the index of all watches.
  */
 function watchBytes({ key, rangeEnd }: WatchRequest): number {
   return WATCH_BYTES + 3 * (key.length + rangeEnd.length);

@@ -30,15 +30,19 @@ export class NativeClients {
     return unauthenticatedLimits(this.#budget, hasTls);
   }
 
-  /** Whether there is capacity for another connection that counts against `owner`. */
+  /**
+   * Whether there is capacity for another connection. `owner` is the user or host that the
+   * connection would count against.
+   */
   admits(owner: Owner, isEncrypted: boolean): boolean {
     const bytes = connectionBytes(isEncrypted);
     return this.#clients.admits(owner) && hasMemoryToConnect(this.#budget, owner, bytes);
   }
 
   /**
-   * Null if a connection may change its owner from `from` to `to`. A login needs the same capacity
-   * as a new connection.
+   * Checks whether a connection may count against `to` instead of `from`, as happens at a login.
+   * The new owner needs the same capacity as for a new connection. Returns the refusal, or null if
+   * it is allowed.
    */
   checkOwnerChange(
     from: Owner,
@@ -55,7 +59,10 @@ export class NativeClients {
     return { code: "overloaded", message };
   }
 
-  /** Counts and charges a connection until it closes. */
+  /**
+   * Registers a connection. Until it closes, it takes a connection slot, and its memory is charged
+   * to `owner`.
+   */
   add(connection: Connection, owner: Owner): ClientMemory {
     const memory = new ClientMemory(
       { connection, budget: this.#budget, clock: this.#clock },

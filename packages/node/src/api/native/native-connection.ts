@@ -76,7 +76,7 @@ const PENDING_MAX = 512;
 
 /**
  * Reading also pauses when the values of pending puts reach this size, and resumes at half of it.
- * The log is ordered, so those puts delay other clients' writes.
+ * Without this limit, one client's large puts would delay the writes that follow them in the log.
  */
 const PENDING_MAX_BYTES = 4 * 1024 * 1024;
 
@@ -211,7 +211,8 @@ export class NativeConnection implements ConnectionHandlers {
   onMessage(message: WireMessage, bodyBytes = 0): void {
     if (message.type === "Put" || isClientRequest(message)) {
       this.#lastFrameBytes = bodyBytes;
-      // Release the memory charge for the input frame, because the request is charged instead.
+      // The input buffer's memory was charged to this client. Recount to release that charge,
+      // because the decoded request gets a charge of its own.
       if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recount();
       this.#requestTimer?.received(message);
       this.#gate.receive(message, bodyBytes);
@@ -295,8 +296,9 @@ export class NativeConnection implements ConnectionHandlers {
 
   #acceptLongPoll(request: QueryRequest): void {
     const refusal = this.#waiters.admit(request);
-    // If the query may not wait, run it once anyway: it may have an answer by now, and must not
-    // starve behind queries that never get one.
+    // A long poll is a query that waits until it has an answer. If there is no room for this one to
+    // wait, run it once without waiting, and refuse it only if it has no answer. Otherwise queries
+    // that wait forever could lock out one that is ready.
     if (refusal !== null) return this.#accept({ ...request, waitMs: 0 }, refusal);
     this.#options.service.handle(request, this.#context, (reply) => {
       this.#waiters.end(request);
@@ -307,8 +309,8 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /**
-   * Charges a request's memory, and handles the request. For a large one, memory was already
-   * granted before its frame was read.
+   * Charges a request's memory to the client's budget, and handles the request. A large request was
+   * granted memory before its frame was read, so only what it needs beyond that can be refused.
    */
   #accept(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
     const { account } = this.#memory;
@@ -341,8 +343,8 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /**
-   * This is a separate method so that the callback's closure does not keep the request's frame in
-   * memory until the reply.
+   * Creates the callback that sends a request's reply. It is not created inside `#accept`, where
+   * its closure would keep the request's frame in memory until the reply.
    */
   #createReplyCallback(
     type: UnaryRequest["type"],
@@ -379,7 +381,10 @@ export class NativeConnection implements ConnectionHandlers {
     return () => this.#read(request, submit);
   }
 
-  /** A read changes no state, so the node can continue after one has thrown. */
+  /**
+   * Runs `build`, which answers a read. If it throws, only this request fails: a read changes no
+   * state, so the node can safely continue.
+   */
   #read(request: ClientRequest, build: () => void): void {
     try {
       build();
@@ -414,8 +419,9 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /**
-   * Keeps a silent lease holder's connection open for the lease's TTL. A client that has blocked
-   * its event loop could not reconnect in time, but can still renew on this connection.
+   * Keeps a lease holder's connection open for the lease's TTL, even if the client goes silent. Its
+   * event loop may just be blocked. Once it resumes, it may have time to renew the lease on this
+   * connection, but not to open a new one.
    */
   #noteLeaseHolder(reply: { readonly ttlMs: number }): void {
     this.#memory.holdsLease = true;

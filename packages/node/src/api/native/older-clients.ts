@@ -1,6 +1,6 @@
 /*
- * These error codes and event kinds are never sent to a client without the capability `access`,
- * because a client rejects enum values that it does not know.
+ * Older clients, which do not announce the capability `access`, do not know these error codes and
+ * event kinds. A client rejects unknown enum values, so these are never sent to an older client.
  */
 import type { ErrorReply, NodeEventKind, RequestErrorCode, StreamMessage } from "@quorate/wire";
 
@@ -18,8 +18,9 @@ const AUDIT_KINDS: ReadonlySet<NodeEventKind> = new Set([
 ]);
 
 /**
- * Replaces an access error code with `invalid`, which no released client retries. The other newer
- * codes need no mapping, because they answer only user management requests.
+ * Adapts an error for an older client: a code in `ACCESS_CODES` becomes `invalid`, which no
+ * released client retries. The other codes that such a client does not know need no mapping. They
+ * answer only user management requests, which it never sends.
  */
 export function withOlderCode(reply: ErrorReply): ErrorReply {
   return ACCESS_CODES.has(reply.code) ? { ...reply, code: "invalid" } : reply;

@@ -2,8 +2,9 @@ import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../ports/clock.ts";
 
 /**
- * The time for decoding and dispatching requests in each of the two phases of an event loop
- * iteration: while sockets are read, and afterwards. It may be exceeded by one request.
+ * The time budget for decoding and dispatching requests. An event loop iteration gets it twice:
+ * while sockets are read, and again when connections that ran out of time are resumed. It may be
+ * exceeded by one request.
  */
 export const READ_SLICE_MS = 6;
 
@@ -14,7 +15,8 @@ export interface StoppedReader {
 
 /**
  * Bounds the time that a node spends on arriving requests per event loop iteration, however many
- * connections send them. Connections that still have unread input continue later, round-robin.
+ * connections send them. When the time is used up, a connection stops reading. A later round
+ * resumes the stopped connections in turn.
  */
 export class ReadScheduler {
   readonly #clock: Clock;
@@ -41,8 +43,8 @@ export class ReadScheduler {
     if (this.#startMs === null) return;
     this.#spentMs += this.#clock.nowMs() - this.#startMs;
     this.#startMs = null;
-    // Schedule a round, which resets the time budget, once half of it is spent. A light load then
-    // never reaches the limit.
+    // Only a round resets the time budget. Schedule a round once half of the budget is spent, so
+    // that a light load never reaches the limit.
     if (this.#spentMs >= READ_SLICE_MS / 2) this.#schedule();
   }
 
@@ -57,8 +59,8 @@ export class ReadScheduler {
   }
 
   /**
-   * During a round, the next round is not scheduled until the current one ends. It then runs after
-   * the work that this round's requests have started.
+   * Schedules a round, unless one is running. A running round schedules the next when it ends, so
+   * that the work started by its requests runs first.
    */
   #schedule(): void {
     if (!this.#isInRound) this.#stopped.schedule();

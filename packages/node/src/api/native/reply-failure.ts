@@ -4,11 +4,12 @@ import { RECORD_VALUES, STEP_VALUES } from "../../kv/transaction/transaction-lim
 import type { Refusal } from "../../service/refusal.ts";
 
 /*
- * Errors that replace a reply that cannot be sent. Every released client treats `tooLarge` and
- * `invalid` as final, and does not retry the request on other nodes.
+ * The errors that a node sends when it cannot send a request's real reply. They use the codes
+ * `tooLarge` and `invalid` where a retry would not help, because no released client retries those
+ * on other nodes.
  */
 
-/** What became of the request. */
+/** Whether the request took effect: `notApplied`, `unknown`, or `executed` if it certainly did. */
 export type Effect = Outcome | "executed";
 
 /** The error to send if building or encoding the reply threw `error`. */
@@ -27,10 +28,13 @@ export function overflowRefusal(effect: Effect): Refusal {
   return withEffect(effect, "overloaded", "too many large replies are unread on this connection");
 }
 
-/** The number of encoded values in a TxnReply, excluding its steps. */
+/** The number of MessagePack values in a TxnReply, excluding the results of its operations. */
 const ENVELOPE_VALUES = 7;
 
-/** Returns null if a client without the capability `large-revisions` can decode `reply`. */
+/**
+ * Returns an error if `reply` has too many values for an older client, one without the capability
+ * `large-revisions`. Otherwise returns null.
+ */
 export function checkReplyLength(reply: TxnReply): Refusal | null {
   if (ENVELOPE_VALUES + valuesIn(reply.answer) <= BODY_VALUES_MAX) return null;
   return withEffect(
@@ -53,7 +57,8 @@ function valuesInStep(step: OperationAnswer): number {
 }
 
 /**
- * The protocol has no outcome "applied", so only the message can report that a write took effect.
+ * Builds an error that reports `effect`. The protocol has no outcome "applied", so an executed
+ * request gets the outcome `unknown`, and the error's text says that it was executed.
  */
 function withEffect(effect: Effect, code: Refusal["code"], message: string): Refusal {
   if (effect !== "executed") return { code, outcome: effect, message };

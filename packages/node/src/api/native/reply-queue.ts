@@ -6,12 +6,12 @@ import type { Refusal } from "../../service/refusal.ts";
 import { type ClientMemory, QUEUED_MIN_BYTES, MemoryWait } from "./client-memory.ts";
 import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "../shared/reply-scheduler.ts";
 
-/** While the client has more unread bytes than this, its next large reply is not built. */
+/** While more than this many bytes are queued for the client, its next large reply is not built. */
 const UNREAD_MAX_BYTES = 64 * 1024;
 
 /**
- * The limit on queued bytes when a large reply is added. It is below the connection's overflow
- * limit, so that small replies still fit.
+ * A large reply may fill the connection's send queue only up to this size. That leaves room for
+ * small replies below `QUEUE_MAX_BYTES`, at which the connection fails.
  */
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
@@ -24,11 +24,14 @@ const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
  */
 const READ_MAX_BYTES: number = 2 * 1024 * 1024;
 /**
- * A reply up to this size needs no reservation, because it reuses the memory that its request was
- * charged.
+ * A reply up to this size needs no memory reservation. The memory that was already charged for its
+ * request covers it.
  */
 const SMALL_BYTES = 2048;
-/** Each reply is charged at least this many bytes of the scheduler's budget. */
+/**
+ * The scheduler limits the reply bytes that the node sends per event loop iteration. Each reply
+ * counts as at least this many bytes.
+ */
 const REPLY_MIN_BYTES = 128;
 
 /** A reply that has not been built yet. */
@@ -49,10 +52,10 @@ export interface ReplyQueueOptions {
 }
 
 /**
- * Backpressure for one connection's replies that may be large. A reply is built only once the
- * socket has drained, and the memory budget has room for it. Until then it takes only the memory of its request, and it reflects the state
- * at the time it is sent. A connection therefore has at most one large value in flight, however
- * much its client requests without reading.
+ * Backpressure for one connection's potentially large replies. A reply is built only once the
+ * socket has drained and the memory budget has room. Until then, only the request is kept in
+ * memory, and the reply will show the store's state at the time of sending. A connection therefore
+ * has at most one large value in flight, however much its client requests without reading.
  */
 export class ReplyQueue implements ReplySource {
   readonly #options: ReplyQueueOptions;
@@ -75,17 +78,17 @@ export class ReplyQueue implements ReplySource {
     if (memory.account.isClosed) return 0;
     const bytes = connection.sendShared(reply);
     this.#sentBytes += bytes;
-    // Flush a large reply first: the kernel usually takes it at once, and then it need not be
-    // charged.
+    // Flush a large reply before recounting the queued bytes. The kernel usually takes the whole
+    // reply at once, which leaves nothing to charge to the memory budget.
     if (bytes > UNREAD_MAX_BYTES) connection.flush();
     if (connection.queuedBytes > QUEUED_MIN_BYTES) memory.recount();
     return bytes;
   }
 
   /**
-   * Whether {@link send} can queue `reply` without overflowing the connection. The result of a
-   * write exists once its entry is applied, so it cannot be deferred as a read can.
-   *
+   * Whether {@link send} can queue `reply` without overflowing the connection. This matters for the
+   * reply to a write. A read can be postponed until there is room, but a write produces its reply
+   * as soon as its entry is applied.
    * @throws EncodeError as {@link send}.
    */
   fits(reply: ClientReply): boolean {
@@ -122,8 +125,10 @@ export class ReplyQueue implements ReplySource {
   }
 
   /**
-   * Calls `build` once, now or later, to {@link send} the reply to `request`, or else drops it. An
-   * urgent reply goes to the front of the queue.
+   * Calls `build` once the connection can take the reply to `request`, which may be at once.
+   * `build` must create the reply and {@link send} it. If the request is cancelled, memory is
+   * refused or the connection closes, the `drop` option is called instead. An urgent reply goes to
+   * the front of the queue.
    */
   whenWritable(request: ClientRequest, build: () => void, isUrgent = false): void {
     const { scheduler, memory, drop } = this.#options;
@@ -145,8 +150,8 @@ export class ReplyQueue implements ReplySource {
   }
 
   /**
-   * Like {@link whenWritable}, for a reply that is slow to build however small it is. It uses up
-   * the scheduler's whole budget for the round.
+   * Like {@link whenWritable}, for a reply that is slow to build even if it is small. The reply
+   * counts as the scheduler's whole byte budget for one event loop iteration.
    */
   queueSlowReply(request: ClientRequest, build: () => void): void {
     this.whenWritable(request, () => {
@@ -209,7 +214,10 @@ export class ReplyQueue implements ReplySource {
     return bytes <= SMALL_BYTES ? 0 : bytes;
   }
 
-  /** Bytes that the kernel accepts immediately do not count as unread. */
+  /**
+   * The bytes still queued for the client. A large queue is flushed first, so that bytes which the
+   * kernel takes at once are not counted.
+   */
   #countUnread(): number {
     const { connection, memory } = this.#options;
     if (connection.queuedBytes > UNREAD_MAX_BYTES) {

@@ -15,8 +15,9 @@ import { PermissionCheck } from "../../service/access/permission-check.ts";
 export const LOGIN_DEADLINE_MS: number = LIMITS.loginMs.value;
 
 /**
- * A placeholder for checking the permission for a large frame before decoding it. Its content is
- * irrelevant, because an unauthenticated caller is refused whatever it asks.
+ * A dummy request for the permission check of a large frame, which happens before the frame is
+ * decoded. Its content is irrelevant: only unauthenticated callers are checked this way, and they
+ * are refused whatever they ask.
  */
 const UNDECODED: ClientRequest = {
   type: "Put",
@@ -27,7 +28,10 @@ const UNDECODED: ClientRequest = {
   session: null,
 };
 
-/** Every request but those that change the connection's caller. */
+/**
+ * Every request except the two that change the connection's caller. `Authenticate` logs in with a
+ * password. `ActAs` comes from another member, and names the user whose requests it forwards.
+ */
 export type AdmittedRequest = Exclude<ClientRequest, AuthenticateRequest | ActAsRequest>;
 
 export interface RequestGateOptions {
@@ -40,7 +44,10 @@ export interface RequestGateOptions {
   readonly onHoldingChanged: () => void;
   /** Null if the node has capacity for this connection once it belongs to `caller`. */
   readonly checkCapacityFor: (caller: Caller) => Refusal | null;
-  /** Charges the frames of held requests, or releases them if `bytes` is negative. */
+  /**
+   * Counts the bytes of held (queued) requests against the memory budget. A negative `bytes`
+   * releases them.
+   */
   readonly chargeHeld: (bytes: number) => void;
   /** The caller, or the validity of its credentials, may have changed. */
   readonly onCallerChanged: () => void;
@@ -51,9 +58,10 @@ export interface RequestGateOptions {
 }
 
 /**
- * Tracks the identity of one connection's caller, and admits its requests in order. While one
- * request waits, for a password check or for the node to catch up, the later ones are held behind
- * it. The connection stops reading frames meanwhile.
+ * Tracks the identity of one connection's caller, and admits its requests in order. A request may
+ * have to wait for a password check, or for this node to apply the latest changes to users and
+ * permissions ("catch up"). The later requests are then held in a queue behind it, and the
+ * connection stops reading frames.
  */
 export class RequestGate {
   caller: Caller;
@@ -100,7 +108,10 @@ export class RequestGate {
     };
   }
 
-  /** Null if the caller may send a large frame. After `wait`, ask again once the hold has ended. */
+  /**
+   * Null if the caller may send a large frame. `wait` means that the node must catch up first: call
+   * again once {@link isHolding} is false.
+   */
   checkLargeFrame(): Refusal | "wait" | null {
     const check = this.#largeFrameCheck;
     const decision = this.#isAuthenticated() ? null : check.authorize(UNDECODED, this.caller);
@@ -194,8 +205,8 @@ export class RequestGate {
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     const refusal = this.#options.checkCapacityFor(this.caller);
     if (refusal !== null) {
-      // This hold is never released. No later request may run, because the member that forwarded
-      // them reports them as not applied.
+      // Hold all later requests for good. After this refusal, the forwarding member tells its
+      // clients that those requests were not applied, so none of them may run.
       this.hold();
       this.#options.refuse(requestId, refusal);
       this.#options.connection.close();

@@ -26,8 +26,8 @@ export interface RequestIntakeOptions {
   /** While this is true, no frame is read. The owner calls `update` when it changes. */
   readonly isHolding: () => boolean;
   /**
-   * Whether the caller may send a large frame: null if so, and `wait` if the permission check is
-   * pending and reading must stop.
+   * Checks whether the client may send a large frame. Returns null if it may, and a refusal if not.
+   * Returns `wait` if the permission check is still pending, and reading must then stop.
    */
   readonly checkLargeFrame: () => Refusal | "wait" | null;
   /**
@@ -105,7 +105,8 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
     const { connection, readScheduler, isHolding } = this.#options;
     const isStopped = this.#awaitsMemory || isHolding();
     const isPaused = isStopped || this.#hasTooManyPending;
-    // Deferred, because the driver may be in the middle of applying entries.
+    // Schedule the waiting frames instead of reading them now, because the Raft driver may be in
+    // the middle of applying entries.
     if (!isStopped && connection.hasWaitingFrames) readScheduler.add(this);
     if (isPaused === this.#isPaused || !connection.isOpen) return;
     this.#isPaused = isPaused;

@@ -3,8 +3,9 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Meter, MeteredCode } from "../../reports/meter.ts";
 
 /**
- * Records each request of one connection in the metrics, once. It measures from arrival to reply,
- * so it includes the refusals of every layer, and the time that a request waits behind others.
+ * Records the duration and result of each request on one connection in the metrics, once per
+ * request. It measures from arrival to reply. So the duration includes time spent queued, and a
+ * refused request is counted whichever layer refused it.
  */
 export class RequestTimer {
   readonly #meter: Meter;
@@ -28,7 +29,10 @@ export class RequestTimer {
     }
   }
 
-  /** Returns false if the request has already ended. A stream's request ends when the stream opens. */
+  /**
+   * Records the request in the metrics. Returns false if it was already recorded. A request that
+   * opens a stream is recorded when the stream opens, not when it closes.
+   */
   end(requestId: RequestId, code: MeteredCode): boolean {
     const request = this.#pending.get(requestId);
     if (request === undefined) return false;

@@ -13,8 +13,9 @@ export interface ReplySource {
 }
 
 /**
- * The reply budget for each of the two phases of an event loop iteration: while sockets are read,
- * and afterwards. It may be exceeded by one large value.
+ * The maximum bytes of replies to send in one phase of an event loop iteration. There are two
+ * phases: replies are sent immediately while the sockets are read, and queued replies are sent
+ * afterwards, in a round. The last reply of a phase may exceed the budget.
  */
 export const BUDGET_BYTES: number = 512 * 1024;
 

@@ -128,8 +128,9 @@ class AccessDraft implements AccessRecords {
   }
 
   /**
-   * Adds a certificate, and removes this user's expired ones. They are removed nowhere else, so
-   * that a leader whose clock is far ahead cannot expire every user's certificates at once.
+   * Adds a certificate, and removes this user's expired certificates. Expiry is judged by the
+   * leader's clock, which may be far ahead. Removing them only here limits the harm of such a clock
+   * to one user.
    */
   #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
     const kept = user.certificates.filter(

@@ -6,8 +6,8 @@ import type { AccessRecords } from "./access-records.ts";
 export const PASSWORD_HASH_MAX_BYTES = 256;
 
 /**
- * The limits on users, roles and certificates. With all of them reached, the access state still
- * fits into one reply and one snapshot record.
+ * The limits on users, roles and certificates. Even if every limit is reached, all these records
+ * together fit into one reply, and into one snapshot record.
  */
 export const ACCESS_LIMITS: Readonly<Record<Limit, number>> = {
   users: LIMITS.users.value,

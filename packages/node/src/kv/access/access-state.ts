@@ -95,8 +95,9 @@ export class AccessState {
   }
 
   /**
-   * Returns the state after a restore. The backup has no record of certificates issued during
-   * `period`, so each user is allowed to use those without a record.
+   * Returns the state to use after a restore. A certificate is normally valid only if the store has
+   * a record of it, but the backup has no records of those issued during `period`. The returned
+   * state accepts those certificates anyway.
    */
   restored(period: IssuePeriod): AccessState {
     return new AccessState(withIssuePeriod(this.#records, period));

@@ -7,9 +7,9 @@ const UNCACHED_KEYS_MAX = 16;
 const TESTS_MAX = 4;
 
 /**
- * Remembers which keys of a lease have passed a permission test, so that attaching n keys one by
- * one costs n checks instead of n². It changes no result, so it is not part of the replicated
- * state.
+ * Remembers which keys of a lease have passed a permission test. Attaching a key to a lease
+ * requires permission for all keys already attached, so without this cache, attaching n keys one by
+ * one would cost n² checks. The cache changes no result, so it is not part of the replicated state.
  */
 export class LeasePermissionCache {
   readonly #keys: ReadonlySet<number>;

@@ -11,8 +11,8 @@ export type Action =
   | { readonly kind: "leases" };
 
 /**
- * A permission that an action requires. For a lease, that depends on its owner and keys: see
- * `checkAction`.
+ * A permission that an action requires. Whether a user has a lease permission depends on the
+ * lease's owner and attached keys: see `checkAction`.
  */
 export type RequiredPermission =
   | { readonly kind: "read" | "write"; readonly range: KeyRange }

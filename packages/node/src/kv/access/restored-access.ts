@@ -4,10 +4,12 @@ import { ACCESS_LIMITS } from "./access-limits.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /**
- * A certificate that was signed with the cluster key but has no record in the store: the cluster
- * was restored from a backup, and the certificate was issued after that backup. The node that
- * receives the request and the leader both check `issuedAtMs`. That field never enters the log, so
- * every release applies a command in the same way.
+ * A certificate that was signed with the cluster key but has no record in the store. This happens
+ * when a cluster is restored from a backup that is older than the certificate.
+ * Such a certificate is accepted only if `issuedAtMs` falls in a period added by
+ * {@link withIssuePeriod}. The node that receives the request and the leader both check this.
+ * `issuedAtMs` is not written to the log, so that nodes on older releases apply the command in the
+ * same way.
  */
 export interface UnrecordedCredential {
   readonly kind: "externalCertificate";
@@ -33,9 +35,10 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
 }
 
 /**
- * Gives each user a special certificate record, which makes all of the user's certificates issued
- * in `period` valid. A user is skipped if that would exceed a limit on certificates, because every
- * later access change would then be refused.
+ * Makes all certificates that were issued in `period` valid, although the store has no record of
+ * them. To do so, it adds to each user's certificates a placeholder record that stands for the
+ * period. A user is skipped if the extra record would exceed a limit on certificates, because the
+ * store would then refuse every later change to users or permissions.
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;

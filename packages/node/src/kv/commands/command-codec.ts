@@ -61,9 +61,9 @@ const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
 
 /**
  * Encodes a command whose fields have all been validated (`isKeySize`, `isValueSize`,
- * `isSessionTtl`, `isSessionOperation`). The envelope's session is ignored for session commands and
- * change lists, and its principal for change lists.
- *
+ * `isSessionTtl`, `isSessionOperation`). The envelope holds the command's times, session and
+ * principal (sender). A change list ignores the envelope's session and principal, because each
+ * change has its own. A session command ignores the envelope's session.
  * @throws TypeError if the key or value is not a Uint8Array.
  */
 export function encodeCommand(
@@ -136,7 +136,10 @@ export function isClientWrite(data: Uint8Array): boolean {
   return kind === "put" || kind === "delete" || kind === "txn" || kind === "application";
 }
 
-/** Whether a command is a leader's `maintain`. Called for every entry, so it reads only the header. */
+/**
+ * Whether a command is `maintain`, which the leader proposes for upkeep such as compaction. Called
+ * for every entry, so it reads only the header.
+ */
 export function isMaintenance(data: Uint8Array): boolean {
   const at = commandOffset(data);
   return data[at] === 3 && STORE_KINDS[(data[at + 1] ?? 0) - 1] === "maintain";

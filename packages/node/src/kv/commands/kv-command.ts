@@ -33,8 +33,8 @@ export interface TransactionChange {
 }
 
 /**
- * A change that can share a log entry with others. A transaction can do so from store level (data
- * format version) 4 on.
+ * A change that can share a log entry with others. A transaction may share an entry only if the
+ * store level (data format version) is 4 or higher.
  */
 export type ListedChange = (KeyChange | TransactionChange) & CommandEnvelope;
 
@@ -99,7 +99,10 @@ export interface AccessCommand {
   readonly wallClockMs?: number;
 }
 
-/** Renews leases for their full TTL. All of them are authorized against the envelope's principal. */
+/**
+ * Renews leases for their full TTL. The permission for each lease is checked for the command's
+ * sender, the `principal` in its {@link CommandEnvelope}.
+ */
 interface LeaseKeepAlive {
   readonly kind: "leaseKeepAlive";
   readonly leaseIds: readonly LeaseId[];
@@ -210,7 +213,8 @@ export function isSessionTtl(ttlMs: number): boolean {
 }
 
 /**
- * Whether the session fields are valid: serials start at 1, and a change cannot acknowledge itself.
+ * Whether the session fields are valid. Serial numbers start at 1. `ackedBelow` cannot exceed
+ * `serial`, because the client cannot yet have received the reply to this very change.
  */
 export function isSessionOperation({ sessionId, serial, ackedBelow }: SessionOperation): boolean {
   return sessionId >= 1 && serial >= 1 && ackedBelow <= serial;

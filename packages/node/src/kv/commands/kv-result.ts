@@ -84,7 +84,11 @@ export type ReplyResult =
   | { readonly kind: "accessChanged"; readonly revision: number; readonly accessRevision: number }
   | { readonly kind: "refusal"; readonly revision: number; readonly refusal: StoreRefusal };
 
-/** The result of a leader's housekeeping command. */
+/**
+ * The result of a housekeeping command, which the leader proposes itself. `leasesKept` follows
+ * lease renewals, and `maintained` periodic maintenance. `upgraded` follows a data format upgrade,
+ * and `epochBegun` records the start of a period of leadership.
+ */
 export type HousekeepingResult =
   | {
       readonly kind: "leasesKept";

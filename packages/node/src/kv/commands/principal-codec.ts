@@ -6,14 +6,16 @@ import type { DecodedCommand } from "./kv-command.ts";
 import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
 
 /*
- * Version 5 of the command encoding wraps a command of version 2, 3 or 4, and adds its principals
- * (authenticated senders). The fields, in order:
- *
- * - u8 5 | u8 1
- * - u32 length | MessagePack table of the distinct principals
- * - u32 count | one u16 for the command, or for each of its changes: the position of its principal
- * in the table, from 1 (0: none)
- * - the command
+ * Version 5 of the command encoding wraps a command of version 2, 3 or 4, and adds its principals:
+ * the authenticated users who sent it. A command that batches several changes has a principal for
+ * each change. The fields, in order:
+ * - u8: the version, 5
+ * - u8: always 1
+ * - u32: the size of the table in bytes
+ * - the table of distinct principals, in MessagePack
+ * - u32: the number of positions that follow, which is 1 unless the command is a batch
+ * - u16 for each: the principal's position in the table, counting from 1, or 0 for none
+ * - the wrapped command
  */
 export const PRINCIPALS_VERSION = 5;
 const HEAD_BYTES = 6;
@@ -24,7 +26,10 @@ const HEAD_BYTES = 6;
  */
 const PRINCIPAL_KEYS = new WeakMap<Principal, string>();
 
-/** Prefixes `command` with its senders. If there are none, returns it unchanged. */
+/**
+ * Prefixes an encoded command with the principals of `senders`. If no sender has a principal,
+ * returns the command unchanged.
+ */
 export function withPrincipals(
   command: Uint8Array,
   senders: readonly { readonly principal?: Principal | null }[],
@@ -95,7 +100,10 @@ export function decodeWithPrincipals(
   return command;
 }
 
-/** Where the command starts, after its time and its senders if it has any. */
+/**
+ * The offset of the wrapped command in `data`, after the optional prefixes that hold its timestamp
+ * and its principals.
+ */
 export function commandOffset(data: Uint8Array): number {
   const at = data[0] === TIMED_VERSION ? TIME_BYTES : 0;
   if (data[at] !== PRINCIPALS_VERSION) return at;

@@ -13,9 +13,10 @@ export const TIMED_VERSION = 6;
 export const TIME_BYTES = 8;
 
 /**
- * Encodes a command with its time as a prefix, without copying the command. `encode` must return
- * the last buffer that it allocates. The prefix is omitted if it would push the entry over the
- * maximum size, so that a command that earlier releases accept is still accepted.
+ * Encodes a command with its time as a prefix. To avoid a copy, each buffer from `allocate` has
+ * room for the prefix in front of it, and `encode` must return the last buffer that it allocated.
+ * The prefix is omitted if it would make the entry too large: earlier releases accept such a
+ * command, so this release must too.
  */
 export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
   let data!: Uint8Array;

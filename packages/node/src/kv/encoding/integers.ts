@@ -7,8 +7,8 @@ export function setSafeInteger(view: DataView, at: number, value: number): void 
 }
 
 /**
- * Like {@link getInteger}, but needs no DataView. Creating one would cost more than the read
- * itself.
+ * Reads 8 big-endian bytes. Unlike {@link getInteger}, it needs no DataView, which would cost more
+ * to create than the read itself.
  */
 export function readUint64(bytes: Uint8Array, at: number): number {
   return readUint32(bytes, at) * TWO_32 + readUint32(bytes, at + 4);

@@ -2,8 +2,8 @@ import { getInteger } from "./integers.ts";
 import { damaged } from "./snapshot-error.ts";
 
 /**
- * Reads the fields of a snapshot's records. Throws a `KvSnapshotError` past the end of the
- * block.
+ * Reads the fields of the records in one block of a snapshot. Reading past the end of the block
+ * throws a `KvSnapshotError`.
  */
 export class RecordReader {
   readonly #bytes: Uint8Array;

@@ -77,12 +77,15 @@ export const LEASE_RECORD_BYTES = 25;
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_BYTES = 5;
 /**
- * Epoch (a leader's random marker, for detecting diverged histories), in format 4, the oldest
- * first: u64 number, id, revision.
+ * Epoch, in format 4: u64 number, id, revision. Each new leader starts an epoch with a random id,
+ * so that diverged histories can be detected. The records run from oldest to newest.
  */
 export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
-/** Users, roles and security settings, once from format 6 on: see access/access-codec.ts. */
+/**
+ * Users, roles and security settings, in a single record, from format 6 on. See
+ * access/access-codec.ts.
+ */
 export const TAG_ACCESS = 10;
 /** A marker without fields, from format 7 on. Present if a member serves etcd's API. */
 export const TAG_ETCD_API = 11;

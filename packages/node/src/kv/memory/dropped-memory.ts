@@ -38,10 +38,10 @@ export function allocateSlab(bytes: number): ArrayBufferLike {
 }
 
 /**
- * Reports memory that will be unreferenced by the end of this event loop iteration. V8 does not
- * count SharedArrayBuffers as heap growth, so a growing store causes fewer collections. But
- * unreferenced buffers trigger no collection either, so this function requests one when enough have
- * accumulated.
+ * Reports memory that will be unreferenced by the end of this event loop iteration. Values are kept
+ * in SharedArrayBuffers, which V8 does not count as heap growth. The benefit is that a growing
+ * store causes fewer collections. The drawback is that unreferenced buffers pile up, so this
+ * function requests a collection when there are enough of them.
  */
 export function noteDropped(bytes: number): void {
   if (!mayCollect) return;
@@ -69,10 +69,9 @@ export function collectDropped(): void {
  * Prompts V8 to run an incremental collection, because a forced one stops a busy node for 30 to 70
  * ms. V8 starts concurrent marking once the heap has grown by a percentage of its limit. This sets
  * that trigger to 1 % until a collection has finished.
- *
- * If a collection is already in progress, this waits for the next one. The current one may have
- * marked the dropped memory as live, and without the trigger the next would not start until as much
- * memory had been allocated again.
+ * A collection that is already in progress does not count, because it may have marked the dropped
+ * memory as live. The trigger stays set for the next collection. Otherwise that collection would
+ * start only after the same amount of memory had been allocated again.
  */
 function collectIncrementally(done: () => void): void {
   const end = (): void => {
@@ -87,7 +86,8 @@ function collectIncrementally(done: () => void): void {
     for (const entry of list.getEntries()) {
       const kind = entry.startTime < requestedMs ? null : kindOf(entry);
       if (kind === FULL_COLLECTION && hasBegun) return end();
-      // If a collection was in progress, the next one counts.
+      // A collection that ends before any start was seen was already in progress. Wait for the end
+      // of the next collection.
       if (kind === MARKING_BEGINS || kind === FULL_COLLECTION) hasBegun = true;
     }
   });

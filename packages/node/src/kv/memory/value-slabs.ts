@@ -13,8 +13,9 @@ const SMALL_PAIR_MAX_BYTES = 64 * 1024;
 /** The first slab is small, because a small store needs no more. */
 const FIRST_SLAB_BYTES = SMALL_PAIR_MAX_BYTES;
 /**
- * Size of the header before each pair, in slabs and in snapshots: u32 slot (id) of the record that
- * owns the pair, u32 key length, u32 value length.
+ * Size of the header before each pair, in slabs and in snapshots. It has three u32 fields: the
+ * slot, the key's length and the value's length. A slot is the numeric id of the record that owns
+ * the pair.
  */
 export const PAIR_HEADER_BYTES = 12;
 /** Number of empty slabs that are kept for reuse. */
@@ -41,8 +42,8 @@ export interface PairRun {
 }
 
 /**
- * Tracks the location of each slot's pair. Compaction asks it whether a pair is still live, and
- * reports each move to it.
+ * The table that knows where each slot's pair is stored. Compaction calls `locationOf` to find out
+ * whether a pair is still live, and `moved` after it has moved a pair.
  */
 export interface SlabOwner {
   locationOf(slot: number): number;
@@ -69,9 +70,9 @@ interface Slab {
 
 /**
  * Stores keys and values outside the JavaScript heap, so the garbage collector sees one object per
- * MiB. The daemon uses shared memory although no other thread sees it: unshared memory counts as
- * heap growth, and a growing store would trigger a collection every 10 MiB.
- *
+ * MiB. In the daemon the slabs are SharedArrayBuffers, although only one thread uses them. V8
+ * counts ordinary ArrayBuffers as heap growth, so a growing store would trigger a collection every
+ * 10 MiB.
  * Pairs are appended, never overwritten, and addressed by a number (their location). Once half of a
  * slab is dead, it is compacted in small steps: its live pairs move to the end of the newest slab.
  */
@@ -102,8 +103,8 @@ export class ValueSlabs {
   }
 
   /**
-   * Size of the live pairs that share memory with log entries and were stored since
-   * {@link forgetLenders}.
+   * Size of the live pairs that are borrowed: they point into a log entry's buffer instead of being
+   * copied. Counts only the pairs stored since the last call of {@link forgetLenders}.
    */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
@@ -348,7 +349,10 @@ export class ValueSlabs {
     return slab;
   }
 
-  /** Releases a closed slab if it is empty, or queues it for compaction if it is mostly dead. */
+  /**
+   * Releases a slab if it has no live pairs, or queues it for compaction if it is mostly dead. The
+   * slab must not be the one that is still being appended to.
+   */
   #reclaim(slab: Slab): void {
     if (slab.isQueuedForCompaction || slab.liveBytes > slab.end / 2) return;
     if (slab.liveBytes === 0) {

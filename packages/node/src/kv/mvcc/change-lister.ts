@@ -45,8 +45,9 @@ export class ChangeLister {
   }
 
   /**
-   * Fills {@link selectedVersions}. Returns a cursor for the rest of the list, or null at its end. A
-   * compaction between two parts only shortens the list.
+   * Fills {@link selectedVersions}. Returns a cursor for the rest of the list, or null at its end.
+   * If the store is compacted between two pages, the cursor stays valid, and the compacted changes
+   * are left out.
    */
   listNewestFirst(): HistoryCursor | null {
     const end = { revision: this.#lastRevision + 1, sub: 0, key: null };
@@ -89,14 +90,17 @@ export class ChangeLister {
 
   /**
    * Adds the versions whose keys are in the range, and returns a cursor if it stops early. `offset`
-   * is 1 if the list runs backwards, because such a list resumes before its cursor.
+   * is added to the cursor's `sub`, its position within the revision. Pass 1 when listing newest
+   * first: that direction resumes before the cursor, and would otherwise skip the version at which
+   * it stopped.
    */
   #addMatching(versions: Iterable<number>, offset: 0 | 1): HistoryCursor | null {
     const store = this.#store;
     let hasAdvanced = false;
     for (const version of versions) {
-      // Always advance by one version. Finding a key's first version may use the whole work budget,
-      // and the next part would then repeat that search without progress.
+      // Process at least one version, even if the work budget is spent. Finding a key's first
+      // version may use the whole budget, and every following page would then repeat that search
+      // without progress.
       if (this.#isFull || (hasAdvanced && store.work >= this.#endWork)) {
         const { modRevision, sub } = store.fieldsOf(version);
         return { revision: modRevision, sub: sub + offset, key: null };

@@ -9,9 +9,9 @@ interface Chunk {
 }
 
 /**
- * The store's changes in order, until they are compacted and freed. Each is a revision and the slot
- * (id) of the key version that it created. A change is addressed by its position, a sequence number
- * that never changes and is never reused.
+ * The store's changes in order, until they are compacted and freed. Each change is a pair: its
+ * revision, and the numeric id of the key version that it created. A change is addressed by its
+ * position, a sequence number that never changes and is never reused.
  */
 export class ChangeLog {
   readonly #chunks: Chunk[] = [];

@@ -8,10 +8,11 @@ const CHUNK_REVISIONS = 256;
 
 /**
  * Checks that a snapshot's changes within each revision are numbered 0, 1, 2, … without gaps or
- * repeats, although they arrive in key order. It keeps one counter per revision, and an
- * order-independent multiset hash. For the nth change of a revision to arrive, the change's number
- * is added to the hash and n is removed. Everything cancels out if the numbers are a permutation of
- * 0, 1, 2, …
+ * repeats. The changes arrive in key order, so their numbers come in any order.
+ * Instead of storing the numbers, it counts each revision's arrivals and keeps an order-independent
+ * hash. Each change adds its own number to the hash, and removes its arrival position. For example,
+ * changes numbered 2, 0, 1 add those numbers and remove 0, 1, 2. So the hash ends up empty if the
+ * numbering is correct.
  */
 export class ChangeNumberCheck {
   readonly #firstRevision: number;
@@ -40,9 +41,9 @@ export class ChangeNumberCheck {
   }
 
   /**
-   * Whether changes are missing from the revision at the compaction point. If that revision changed
-   * a key more than once, release 0.2.0 saved only the last of those changes. No read can see the
-   * others, so such a snapshot is accepted.
+   * Whether changes are missing from the revision at the compaction point. That can happen in a
+   * snapshot written by release 0.2.0: if this revision changed a key more than once, only the last
+   * change was saved. No read could see the missing changes, so such a snapshot is accepted.
    */
   get hasGapsAtCompaction(): boolean {
     return !this.#hashAtCompaction.isEmpty;

@@ -42,8 +42,8 @@ function startPositions(
   slots: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): Uint32Array | null {
-  // Expect at least one change per revision, except for the first revision, whose changes may have
-  // been freed.
+  // Every revision has at least one change, so there cannot be more revisions than changes. The
+  // first revision is not counted, because compaction may have freed its changes.
   if (last - first > slots.length) return null;
   const positions = new Uint32Array(last - first + 2);
   for (const slot of slots) {

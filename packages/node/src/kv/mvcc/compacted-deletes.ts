@@ -27,10 +27,11 @@ export interface DeletedSpan {
 }
 
 /**
- * Summarizes the deletes that automatic compaction has discarded. A compacted put leaves its revision
- * in the key, but a delete leaves nothing, so this is needed to prove that a range did not change.
- * It may report a delete that never happened, but misses none. It affects no write, so it may differ
- * between members and is not part of the state hash.
+ * Summarizes the deletes that automatic compaction has discarded, so that a watch can check that
+ * its key range did not change in the compacted revisions. Puts need no summary, because a key
+ * keeps its `modRevision`, whereas a deleted key leaves no trace. The summary may report a delete
+ * that never happened, but misses none. It affects no write, so it may differ between members and
+ * is not part of the state hash.
  */
 export class CompactedDeletes {
   #since: number;
@@ -91,6 +92,10 @@ export class CompactedDeletes {
   }
 }
 
+/**
+ * The key range between two neighboring spans. No key in it was deleted. Merging the two spans
+ * loses that information.
+ */
 interface Gap {
   /** The index of the span after the gap. */
   readonly next: number;
@@ -99,10 +104,11 @@ interface Gap {
 }
 
 /**
- * Chooses `count` of these consecutive gaps to keep, and removes them from `gapsToMerge`. Viewing
- * the keys as a prefix tree, it first keeps the gaps between subtrees, and then an equal share
- * within each subtree. A small subtree keeps all of its gaps. Many deletes under one prefix thus do
- * not make the summary less precise for other prefixes, whichever separator the keys use.
+ * Chooses `count` of these consecutive gaps to keep, and removes them from `gapsToMerge`. It views
+ * the keys as a prefix tree of bytes, so it needs no particular separator. It first keeps the gaps
+ * between subtrees, such as between `a/…` and `b/…`. The rest of `count` is divided equally among
+ * the subtrees, and a small subtree keeps all of its gaps. Many deletes under `a/` thus do not make
+ * the summary less precise for `b/`.
  */
 function chooseGapsToKeep(gaps: readonly Gap[], count: number, gapsToMerge: Set<number>): void {
   if (count === 0) return;

@@ -17,14 +17,15 @@ const EVENT_BYTES_MAX: number = 2 * 1024 * 1024;
 export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 
 /**
- * An incremental scan for the newest compacted change in a key range. A watch that starts after
- * that change has missed nothing, so it can be served although its start revision is compacted
- * (decision 44). Events at the start revision itself are reconstructed, because an etcd client
- * whose watch never received an event resumes from the last write before the watch began.
- *
- * The scan reads the keys as of the compaction point at the time it began. Each step also advances
- * through the later changes, up to the first one in the range, so that further compactions do not
- * invalidate the result.
+ * An incremental scan that finds the newest compacted change in a key range. If the range has been
+ * idle since a watch's start revision, the watch has missed nothing. It can then be served although
+ * that revision is compacted (decision 44).
+ * An etcd client whose watch never received an event resumes at the last write before the watch
+ * began. That write may be in the range, so the events of the start revision itself are
+ * reconstructed.
+ * The scan reads the keys as of the compaction revision when it began. Each step also skips over
+ * later changes that lie outside the range, so that compacting those does not invalidate the
+ * result.
  */
 export class IdleRange {
   readonly #versions: VersionStore;
@@ -43,8 +44,9 @@ export class IdleRange {
   /** The versions that were put in {@link #newestChangeRevision}. */
   #newestPuts: number[] = [];
   /**
-   * For a single-key range: a watch that starts after this revision need not consult the summary of
-   * compacted deletes, which can report false positives.
+   * The last revision in which a delete of the watched key must be looked for. A watch that starts
+   * later skips the store's summary of compacted deletes, which can report deletes that never
+   * happened. Infinity unless the range is a single key that exists.
    */
   #mayBeDeletedUntil = Infinity;
 
@@ -59,8 +61,8 @@ export class IdleRange {
   }
 
   /**
-   * Once the scan is complete: the first revision after it in which the range may have changed, or
-   * null if there is none.
+   * The first revision after the scanned revision in which the range may have changed, or null if
+   * there is none. Valid once the scan is complete.
    */
   get nextRevision(): number | null {
     const { changes } = this.#versions;
@@ -96,8 +98,8 @@ export class IdleRange {
 
   /**
    * The events of revision `start`, or null if the watch may have missed any. Call only while
-   * {@link isComplete}, because freeing compacted history moves deletes from the keys' versions
-   * into the summary of compacted deletes.
+   * {@link isComplete} is true. Otherwise a delete could be overlooked: as compacted history is
+   * freed, deletes move from the keys' versions into the summary of compacted deletes.
    */
   eventsAt(start: number, request: WatchRequest): WatchEvent[] | null {
     const versions = this.#versions;
@@ -119,9 +121,9 @@ export class IdleRange {
       if (!request.noDelete) changes.push({ sub, event: deleteEvent(first, revision) });
     }
     const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
-    // Previous values were compacted away. A watch with `prevKv` can do without them in two cases:
-    // the put created its key, or the put is at the requested start revision, and so may be the
-    // client's own write from before the watch.
+    // Compaction has discarded the previous values. A watch that wants `prevKv` is still served if
+    // every event is a put of one of two kinds. A put that created its key has no previous value. A
+    // put at the requested start revision may be the client's own write from before the watch.
     const canOmitPrevKv = ({ type, kv }: WatchEvent): boolean =>
       type === "put" && (kv.version === 1 || start === request.startRevision);
     return !request.prevKv || events.every(canOmitPrevKv) ? events : null;

@@ -13,9 +13,10 @@ export interface CountedPart {
 
 /**
  * Counts the keys that a range had at the end of `revision`. Each leaf of the sorted key index
- * caches its count until one of its keys is created or deleted, so most leaves are not scanned.
- * Stops at the end of a leaf once `examinedMax` items were examined, where a scanned key or a
- * cached count is one item.
+ * caches its count (`tally`) until one of its keys is created or deleted, so most leaves are not
+ * scanned.
+ * `examinedMax` limits the work: scanning a key costs 1, and so does using a cached count. Once the
+ * limit is reached, counting stops before the next leaf.
  */
 export function countPart(
   store: VersionStore,

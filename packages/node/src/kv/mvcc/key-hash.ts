@@ -22,8 +22,8 @@ export function keyHash(
   let v3 = 0x74656462 ^ k1;
   const words = length >>> 2;
   const last = finalWord(bytes, start, length);
-  // One round per word of the key, the last of which includes the length, then three finalization
-  // rounds.
+  // One round for each whole word of the key, one for the final word (see `finalWord`), and then
+  // three finalization rounds.
   for (let round = 0; round < words + 4; round++) {
     const word = round < words ? wordAt(bytes, start + 4 * round) : round === words ? last : 0;
     v3 ^= word;
@@ -44,7 +44,8 @@ export function keyHash(
 }
 
 /**
- * A key's digest for the state hash. Unlike its hash in the index, it is the same on every node.
+ * Hashes a key with a fixed seed, so that every node gets the same result. Used for the state hash,
+ * which nodes compare with each other. The key index uses a different seed on each node.
  */
 export function digestOf(key: Uint8Array): number {
   return keyHash(DIGEST_SEED, key);

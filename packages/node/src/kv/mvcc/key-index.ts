@@ -23,9 +23,10 @@ interface Shard {
 }
 
 /**
- * A hash index from key to slot. It lives outside the JavaScript heap, so its keys add no work for
- * the garbage collector. The keys are sharded over 256 tables (open addressing, linear probing)
- * that grow one at a time, which keeps rehashing pauses short.
+ * A hash index from a key to its slot, the number by which the store finds that key's record. The
+ * index lives outside the JavaScript heap, so it adds no work for the garbage collector. The keys
+ * are sharded over 256 tables (open addressing, linear probing) that grow one at a time, which
+ * keeps rehashing pauses short.
  */
 export class KeyIndex {
   readonly #hasKey: (slot: number, key: Uint8Array) => boolean;

@@ -13,7 +13,7 @@ const MEASURED_LEAVES_MAX = 256;
 /** Upper bounds on the size of a range. */
 export interface Extent {
   readonly leaves: number;
-  /** The number of key slots, including those of deleted keys. */
+  /** The number of slots. A slot is the numeric id of a stored key, which may be a deleted key. */
   readonly slots: number;
   /** The number of live (not deleted) keys. */
   readonly existing: number;
@@ -108,7 +108,7 @@ export class KeyOrder {
     if (leaf.count === LEAF_MAX) this.#split(at, true);
   }
 
-  /** Call when a key that keeps its slot is deleted or created again. */
+  /** Call when a key changes between live and deleted while its slot stays in the leaf. */
   resetTally(key: Uint8Array): void {
     this.#leafAt(this.#leafOf(key)).tally = null;
   }

@@ -53,8 +53,10 @@ export function visitRange(
  * Like {@link visitRange}, but it stops once the store's work counter has reached `endWork`, and
  * then returns the rest of the range.
  *
- * Deleted keys must be scanned too, and do not count toward a request's limit. So for an index leaf
- * with mostly deleted keys, this caches the list of live keys, and the next scan visits only those.
+ * Deleted keys stay in the index and do not count toward a request's limit, so even a small request
+ * may have to scan many of them. If most keys in a leaf of the index are deleted, this function
+ * therefore caches the leaf's live keys in `leaf.tally.few`. Later scans visit only those, if they
+ * read at revision `tally.since` or later.
  */
 export function visitUntil(
   store: VersionStore,

@@ -2,8 +2,8 @@ import type { Tally } from "./key-order.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /**
- * Counts the live (not deleted) keys in one leaf of the sorted key index. `slots` must be the whole
- * leaf.
+ * Counts the live (not deleted) keys in one leaf of the sorted key index. `slots` must hold the
+ * numeric ids of all the leaf's keys.
  */
 export function tallyLeaf(store: VersionStore, slots: Uint32Array): Tally {
   const liveSlots: number[] = [];

@@ -4,9 +4,10 @@ import { type VersionVisitor, visitUntil } from "./key-range.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 
 /**
- * Tells a computation on the store when to yield to the event loop. While the computation is
- * suspended, compacted history may be freed and values may move. A yield therefore invalidates key
- * slots and views of stored bytes. Only the ids of uncompacted versions stay valid.
+ * Tells a long computation on the store when to yield to the event loop. While the computation is
+ * suspended, the store may free compacted history and move values in memory. After a yield, the
+ * computation must therefore look up keys again, and drop any views of stored bytes. It may keep
+ * the id of a key's version, unless that version has been compacted.
  */
 export class Pacer {
   readonly #store: VersionStore;
@@ -21,8 +22,8 @@ export class Pacer {
   }
 
   /**
-   * Resumes the generator `steps` for about `work` work units (ports/work.ts). With Infinity, it
-   * runs to completion.
+   * Resumes the generator `steps` until it has spent about `work` units of estimated CPU cost (see
+   * ports/work.ts). With Infinity, it runs to completion.
    */
   run<Result>(steps: Steps<Result>, work: number): IteratorResult<void, Result> {
     this.#endWork = this.#store.work + work;

@@ -26,6 +26,10 @@ export const SORT_WORK = 8;
 
 /** The records selected from a whole range. */
 export interface Selected {
+  /**
+   * The selected records. Throughout this file, a `version` is the store's numeric id for one
+   * version of a key, not etcd's per-key counter.
+   */
   readonly versions: readonly number[];
   /** Number of keys in the range, before the limit and filters are applied. */
   readonly count: number;
@@ -78,9 +82,9 @@ export function* selectAll(
 }
 
 /**
- * Selects as much as one event loop iteration allows. In ascending or descending key order, the
- * scan stops at the limit. With any other sort target, it returns the first `limit` records of the
- * scanned part.
+ * Selects records from as much of a range as one event loop iteration may scan. If the records are
+ * wanted in key order, the scan stops once it has `limit` of them. For any other order, the whole
+ * part is scanned and sorted, and its first `limit` records are returned.
  */
 export function selectPart(
   store: VersionStore,

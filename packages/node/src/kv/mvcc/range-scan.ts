@@ -18,7 +18,9 @@ import { NONE } from "./version-table.ts";
  * two milliseconds.
  */
 const STEP_WORK = 4096;
+/** The work budget for counting one part of a range. Work is measured in scanned keys. */
 const COUNT_WORK = 512;
+/** The cost of finding a position in the key index, in scanned keys. */
 const SEEK_WORK = 16;
 /** Comparing this many bytes takes as long as scanning a key. */
 const BYTES_PER_WORK_UNIT = 2048;
@@ -43,7 +45,10 @@ export class WorkCounter {
   }
 }
 
-/** Whether every key of its range satisfies `compare`. A range without keys counts as one missing key. */
+/**
+ * Whether every key in the range of `compare` satisfies it. If the range has no keys, `compare` is
+ * evaluated as for a key that does not exist.
+ */
 export function* scanCompare(
   store: VersionStore,
   compare: Compare,
@@ -75,8 +80,8 @@ export function* scanCompare(
 }
 
 /**
- * Selects the records of a whole range with etcd's semantics, yielding between steps. Each selected
- * record is kept as a four-byte version number.
+ * Selects the records of a whole range with etcd's semantics, yielding between steps. Records are
+ * not copied: each is kept as the four-byte number that identifies its version in the store.
  */
 export class RangeScan {
   readonly selection: RangeSelection;
@@ -114,7 +119,8 @@ export class RangeScan {
   get #capacity(): number {
     const { countOnly, sortTarget, sortOrder } = this.selection;
     if (countOnly) return 0;
-    // Without a sort order or a filter, etcd takes the first keys, and sorts only those.
+    // With no sort order and no filter, etcd applies the limit first, in key order, and sorts only
+    // those records.
     const takesFirstKeys =
       sortTarget === "key" || (sortOrder === "none" && !hasFilter(this.selection));
     return takesFirstKeys ? Math.min(this.count, this.#recordsMax) : this.count;

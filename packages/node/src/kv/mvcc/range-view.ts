@@ -8,8 +8,8 @@ import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /**
- * The cost of freeing a version, in scanned keys. It is high because freeing may relocate other
- * versions.
+ * The CPU cost of freeing one version of a key, where scanning one key costs 1. It is high because
+ * freeing may relocate other versions.
  */
 const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
@@ -19,9 +19,9 @@ const UNPIN_WORK = 1 / 8;
  */
 const HISTORY_MAX_SHARE = 3 / 4;
 /**
- * How much of the quota a view must leave free while it waits for its client. This is more than the
- * largest write: the store refuses a write that does not fit, so a view could otherwise block
- * writes while the store is still below its quota.
+ * How much of the quota must stay free while a view waits for its client. The old versions kept for
+ * a view count against the quota, and the store refuses a write that would exceed it. This headroom
+ * is more than the largest write, so a waiting view causes no such refusal.
  */
 const WRITE_HEADROOM_BYTES = 8 * 1024 * 1024;
 
@@ -41,8 +41,9 @@ export interface ViewListener {
 
 /**
  * A consistent view of key ranges, which can be read while newer entries are applied. Run `add`,
- * `count`, `select` and `pin` in this order, and `close` in any case. No step may run once the view
- * is invalidated (see {@link loss}).
+ * `count`, `select` and `pin` in this order, and always finish with `close`. Pinning a version of a
+ * key keeps it in memory even if it is compacted. None of the first four may run once the view is
+ * invalidated (see {@link loss}).
  */
 export class RangeView implements PinHolder {
   /** The store's revision when the view was opened. */
@@ -82,8 +83,8 @@ export class RangeView implements PinHolder {
   }
 
   /**
-   * Lets the scan delay the sweep (the freeing of compacted versions) for as long as writes still
-   * fit in the store's quota.
+   * Sets how large the store may grow while this view's scan delays the sweep (the freeing of
+   * compacted versions). The limit leaves part of the quota free for writes.
    */
   holdWithin(quotaBytes: number): void {
     const { payloadBytes } = this.#store;
@@ -91,8 +92,8 @@ export class RangeView implements PinHolder {
   }
 
   /**
-   * From now on the view delays the sweep only while even the largest write still fits in the
-   * quota.
+   * Marks the view as waiting for its client. From now on, it may delay the sweep only as long as
+   * `WRITE_HEADROOM_BYTES` of the quota stay free.
    */
   yieldToWrites(quotaBytes: number): void {
     this.isWaiting = true;
@@ -131,8 +132,9 @@ export class RangeView implements PinHolder {
   }
 
   /**
-   * An alternative to `count`, `select` and `pin`: reads the first part of `rest`, at the oldest
-   * revision of the ranges.
+   * Reads a range one part at a time, as an alternative to `count`, `select` and `pin`. `rest`
+   * selects the keys that have not been read yet. Returns the first of them, as of
+   * `oldestRevision`.
    */
   readPart(rest: RangeSelection): SelectedPart {
     return selectPart(this.#store, rest, this.oldestRevision);
@@ -148,7 +150,10 @@ export class RangeView implements PinHolder {
     for (const range of this.ranges) yield* range.select();
   }
 
-  /** Keeps the selected versions until {@link advance}. Returns the sum of `sizeOf` for each range. */
+  /**
+   * Pins the selected versions, so that each stays in memory until {@link advance} unpins it.
+   * Returns, for each range, the sum of `sizeOf` over its versions.
+   */
   *pin(sizeOf: (version: number, keysOnly: boolean) => number): Steps<number[]> {
     const store = this.#store;
     const sums: number[] = [];
@@ -195,12 +200,17 @@ export class RangeView implements PinHolder {
     this.charge(0);
   }
 
+  /**
+   * Records how many bytes of compacted versions the store keeps for this view, and reports a
+   * change to the listener.
+   */
   charge(bytes: number): void {
     if (bytes === this.#retainedBytes) return;
     this.#retainedBytes = bytes;
     this.#listener.onRetained(bytes);
   }
 
+  /** Invalidates the view, and tells the listener. */
   lose(reason: "compacted" | "replaced"): void {
     this.loss = reason;
     this.#store.pins.endScan(this);

@@ -8,10 +8,12 @@ export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" |
 
 /**
  * The record accessors needed for filtering and sorting. Implemented by the store, and by
- * `TransactionDraft`, which adds a transaction's uncommitted writes.
+ * `TransactionDraft`, which adds a transaction's uncommitted writes. A `version` argument is the
+ * numeric handle of one stored record, not etcd's per-key version counter.
  */
 export interface RangeSource {
   keyOf(version: number): Uint8Array;
+  /** The record's value, without copying it. */
   viewOf(version: number): Uint8Array;
   fieldsOf(version: number): RecordRevisions;
 }
@@ -84,7 +86,8 @@ export function* firstSortedInSteps(
 
 /**
  * Sorts versions by key. It reuses the incremental sort by value, presenting each key as the value.
- * At most 2,048 versions are sorted in one step.
+ * Each key counts as 512 bytes more than its size, so `RUN_MAX_BYTES` allows at most 2,048 versions
+ * in one step.
  */
 export function sortedByKey(
   store: VersionStore,
@@ -106,9 +109,9 @@ export function sortedByKey(
 }
 
 /**
- * Views of the keys in `slots` that are greater than `after`, sorted. For a large set, it filters
- * the store's sorted index instead of sorting: skipping a million other slots costs less than
- * sorting 20,000 keys.
+ * Returns the keys in `slots` that are greater than `after`, sorted and without copying them. A
+ * slot is the store's numeric handle for a key. For a large set, this filters the store's sorted
+ * index instead of sorting: skipping a million other slots costs less than sorting 20,000 keys.
  */
 export function keysInOrder(
   store: VersionStore,

@@ -5,8 +5,9 @@ import type { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /**
- * Whether a key's version satisfies a transaction's compare. `version` is {@link NONE} if the key
- * does not exist. Any compare on the value then fails.
+ * Whether a key satisfies a transaction's compare. `version` is the handle of the key's record in
+ * `store`, not etcd's version counter. It is {@link NONE} if the key does not exist, and any
+ * compare on the value then fails.
  */
 export function satisfies(compare: Compare, store: VersionStore, version: number): boolean {
   const fields = version === NONE ? null : store.fieldsOf(version);

@@ -11,17 +11,15 @@ import { VERSION_BYTES } from "./version-pins.ts";
 import type { Rows, VersionFields } from "./version-table.ts";
 
 /**
- * Consecutive key versions of a snapshot, within a larger buffer. Each has a metadata row and a
- * key-value pair.
+ * A batch of consecutive key versions from a snapshot, stored in part of a buffer. Each version has
+ * a fixed-size metadata row and a key-value pair. The rows start at the offset `rowsAt`, and the
+ * pairs at the offset `at`.
  */
 export interface VersionRun extends PairRun, Rows {
   readonly rowsAt: number;
 }
 
-/**
- * A key in a snapshot of store level (data format version) 1, which keeps only one version of each
- * key.
- */
+/** A key and its value in the oldest snapshot format (store level 1), which keeps no history. */
 export interface SingleVersion extends Omit<VersionFields, "keySlot"> {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -30,7 +28,7 @@ export interface SingleVersion extends Omit<VersionFields, "keySlot"> {
 /** The revisions that a snapshot covers. */
 export interface RevisionSpan {
   readonly compactRevision: number;
-  /** The oldest revision whose changes it may hold. */
+  /** The oldest revision whose changes the snapshot may contain. */
   readonly firstRevision: number;
   readonly revision: number;
 }
@@ -48,8 +46,9 @@ export interface VersionTotals {
 const OUT_OF_ORDER = "the keys and their versions are out of order";
 
 /**
- * Validates a snapshot's versions as they stream by, and adds each key's newest one to the state
- * hash. It keeps only the last key. Its methods throw a `KvSnapshotError`.
+ * Validates a snapshot's key versions as they are read, and adds the newest version of each key to
+ * the state hash. To save memory, it remembers only the most recent key. Its methods throw a
+ * `KvSnapshotError` if the snapshot is invalid.
  */
 export class VersionCheck {
   readonly #hash: StateHash;
@@ -78,8 +77,9 @@ export class VersionCheck {
   }
 
   /**
-   * Validates a run, which must be sorted by key and then oldest first. Returns 1 for each version
-   * that is its key's first and 0 for the others, valid until the next call.
+   * Validates a batch of versions, which must be sorted by key and then oldest first. Returns one
+   * flag per version: 1 if it is the first version of its key, otherwise 0. The next call
+   * overwrites the returned array.
    */
   add(run: VersionRun): Uint8Array {
     const { bytes, view, count, rowsAt, rowBytes, at, end } = run;

@@ -3,19 +3,24 @@ import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
 import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
 
 /**
- * The multiplier for packing a number together with a key's length. It is greater than any key's
- * length.
+ * Greater than any key's length, so that two values fit in one number: `stampLow` times this
+ * factor, plus the key's length.
  */
 const KEY_BYTES_SPAN = 2 ** 16;
 
 /**
  * Builds the array of numbers that represents a key's newest version in the state hash. The array
  * is reused, so each result is valid only until the next call.
- *
- * The version's stamp (write time and author) has no elements of its own. Its high word goes into
- * element 0, the type tag, which is otherwise 0 for keys. Its low word shares element 2 with the
- * key's length. Stamps therefore add no hashing cost to a put, and a version without a stamp hashes
- * as in earlier releases.
+ * A version may have a stamp: its write time and author, packed into two 32-bit words. The elements
+ * are:
+ * - 0: the stamp's high word (other kinds of hashed item put their type tag here)
+ * - 1: the key's digest
+ * - 2: the stamp's low word, packed with the key's length
+ * - 3: the value's CRC
+ * - 4 to 6: the create revision, mod revision and version
+ * - 7 and 8: the lease id, if any
+ * A stamp does not lengthen the array, so it adds no hashing cost to a put. Without a stamp both
+ * words are 0, which gives the same hash as in earlier releases.
  */
 export class VersionHashInput {
   readonly #withLease = new Float64Array(9);
@@ -26,7 +31,7 @@ export class VersionHashInput {
     return this.#complete(keyBytes);
   }
 
-  /** For a snapshot's row at offset `at`. */
+  /** Builds the array for a version that is stored in a snapshot, in the row at byte offset `at`. */
   ofRow({ view, rowBytes }: Rows, at: number, keyBytes: number): Float64Array {
     const input = this.#withLease;
     const isStamped = rowBytes === STAMPED_ROW_BYTES;

@@ -17,23 +17,26 @@ const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
  */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
-/** What the store needs to know about a reader that pins versions. */
+/**
+ * What the store needs to know about a reader that pins versions, which keeps them in memory even
+ * if they are compacted.
+ */
 export interface PinHolder {
   /** The oldest revision that it reads. */
   readonly oldestRevision: number;
   /**
-   * Even past `SCAN_SUPERSEDED_MAX_BYTES`, this reader may delay the sweep while the store,
-   * including its history, is within this size.
+   * A second allowance for delaying the sweep. After using up `SCAN_SUPERSEDED_MAX_BYTES`, this
+   * reader may still delay it as long as the store, including its history, is no larger than this.
    */
   readonly storeMaxBytes: number;
   /**
-   * Whether the reader is waiting for its client. It may then delay the sweep only within
-   * `storeMaxBytes`.
+   * Whether the reader is waiting for its client. If so, it does not get the allowance
+   * `SCAN_SUPERSEDED_MAX_BYTES`, and only `storeMaxBytes` applies.
    */
   readonly isWaiting: boolean;
   /** The size of the versions that it has pinned. */
   readonly pinnedBytes: number;
-  /** Sets this reader's share of the memory that only pins keep allocated. */
+  /** Sets how many bytes of compacted but still pinned versions are charged to this reader. */
   charge(bytes: number): void;
   /** Notifies the reader that its revision can no longer be read. */
   lose(reason: "compacted" | "replaced"): void;
@@ -112,7 +115,7 @@ export class VersionPins {
     counts[at] = (counts[at] ?? 0) + 1;
   }
 
-  /** Returns whether that has freed the version. */
+  /** Releases one pin. Returns true if the version was freed as a result. */
   unpin(version: number): boolean {
     const counts = this.#pinCounts[version >>> CHUNK_BITS] as Uint32Array;
     const at = version % counts.length;
@@ -166,8 +169,9 @@ export class VersionPins {
   }
 
   /**
-   * Readers share pinned versions, so the memory is charged only once: to the readers whose
-   * revision is compacted, slowest first.
+   * Divides the memory of compacted, pinned versions among the readers. Several readers may pin the
+   * same version, but each byte is charged only once. Only readers of a compacted revision are
+   * charged, starting with the one that has gone longest without progress.
    */
   #chargeHolders(): void {
     let unchargedBytes = this.#retainedBytes;

@@ -24,15 +24,16 @@ export interface VersionStoreTables {
 }
 
 /**
- * Fills an empty store with a snapshot's versions, after `VersionCheck` has validated them.
- * `VersionCheck` detects duplicate keys and missing changes only through hashes, which a forged
- * file could match, so this class checks those two again and throws a `KvSnapshotError`. Add any
- * other validation to `VersionCheck`, which also runs without this class.
+ * Fills an empty store with the key versions of a snapshot, after `VersionCheck` has validated
+ * them. `VersionCheck` detects duplicate keys and missing changes only through hashes, which a
+ * forged file could match. So this class checks for both again, and throws a `KvSnapshotError`. Any
+ * other validation belongs in `VersionCheck`, because snapshots are also checked without being
+ * restored.
  */
 export class VersionRestorer {
   readonly #tables: VersionStoreTables;
   readonly #span: RevisionSpan;
-  /** Where the current run's pairs were stored. */
+  /** For each version in the current `add` call: where in `values` its key and value were stored. */
   #locations = new Float64Array(0);
   #versionCount = 0;
   #lastVersion = NONE;
@@ -48,7 +49,10 @@ export class VersionRestorer {
     tables.index.reserve(keys);
   }
 
-  /** `startsKey` is 1 for each version that is its key's first. */
+  /**
+   * Adds a run of consecutive versions from the snapshot. `startsKey[i]` is 1 if the run's version
+   * `i` is the first version of its key.
+   */
   add(run: VersionRun, startsKey: Uint8Array): void {
     const { versions, values, keys, index, order, seed } = this.#tables;
     const { bytes, view, count, rowsAt, rowBytes } = run;
@@ -96,8 +100,9 @@ export class VersionRestorer {
   }
 
   /**
-   * Renumbers the changes of the compacted revision without gaps, so that the next snapshot can be
-   * loaded by every release, including those that reject gaps.
+   * The changes within a revision are numbered 0, 1, 2 and so on (`sub`). A snapshot from release
+   * 0.2.0 may lack some changes of its compacted revision, which leaves gaps in those numbers. This
+   * renumbers them, because some releases would refuse to load the next snapshot if it had gaps.
    */
   #closeGaps(changeLogVersions: Uint32Array): void {
     const { versions } = this.#tables;

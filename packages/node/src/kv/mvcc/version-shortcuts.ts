@@ -11,10 +11,11 @@ interface Shortcut {
 }
 
 /**
- * Skip pointers into long version chains (each key's versions form a linked list). Reads create the
- * shortcuts as they walk, so only the first read of an old revision walks the whole chain.
- * Shortcuts never affect a result. A read follows only a shortcut to a version newer than the
- * revision being read, which cannot have been freed.
+ * Skip pointers (shortcuts) into long version chains. Each key's versions form a linked list,
+ * newest first. Reads create shortcuts as they walk it, so only the first read of an old revision
+ * walks the whole chain.
+ * Shortcuts never affect a result. A read follows a shortcut only if its target is newer than the
+ * revision being read, and compaction cannot have freed such a version.
  */
 export class VersionShortcuts {
   /** Versions that {@link findFirstAfter} has walked past, in total. */

@@ -26,15 +26,18 @@ import { NONE, VersionTable } from "./version-table.ts";
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * A point in the store's history: after the first `sub` changes of `revision`, or all of them if
- * Infinity.
+ * A point in the store's history: just after the first `sub` changes of `revision`. A `sub` of
+ * Infinity means after all of that revision's changes.
  */
 export interface RevisionPoint {
   readonly revision: number;
   readonly sub: number;
 }
 
-/** Change number `sub` of its revision, counting from 0. */
+/**
+ * The position and lease of a put. `sub` is its index among the changes of its revision, counting
+ * from 0.
+ */
 export interface Change extends RevisionPoint {
   readonly lease: LeaseId | null;
 }
@@ -65,8 +68,9 @@ interface Pair {
 }
 
 /**
- * Only key-value pairs of at least this size count towards `grownBytes`. Smaller pairs are excluded
- * because keeping them in the log costs much more memory and startup time than their size suggests.
+ * Only key-value pairs of at least this size count towards `grownBytes`, which postpones snapshots.
+ * Small pairs must not postpone them, because keeping these in the log costs much more memory and
+ * startup time than their size suggests.
  */
 const LARGE_PAIR_BYTES = 1024;
 /**
@@ -86,7 +90,10 @@ export class VersionStore {
   readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
   /** The work units spent on this store so far. Callers add the cost of their own processing. */
   work = 0;
-  /** A summary of the compacted deletes. A delete is added only when {@link sweep} frees it. */
+  /**
+   * A summary of the deletes that compaction has discarded, used to prove to a watch that its range
+   * did not change. A delete is added only when {@link sweep} frees it.
+   */
   compactedDeletes: CompactedDeletes = new CompactedDeletes();
   /** The write time and author to record in the versions that are added next. */
   stamp: Stamp = NO_STAMP;
@@ -188,12 +195,19 @@ export class VersionStore {
     return parts.reduce((sum, { reservedBytes }) => sum + reservedBytes, 0);
   }
 
-  /** Bytes of large values that share memory with log entries, since {@link noteSnapshot}. */
+  /**
+   * The size of the large values stored since {@link noteSnapshot} that were not copied, but still
+   * share memory with their log entries.
+   */
   get borrowedBytes(): number {
     return this.#values.borrowedBytes;
   }
 
-  /** Growth in bytes of large pairs since {@link noteSnapshot} or the last restore. */
+  /**
+   * How much the total size of large key-value pairs has grown since {@link noteSnapshot} or the
+   * last restore. A snapshot would only write these bytes again, so they are a reason to postpone
+   * it.
+   */
   get grownBytes(): number {
     return Math.max(0, this.#grownBytes);
   }
@@ -267,8 +281,8 @@ export class VersionStore {
   }
 
   /**
-   * The key's version before the revision of `version`. {@link NONE} if that revision created the
-   * key, or if the earlier version is compacted.
+   * The version that the key had just before the revision that wrote `version` (etcd's `prevKv`).
+   * {@link NONE} if that revision created the key, or if the earlier version is compacted.
    */
   beforeRevisionOf(version: number): number {
     const { version: count, modRevision: revision } = this.#versions.fieldsOf(version);
@@ -279,8 +293,8 @@ export class VersionStore {
   }
 
   /**
-   * The previous version, even if it is a deletion or compacted, or {@link NONE}. For copying the
-   * whole store.
+   * The key's version before `version`, or {@link NONE}. Unlike {@link beforeRevisionOf}, it also
+   * returns deletions and compacted versions, which a copy of the whole store needs.
    */
   olderOf(version: number): number {
     return this.#versions.previousOf(version);
@@ -302,11 +316,15 @@ export class VersionStore {
     this.#order.visitBelow(key, visit);
   }
 
-  /** Like {@link visitFrom}, up to `end` (null: all), in runs of slots. */
+  /**
+   * Like {@link visitFrom}, but passes `visit` a run of consecutive keys' slots at a time, and
+   * stops at `end`. A null `end` means no upper bound.
+   */
   visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
     this.#order.visitRuns(key, end, visit);
   }
 
+  /** Upper bounds on the size of the range from `key` to `end`. */
   extentOf(key: Uint8Array, end: Uint8Array | null): Extent {
     return this.#order.extentOf(key, end);
   }
@@ -481,8 +499,9 @@ export class VersionStore {
   }
 
   /**
-   * Until {@link showWrites}, hides new writes from the size totals and from {@link changes}, and
-   * frees no versions.
+   * Hides new writes from the size totals and from {@link changes} until {@link showWrites}. No
+   * versions are freed meanwhile. This lets a large write be applied in several steps, yet appear
+   * all at once.
    */
   hideWrites(): void {
     const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount } = this;
@@ -515,8 +534,9 @@ export class VersionStore {
   }
 
   /**
-   * Frees the versions superseded by up to `changesMax` of the oldest compacted changes, stopping
-   * at position `retainFrom`. Returns whether there may be more.
+   * Frees compacted history. Removes up to `changesMax` compacted changes from the front of
+   * {@link changes}, and frees the version that each one replaced. Changes from position
+   * `retainFrom` on are kept. Returns whether there may be more to free.
    */
   sweep(changesMax: number, retainFrom: number = Infinity): boolean {
     if (this.#readerCount > 0) return false;
@@ -536,8 +556,8 @@ export class VersionStore {
   }
 
   /**
-   * Records a compacted deletion in `summary`: `version` itself if it is a deletion, or else the
-   * version before it, if that is one.
+   * Adds a compacted deletion to `summary`. The deletion is either `version` or the key's version
+   * before it. Does nothing if neither is a deletion.
    */
   summarize(version: number, summary: CompactedDeletes): void {
     const deletion = this.isDeletion(version) ? version : this.olderOf(version);

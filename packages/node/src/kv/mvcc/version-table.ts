@@ -7,9 +7,15 @@ import type { Stamp } from "../primitives/stamp.ts";
 const CHUNK_BITS = 12;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 /**
- * Layout of a slot: f64 createRevision, modRevision, version, location; u32 value CRC, key digest,
- * key slot, previous version's slot plus one, lease (high, low), order within the revision, stamp
- * of write time and author (high, low).
+ * The size of a slot, which holds one version's metadata. Its fields, by byte offset:
+ * - 0, 8, 16 (f64): createRevision, modRevision, version
+ * - 24 (f64): where the key and value are stored
+ * - 32, 36 (u32, as are the rest): the value's CRC, the key's digest
+ * - 40: the key's own slot number
+ * - 44: the previous version's slot, plus one
+ * - 48, 52: the lease id (high and low word)
+ * - 56: the position within the revision
+ * - 60, 64: the stamp, which encodes the write's time and author (high and low word)
  */
 const SLOT_BYTES = 68;
 /** No such slot. */
@@ -38,9 +44,10 @@ export interface Rows {
 }
 
 /**
- * The metadata of all versions, outside the JavaScript heap. Each version has a slot, numbered from
- * 0, and freed slots are reused. The table grows in chunks, so growing never copies. A version is
- * immutable, except for the location of its pair and the link to its predecessor.
+ * The metadata of all versions of all keys, stored outside the JavaScript heap. Each version has a
+ * slot, numbered from 0, and freed slots are reused. The table grows in chunks, so growing never
+ * copies. Only two fields of a version can change: where its key and value are stored, and the link
+ * to the previous version.
  */
 export class VersionTable {
   readonly #chunks: DataView[] = [];
@@ -136,7 +143,7 @@ export class VersionTable {
     return this.#chunk(slot).getFloat64(offsetOf(slot) + 8);
   }
 
-  /** See {@link VersionFields.version}. */
+  /** The number of puts since the key was created. See {@link VersionFields.version}. */
   countOf(slot: number): number {
     return this.#chunk(slot).getFloat64(offsetOf(slot) + 16);
   }

@@ -13,6 +13,10 @@ const FEATURES = {
   mvcc: 2,
   /** Several puts and deletes in one log entry. */
   batchedWrites: 2,
+  /**
+   * Each leader marks the start of its tenure (an epoch), so that diverged histories can be
+   * detected.
+   */
   epochs: 3,
   randomSessionIds: 3,
   /** Below this level, a transaction's limits are checked against an estimate. */

@@ -1,6 +1,7 @@
 /**
- * When and by whom a version of a key was written, packed into two 32-bit words: 42 bits of ms
- * since 1970, then 22 bits for the author's number.
+ * When and by whom a version of a key was written, packed into two 32-bit words. The first 42 bits
+ * are the time in ms since 1970. The other 22 are a number that identifies the author, the user who
+ * wrote it.
  */
 export interface Stamp {
   readonly stampHigh: number;

@@ -67,7 +67,10 @@ export class StateHash {
     return hex(this.#elementHigh) + hex(this.#elementLow);
   }
 
-  /** On the hot path of every put, so it computes both hashes in one pass and allocates nothing. */
+  /**
+   * Hashes an element into `#elementLow` and `#elementHigh`. This runs on every put, so it computes
+   * both words in one pass and allocates nothing.
+   */
   #fold(lowSeed: number, highSeed: number, element: Float64Array): void {
     let low = lowSeed;
     let high = highSeed;

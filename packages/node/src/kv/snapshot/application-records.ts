@@ -7,8 +7,8 @@ import type { SavedChunks } from "./saved-chunks.ts";
 const EMPTY: Uint8Array = new Uint8Array(0);
 
 /**
- * Splits the chunks of an application's saved state into snapshot records: see
- * {@link TAG_APPLICATION}.
+ * Splits the chunks of an application's saved state into snapshot records. An empty record marks
+ * the boundary between two chunks (see {@link TAG_APPLICATION}).
  */
 export class ApplicationWriter {
   readonly #chunks: SavedChunks;
@@ -20,6 +20,7 @@ export class ApplicationWriter {
     this.#chunks = chunks;
   }
 
+  /** Returns null if data is ready for {@link write}, or else a promise to wait for. */
   fill(clock: Clock): Promise<void> | null {
     return this.#rest.length > 0 ? null : (this.#chunks.fill?.(clock) ?? null);
   }

@@ -1,6 +1,7 @@
 /*
- * Encodes and decodes the snapshot record {@link TAG_AUTHORS}, which lists the users who have
- * written keys.
+ * Encodes and decodes the snapshot record {@link TAG_AUTHORS}. It lists the authors (users who have
+ * written keys), each as a numeric id and a name. Its header also stores `firstTimed`: the revision
+ * and time of the first command that carried a wall-clock time.
  */
 import { isAccessName } from "@quorate/wire";
 import { AUTHORS_MAX } from "../state/authors.ts";

@@ -1,14 +1,14 @@
 /**
- * Up to this total size, parts are kept in ordinary arrays. Holding so little data twice is cheaper
- * than mapping memory for a resizable buffer.
+ * Up to this total size, parts are kept as they are, and so exist twice in memory after `take` has
+ * copied them. For so little data, that is cheaper than mapping memory for a resizable buffer.
  */
 const SMALL_BYTES = 2 * 1024 * 1024;
 const SEGMENT_BYTES = 4 * 1024 * 1024;
 
 /**
- * Concatenates byte arrays of unknown total size, without holding all of them in memory twice. Most
- * parts are kept in resizable buffers, which release their memory as soon as they are copied to the
- * result, instead of at some later garbage collection.
+ * Concatenates byte arrays of unknown total size, without needing twice that size in memory. Most
+ * parts are collected in resizable buffers. `take` shrinks each buffer to zero right after copying
+ * it to the result. That frees its memory at once, without waiting for garbage collection.
  */
 export class ChunkJoiner {
   sizeBytes = 0;

@@ -1,6 +1,8 @@
 /*
  * Encodes and decodes the snapshot record {@link TAG_COMPACTED_DELETES}, which summarizes the
- * deletes that automatic compaction has discarded.
+ * deletes that automatic compaction has discarded. Each span is a key range in which keys may have
+ * been deleted. `since` is the first revision that the summary covers, and `sub` is a delete's
+ * position within its revision. Both are stored plus one, so that 0 can stand for -1 or null.
  */
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { DeletedSpan } from "../mvcc/compacted-deletes.ts";

@@ -43,12 +43,18 @@ import type { SingleVersion } from "../mvcc/version-check.ts";
 import { VersionCheck } from "../mvcc/version-check.ts";
 import type { VersionRestorer } from "../mvcc/version-restorer.ts";
 
-/** Limits the preallocation for keys, because the header may be damaged. */
+/**
+ * The most keys for which space is preallocated. The count comes from the snapshot's header, which
+ * may be damaged.
+ */
 const RESERVED_KEYS_MAX = 4 * 1024 * 1024;
 
 type OnLoaded = (state: KvState, hasApplication: boolean) => void;
 
-/** Where an application's state goes. By default it is skipped. */
+/**
+ * Receives the part of a snapshot that holds the state of the application (the user's state
+ * machine). By default that part is skipped.
+ */
 interface ApplicationTarget {
   /** Receives the application's state as the chunks arrive, before the snapshot has been verified. */
   readonly reader?: ApplicationReader;
@@ -60,8 +66,9 @@ interface ApplicationTarget {
 export interface SnapshotSummary {
   readonly stateHash: string;
   /**
-   * Whether the snapshot lacks superseded changes of its compacted revision. Release 0.2.0 could
-   * write such snapshots.
+   * Whether some changes are missing from the revision at which the store was compacted. If that
+   * revision changed a key more than once, release 0.2.0 saved only the last change. No read can
+   * see the others, so the snapshot is still valid.
    */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -84,15 +91,15 @@ export class KvRestorer implements StateRestorer {
   });
   /** Null before the header. */
   #versionCheck: VersionCheck | null = null;
-  /** Null if the versions are only checked. */
+  /** Loads the keys' versions into the new state. Null if the snapshot is only being checked. */
   #versionRestorer: VersionRestorer | null = null;
   /** Null before the trailer. */
   #summary: SnapshotSummary | null = null;
   #error: KvSnapshotError | null = null;
 
   /**
-   * @param onLoaded With null, the snapshot is only checked. The rules are the same, but no keys
-   *   or values are kept.
+   * @param onLoaded receives the new state once it is verified. Pass null to only check the
+   * snapshot: the same checks run, but no keys or values are kept.
    */
   constructor(onLoaded: OnLoaded | null, application: ApplicationTarget = {}) {
     this.#application = application;
@@ -103,7 +110,10 @@ export class KvRestorer implements StateRestorer {
     return this.#hasApplication;
   }
 
-  /** After an error, further chunks are ignored, and {@link finish} throws it. */
+  /**
+   * Reads the next chunk. If the snapshot proves invalid, later chunks are ignored, and
+   * {@link finish} throws the error.
+   */
   write(chunk: Uint8Array): void {
     try {
       if (this.#error === null) this.#blocks.write(chunk);
@@ -113,7 +123,12 @@ export class KvRestorer implements StateRestorer {
     }
   }
 
-  /** @throws {KvSnapshotError} as {@link finish} does, before the application is touched. */
+  /**
+   * Loads the application's state from `content`, which supplies the snapshot's bytes a second
+   * time. Returns null if there is nothing to load.
+   * @throws {KvSnapshotError} if the snapshot is incomplete or invalid. The application is not
+   * called then.
+   */
   loadApplication(content: Chunks, clock: Clock): Promise<void> | null {
     this.#verify();
     if (!this.#hasApplication) return null;
@@ -249,6 +264,10 @@ export class KvRestorer implements StateRestorer {
     this.#application.reader?.add(chunk);
   }
 
+  /**
+   * Reads an epoch: a random id that a new leader recorded, so that diverged histories can be
+   * detected.
+   */
   #readEpoch(reader: RecordReader): void {
     const { epochs } = this.#state;
     const number = reader.safeInteger();
@@ -259,7 +278,8 @@ export class KvRestorer implements StateRestorer {
   }
 
   #readAccess(reader: RecordReader): void {
-    // Reject this record below store level 5, where the state hash would not cover it.
+    // Store levels below 5 have no users or roles, so their state hash would not cover this record.
+    // Reject it, because it could not be verified.
     if (!hasFeature(this.#state, "access")) throw damaged("its format has no users");
     this.#state.access = new AccessState(readRecords(reader));
   }
@@ -312,8 +332,9 @@ export class KvRestorer implements StateRestorer {
       if (response === null) throw damaged("a session has an invalid response");
       session.responses.set(serial, response);
     }
-    // Reject a session whose last activity is after the applied index. The next snapshot would
-    // mistake it for one that changed while that snapshot was being written, and would omit it.
+    // Reject a session whose last activity is after the applied index. The snapshot writer takes
+    // such an index to mean that the session changed after writing began. So the next snapshot
+    // would omit this session.
     if (session.lastActiveIndex > this.#state.appliedIndex) {
       throw damaged("a session was active after the last applied command");
     }

@@ -57,23 +57,27 @@ const FIRST_BLOCK_BYTES = 4 * 1024;
 const FIRST_KEY: Uint8Array = new Uint8Array(1);
 
 /**
- * A snapshot of the store at one revision, written while newer entries are applied. Versions are
- * immutable, and none is compacted until the snapshot ends, so it scans the keys in order and skips
- * newer versions. A session that changes before the scan reaches it is saved first (its preimage).
+ * A snapshot of the store at one revision, written while newer entries are applied. Key versions
+ * are immutable, and are not compacted until the snapshot ends. So the snapshot scans the keys in
+ * order and skips newer versions. Sessions are mutable: if one is about to change before it is
+ * written, its old state (its preimage) is saved.
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;
   readonly #snapshotPoint: RevisionPoint;
   readonly #compactRevision: number;
+  /** Whether the store is at level (data format version) 1, which keeps no history of keys. */
   readonly #isLevel1: boolean;
   readonly #format: number;
+  /** The random ids that successive leaders have committed, by which clients detect a restore. */
   readonly #epochs: readonly Epoch[];
-  /** Users and roles. Null below store level (data format version) 5. */
+  /** Users and roles. Null below store level 5. */
   readonly #access: AccessState | null;
   readonly #servesEtcd: boolean;
   /**
-   * A copy of the summary of compacted deletes, to which the scan adds the deletes that are not
-   * freed yet. Null if the snapshot omits the summary.
+   * A copy of the store's summary of the deletes that compaction has discarded. Some compacted
+   * deletes are still in memory and not yet in that summary, so the scan adds them. Null if the
+   * snapshot omits the summary.
    */
   readonly #compactedDeletes: CompactedDeletes | null;
   /** The encoded list of users who have written keys. Null below store level 8. */
@@ -104,8 +108,8 @@ export class KvSnapshot implements StateSnapshot {
   #stage: "preamble" | "leases" | "sessions" | "keys" | "application" | "trailer" | "ended" =
     "preamble";
   /**
-   * Reused for every chunk. Otherwise a snapshot would produce as much garbage as the state is
-   * large.
+   * Reused for every chunk. Otherwise each snapshot would allocate garbage equal to the size of the
+   * whole state.
    */
   #block: BlockBuilder | null = null;
   readonly #sessionPreimages: Uint8Array[] = [];

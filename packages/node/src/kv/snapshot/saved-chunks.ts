@@ -1,6 +1,6 @@
 import type { Clock } from "../../ports/clock.ts";
 
-/** An application's state at one log index, as a queue of non-empty chunks. */
+/** The serialized state of a user's state machine at one log index, as a queue of non-empty chunks. */
 export interface SavedChunks {
   /**
    * Removes and returns the next chunk, which stays valid until the next call of `fill`. Null if it
@@ -9,7 +9,10 @@ export interface SavedChunks {
   take(): Uint8Array | null;
   /** Whether all chunks have been taken. */
   readonly isEnded: boolean;
-  /** See `StateSnapshot.fill`. */
+  /**
+   * Prepares more chunks. Returns null if data is ready for `take`, or else a promise to wait for.
+   * If this method is absent, data is always ready. See `StateSnapshot.fill`.
+   */
   fill?(clock: Clock): Promise<void> | null;
   release?(): void;
 }

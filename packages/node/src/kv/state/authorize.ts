@@ -13,6 +13,7 @@ import { NO_OWNER } from "../access/rights.ts";
 type LeaseState = Pick<KvState, "leases" | "versions">;
 
 const SHOWN_MAX_BYTES = 80;
+/** The estimated CPU cost of checking one key, in the work units of ports/work.ts. */
 const KEY_CHECK_WORK = 8;
 
 /** Refused because checking permissions on so many keys would block the event loop. */
@@ -134,9 +135,9 @@ function coversLease({ leases, versions }: LeaseState, keys: RangeSet, id: Lease
 }
 
 /**
- * Whether `keys` includes every key of every lease. The result is cached, because a request is
- * checked twice and may be retried. It stays valid until the next write, since only writes attach
- * or detach keys.
+ * Whether `keys` includes every key of every lease. The result is cached, because each request is
+ * authorized twice, and clients may retry it. The cache stays valid until the next write, since
+ * only writes attach or detach keys.
  */
 function coversAllLeases(state: LeaseState, keys: RangeSet): boolean {
   const { end } = state.versions.changes;

@@ -27,7 +27,7 @@ export class Authors {
     return this.#lastNumber;
   }
 
-  /** A copy, in ascending order of the numbers. */
+  /** Returns a copy of the table, sorted by author number. */
   list(): [author: number, name: string][] {
     return [...this.#names];
   }

@@ -40,6 +40,7 @@ export class KvState {
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
   readonly pace: Pacer = new Pacer(this.versions);
+  /** The cluster's data format version, which determines the features that the store supports. */
   level: StoreLevel = 1;
   /**
    * The number of commands that have changed a key, plus one if {@link markEtcdApi} moved the empty
@@ -53,17 +54,22 @@ export class KvState {
   /** Index of the last applied command. */
   appliedIndex = 0;
   /**
-   * The most recent epochs (each leader's random marker, for detecting diverged histories), oldest
-   * first. Replaced, never modified, so a snapshot may keep the array.
+   * The most recent epochs, oldest first. An epoch is one period of leadership with a random id, by
+   * which clients detect a diverged history. The array is replaced, never modified, so a snapshot
+   * may keep it.
    */
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();
   readonly authors: Authors = new Authors();
   /**
-   * The revision and time of the first command that carried a wall-clock time since the cluster was
-   * created or restored.
+   * The revision and time of the first command that carried a wall-clock time. Commands from before
+   * a restore of the cluster do not count.
    */
   firstTimed: TimedRevision | null = null;
+  /**
+   * A large write that is being applied in steps (see {@link stage}), and the state's digests from
+   * before it began.
+   */
   #staged: {
     readonly writes: Steps;
     readonly digestsBefore: Record<SnapshotContent, string>;
@@ -92,9 +98,10 @@ export class KvState {
   }
 
   /**
-   * Lets the writes of the next revision be made incrementally. Readers do not see them, because
-   * they read at {@link revision}. Staging cannot be undone: {@link write} must complete these
-   * writes before any other change to the keys.
+   * Stages the writes of the next revision, so that {@link advance} can apply them a little at a
+   * time. Readers do not see them yet, because readers use {@link revision}, which has not been
+   * incremented. Staging cannot be undone: {@link write} must finish these writes before any other
+   * change to the keys.
    */
   stage(writes: Steps): void {
     const digestsBefore = { whole: this.digest(), current: this.digest("current") };
@@ -108,7 +115,10 @@ export class KvState {
     return this.#staged !== null && this.pace.run(this.#staged.writes, work).done !== true;
   }
 
-  /** Makes `writes`, or what is left of them if they were staged. The caller increments the revision. */
+  /**
+   * Applies `writes` to completion. If they were staged, applies only the remainder. The caller
+   * increments the revision.
+   */
   write(writes: Steps): void {
     this.pace.run(this.#staged?.writes ?? writes, Infinity);
     if (this.#staged === null) return;
@@ -192,7 +202,10 @@ export class KvState {
     this.leases.remove(id);
   }
 
-  /** The writes of {@link endLease}. The keys stay attached, since the lease is about to be removed. */
+  /**
+   * Deletes a lease's keys in steps, for {@link endLease}. It does not detach the keys from the
+   * lease, because the lease is about to be removed.
+   */
   *deleteKeysOf(id: LeaseId): Steps {
     const { versions, pace } = this;
     const found = [...this.leases.keysOf(id)].map((slot) => versions.newestOf(slot));
@@ -214,6 +227,10 @@ export class KvState {
     this.leases.detach(lease, fields.keySlot);
   }
 
+  /**
+   * Before a staged write changes which keys a lease has, saves the current set for readers, who
+   * must not see that write yet.
+   */
   #saveVisibleKeys(id: LeaseId): void {
     const { shownKeys } = this.leases;
     if (shownKeys === null || shownKeys.has(id)) return;

@@ -10,8 +10,8 @@ import type { StateHash } from "../primitives/state-hash.ts";
 const LEASE_HASH_TAG = 3;
 
 /**
- * Do not change the start of this message: older nodes that forward a request recognize the error
- * by it.
+ * The error message for reaching the limit on leases. Do not change its first words: when a node of
+ * an older release forwards a request, it recognizes this error by matching them.
  */
 export function tooManyLeases(maximum: number): string {
   return `the store already has the maximum of ${maximum} leases`;
@@ -31,7 +31,7 @@ export interface OwnedLease extends Lease {
 
 interface LiveLease extends OwnedLease {
   endsAtMs: number;
-  /** Slots of the attached keys. */
+  /** The attached keys. Each is given as its slot: the number that identifies the key in the store. */
   readonly keys: Set<number>;
 }
 
@@ -46,11 +46,12 @@ export class LeaseTable {
   readonly #hash: StateHash;
   readonly #hashInput = new Float64Array(6);
   readonly #hashInputWithoutOwner = this.#hashInput.subarray(0, 5);
-  /** No lease expires before this time. Once it has passed, all leases are scanned. */
+  /** No lease expires before this time, so {@link dueAt} need not scan the leases until then. */
   #noneEndsBeforeMs = Infinity;
   /**
-   * While a large write is partly applied and hidden from readers: the keys that each affected
-   * lease had before the write. Otherwise null.
+   * A large write is applied in several steps, and readers must not see it until the last.
+   * Meanwhile, this holds the keys that each affected lease had before the write. Null at other
+   * times.
    */
   shownKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
 
@@ -92,8 +93,8 @@ export class LeaseTable {
   }
 
   /**
-   * Whether every key of a lease passes a test. Keys that passed the same `test` before may be
-   * skipped.
+   * Whether `passes` is true for every key of a lease. `test` identifies the permission check that
+   * `passes` makes: keys that have already passed with the same object may be skipped.
    */
   everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
     const keys = this.keysOf(id);
@@ -111,7 +112,8 @@ export class LeaseTable {
   /** All leases, ordered by expiry time. Ties keep the order in which they were granted. */
   byEnd(): Lease[] {
     const leases: Lease[] = [...this.#leases.values()];
-    // Sorting only the times, without a comparison function, is several times faster.
+    // Sort only the expiry times, then find each lease's position among them. A typed array sorts
+    // without a comparison function, which is several times faster.
     const ends = new Float64Array(leases.length);
     leases.forEach(({ endsAtMs }, at) => (ends[at] = endsAtMs));
     const sortedEnds = ends.toSorted();

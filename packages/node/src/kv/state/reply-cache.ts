@@ -6,11 +6,12 @@ export const REPLIES_MAX_BYTES: number = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 512;
 
 /**
- * The application's replies that clients have not acknowledged, by the log index of their commands.
+ * Caches the application's replies until clients acknowledge them, so that a retried command gets
+ * its original reply. The key is the command's log index.
  *
- * Deduplication depends only on the session table, so dropping a reply is always safe. Replies are
- * left out of the state hash, because two versions of an application may reply differently, and
- * offline tools have no application at all.
+ * Dropping a reply never makes a command run twice, because deduplication depends only on the
+ * session table. Replies are left out of the state hash, because two versions of an application may
+ * reply differently, and offline tools have no application at all.
  */
 export class ReplyCache {
   /** Oldest first. */

@@ -8,8 +8,8 @@ import { ReplyCache } from "./reply-cache.ts";
 import { GUARANTEED_REPLIES } from "./store-limits.ts";
 
 /**
- * The refusals that a session can store. Snapshots contain their indexes, so only append to this
- * list.
+ * The error codes that a session can store as a response. Snapshots encode a code as its position
+ * in this list, so only append to it.
  */
 const REFUSALS: readonly RequestErrorCode[] = [
   "invalid",
@@ -40,7 +40,7 @@ const UNTRIMMED_SESSIONS = 1000;
 /** A client's session in the replicated state. */
 export interface Session {
   /**
-   * Random from store level (data format version) 3 on. Below that, the index of the entry that
+   * A random number from data format level 3 on. At lower levels, the index of the log entry that
    * opened the session.
    */
   readonly id: number;
@@ -50,6 +50,10 @@ export interface Session {
   readonly lastActiveIndex: number;
   /** The cluster time of that entry. */
   readonly lastActiveMs: number;
+  /**
+   * The client has acknowledged the responses to all changes whose serial (sequence number) is
+   * below this.
+   */
   readonly ackedBelow: number;
   readonly responses: Pick<SequenceMap<ChangeResult>, "get" | "size" | "entries">;
 }
@@ -78,6 +82,10 @@ export interface CommandTime {
  * only on the entries: its time is the timestamps that leaders write into the log.
  */
 export class SessionTable {
+  /**
+   * The bytes that the user's application returned for its commands. A session's `responses` record
+   * only that such a command was applied.
+   */
   readonly replies: ReplyCache = new ReplyCache();
   /** Least recently active first. */
   #sessions = new Map<number, LiveSession>();
@@ -94,10 +102,13 @@ export class SessionTable {
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noneEndsBeforeMs = 0;
   #extraReplies = 0;
-  /** Called before a session is changed or removed. There is one for each open snapshot. */
+  /**
+   * Listeners that are called before a session is changed or removed. Each snapshot in progress has
+   * a listener here.
+   */
   beforeChange: readonly ((session: Session) => void)[] = [];
 
-  /** @param hash Includes the sessions after each {@link updateHash}. */
+  /** @param hash The store's state hash, to which {@link updateHash} adds the sessions. */
   constructor(hash: StateHash) {
     this.#hash = hash;
   }
@@ -106,7 +117,10 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** The stored responses beyond the first {@link GUARANTEED_REPLIES} of each session. */
+  /**
+   * The number of stored responses in excess of the {@link GUARANTEED_REPLIES} that each session
+   * may always hold, summed over all sessions.
+   */
   get extraReplies(): number {
     return this.#extraReplies;
   }
@@ -248,7 +262,8 @@ export class SessionTable {
     if (ackedBelow <= before) return;
     session.ackedBelow = ackedBelow;
     this.#extraReplies -= extraRepliesOf(session);
-    // The common case: `ackedBelow` has advanced by one.
+    // Loop over the newly acknowledged serials or over the stored responses, whichever are fewer.
+    // Usually `ackedBelow` has advanced by just one.
     if (ackedBelow - before <= responses.size) {
       for (let serial = before; serial < ackedBelow; serial++) this.#drop(session, serial);
     } else {

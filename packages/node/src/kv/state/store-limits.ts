@@ -5,16 +5,22 @@ import type { OldVersions } from "../mvcc/version-store.ts";
 export interface StoreLimits {
   /**
    * The quota: a leader rejects puts once the current keys and values reach this size. Old versions
-   * are compacted to free space for them.
+   * do not count, because they are compacted when new writes need the space.
    */
   readonly maxBytes: number;
-  /** The minimum size charged against the quota is this value times the number of keys. Default: 0. */
+  /**
+   * Limits the number of tiny keys: the store counts against the quota as at least `keyCount *
+   * keyMinBytes` bytes. Default: 0.
+   */
   readonly keyMinBytes?: number;
-  /** Number of recent revisions to keep beyond `historyMs`, while their size is modest. */
+  /**
+   * This many recent revisions are kept even when they are older than `historyMs`, unless they take
+   * too much space.
+   */
   readonly historyRevisions: number;
   /** Revisions younger than this are kept. */
   readonly historyMs: number;
-  /** History above this size is compacted early, overriding the two settings above. */
+  /** History above this size is compacted early, regardless of `historyRevisions` and `historyMs`. */
   readonly historyBytes: number;
   /**
    * The most conditions, or operations in one branch, that this node allows in a transaction.
@@ -39,7 +45,7 @@ export function chargedBytes(
   return Math.max(store.payloadBytes, store.keyCount * keyMinBytes);
 }
 
-/** The memory that history takes, with the overhead of its versions. */
+/** The memory that old versions take, including a fixed overhead per version. */
 export function historyMemoryBytes(store: OldVersions): number {
   return store.oldVersionBytes + store.oldVersionCount * VERSION_BYTES;
 }
@@ -52,13 +58,19 @@ export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): num
   return Math.max(8 * 1024 * 1024, maxBytes / 4);
 }
 
-/** A session may always have this many unacknowledged writes, so that every client makes progress. */
+/**
+ * How many replies each client session may always have stored. The store keeps a write's reply, for
+ * deduplicating retries, until the client acknowledges it. This minimum lets every client make
+ * progress.
+ */
 export const GUARANTEED_REPLIES = 4;
 
 /**
- * The maximum number of leases, and of replies that sessions store beyond {@link GUARANTEED_REPLIES}
- * each. Neither counts towards the quota, but both limits scale with it. The divisors allow for 330
- * bytes of heap per lease and 130 per reply, and for a heap that grows to four times its live size.
+ * Limits on the number of leases and of stored replies. `extraReplies` is shared by all sessions,
+ * on top of each session's {@link GUARANTEED_REPLIES}. Leases and replies do not count towards the
+ * quota, but both limits scale with it.
+ * The divisors assume 330 bytes of heap per lease, 130 per reply, and a heap that grows to four
+ * times its live size.
  */
 export function leaseAndReplyLimits({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   readonly leases: number;
@@ -70,7 +82,10 @@ export function leaseAndReplyLimits({ maxBytes }: Pick<StoreLimits, "maxBytes">)
   };
 }
 
-/** The default of `historyBytes`. It is larger than any setting. */
+/**
+ * The default of `historyBytes`, which means no limit. It is larger than any value that a user can
+ * set.
+ */
 export const NO_HISTORY_LIMIT: number = Number.MAX_SAFE_INTEGER;
 
 export const STORE_LIMITS: StoreLimits = {

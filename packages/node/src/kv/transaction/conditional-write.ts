@@ -1,9 +1,10 @@
 /*
- * A fast path for "if this key is unchanged, put or delete it, else read it". Nearly all
- * transactions from Kubernetes, from the client's `update` and from its locks have this shape. Such
- * a transaction is too small to reach a cost limit, and no step follows its write, so it needs no
- * planning, write buffering or yielding. The result must be exactly that of the general
- * `TransactionRun`, which older members use.
+ * A fast path for transactions of the form "if this key is unchanged, put or delete it, else read
+ * it". Nearly all transactions from Kubernetes, and from the client library's `update` and locks,
+ * have this form. They are too small to reach a cost limit, and no step follows the write. So they
+ * can skip the planning, write buffering and yielding of the general `TransactionRun`. The result
+ * must be exactly the same, because members on an older release apply the same entry with
+ * `TransactionRun`.
  */
 import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
@@ -54,8 +55,8 @@ function isSingleCurrentKey(step: Operation): boolean {
 }
 
 /**
- * Returns null, and changes nothing, if the transaction has another shape or might be refused. The
- * caller increments the revision.
+ * Applies a transaction on the fast path. Returns null, and changes nothing, if the transaction has
+ * another form or might be refused. The caller increments the revision.
  */
 export function applyConditionalWrite(
   state: KvState,

@@ -1,6 +1,7 @@
 /**
- * A sparse bitset of record numbers, with 32 bits per map entry. A plain `Set` of a million numbers
- * takes 40 MB, and blocks the event loop when it grows.
+ * A set of records (stored versions of keys), each identified by a number. It is a sparse bitset
+ * with 32 bits per map entry, because a plain `Set` of a million numbers takes 40 MB, and blocks
+ * the event loop when it grows.
  */
 export class RecordSet {
   readonly #words = new Map<number, number>();

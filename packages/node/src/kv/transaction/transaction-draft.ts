@@ -13,8 +13,8 @@ import { RecordSet } from "./record-set.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 /**
- * CPU costs, in work units (ports/work.ts): of marking a key as deleted or finding its lease, and
- * of indexing a put.
+ * The CPU cost of handling one record, such as marking it as deleted or finding its lease. Costs
+ * are counted in work units (ports/work.ts), to decide when to yield to the event loop.
  */
 const DRAFTED_WORK = 4;
 const INDEXED_WORK = 30;
@@ -35,7 +35,10 @@ interface DraftPut {
  * have negative numbers below {@link NONE}.
  */
 export class TransactionDraft implements SizedSource {
-  /** Keys that {@link visit} has scanned, including those that the draft hides. */
+  /**
+   * How many keys {@link visit} has scanned, including those that the draft has replaced or
+   * deleted.
+   */
   scannedKeys = 0;
   readonly #state: KvState;
   readonly #store: VersionStore;
@@ -50,7 +53,10 @@ export class TransactionDraft implements SizedSource {
   #deletedCount = 0;
   /** Records that the draft has replaced or deleted. */
   readonly #supersededRecords = new RecordSet();
-  /** The drafted puts by key. Built on the first read, because most transactions only write. */
+  /**
+   * The index of the draft's puts: their record numbers, sorted by key. It is built on the first
+   * read, because most transactions only write.
+   */
   readonly #sortedPuts: number[] = [];
 
   /** @param revision The store's revision before the transaction. */
@@ -90,7 +96,10 @@ export class TransactionDraft implements SizedSource {
     if (this.#deletedCount > before) this.#writes.push(range);
   }
 
-  /** The record of a key that the transaction has not put, or {@link NONE}. */
+  /**
+   * Looks a key up in the store, without searching the draft's puts. Returns {@link NONE} if the
+   * key is absent, or if the draft has marked its record as replaced or deleted.
+   */
   findStored(key: Uint8Array): number {
     const version = this.#store.findAt(key, this.#base);
     return this.#supersededRecords.has(version) ? NONE : version;
@@ -169,6 +178,7 @@ export class TransactionDraft implements SizedSource {
     return record > NONE ? this.#store.keyOf(record) : this.#putOf(record).operation.key;
   }
 
+  /** The record's value, without copying it. */
   viewOf(record: number): Uint8Array {
     if (record > NONE) return this.#store.viewOf(record);
     const { operation, replaces } = this.#putOf(record);

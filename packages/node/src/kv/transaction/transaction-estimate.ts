@@ -1,9 +1,9 @@
 /*
- * The size estimate by which a store at level (data format version) 2 refuses large transactions.
- * It can be too low: it miscounts sorted and keys-only reads, and ignores the previous values of
- * puts. It can also be too high: it charges every read for everything the transaction writes. It
- * must never change, because level 2 members and the logs they wrote depend on exactly these
- * decisions.
+ * At version 2 of its data format, the store uses this estimate to refuse large transactions. The
+ * estimate can be too low, because it miscounts sorted and keys-only reads, and ignores the
+ * previous values of puts. It can also be too high, because it charges every read for everything
+ * the transaction writes. Do not fix it: all members at that version, and every replay of their
+ * logs, must refuse exactly the same transactions.
  */
 import type { Operation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";

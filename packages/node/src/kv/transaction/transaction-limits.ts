@@ -5,8 +5,9 @@ import { hasFeature, type StoreLevel } from "../primitives/features.ts";
 import { isLong } from "./transaction-size.ts";
 
 /**
- * Limits on the cost of a transaction. They affect its result, which must be equal on all members,
- * so the limits of a store level (data format version) never change.
+ * Limits on the cost of a transaction. Exceeding a limit changes the transaction's result, so all
+ * members must use the same limits, whatever their release. Limits therefore change only with the
+ * store level (the cluster's data format version).
  */
 export interface CostLimits {
   /**
@@ -14,7 +15,10 @@ export interface CostLimits {
    * log entry is applied.
    */
   readonly operations: number;
-  /** Whether the keys of conditions and deletes count as scanned, like those of reads. */
+  /**
+   * Whether the keys that conditions and deletes scan count towards the limit on scanned keys. The
+   * keys that reads scan always do.
+   */
   readonly countsEveryScan: boolean;
   readonly deletedKeys: number;
   readonly records: number;
@@ -28,7 +32,7 @@ export interface CostLimits {
  */
 export const FREE_SCANS = 3;
 
-/** Below store level 7. */
+/** The limits below store level 7. */
 export const LEGACY_LIMITS: CostLimits = {
   operations: LIMITS.transactionOperations.value,
   countsEveryScan: true,
@@ -42,8 +46,9 @@ const DEFAULT_LIMITS: CostLimits = {
   deletedKeys: Infinity,
 };
 /**
- * Higher limits for transactions that exceed the default `max-txn-ops`. Other transactions do not
- * get them, because released clients cannot decode such long replies.
+ * Higher limits for transactions with more operations than the default `max-txn-ops`. Shorter
+ * transactions keep the default limits, because they may come from older clients, which cannot
+ * decode such long replies.
  */
 const LONG_LIMITS: CostLimits = {
   ...DEFAULT_LIMITS,
@@ -81,10 +86,12 @@ export interface TransactionCost {
   stepValues: number;
 }
 
-/**
- * Number of MessagePack values in a record, and in each kind of TxnReply step without its records.
- */
+/** The number of MessagePack values that encode one record. */
 export const RECORD_VALUES = 7;
+/**
+ * The number of MessagePack values that encode each kind of step (one operation's result in a
+ * TxnReply), without its records.
+ */
 export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const;
 /** MessagePack values in a TxnReply apart from its steps, with a margin for future fields. */
 const ENVELOPE_VALUES = 16;
@@ -134,7 +141,10 @@ export function exceedsFrame({ records, recordBytes }: TransactionCost): boolean
   return records * RECORD_VALUES > BODY_VALUES_MAX || recordBytes > FRAME_BODY_MAX_BYTES;
 }
 
-/** The messages do not say "transaction", because a client's deleteRange is sent as one too. */
+/**
+ * The messages say "request" and not "transaction", because the client also sends a plain
+ * deleteRange as a transaction.
+ */
 function tooLarge(limit: string, mayReturnPrevKv = false): StoreRefusal {
   const prevKvHint = mayReturnPrevKv ? ", or delete without previous values (prev_kv, prevKv)" : "";
   return { code: "tooLarge", message: `${limit}: split the request${prevKvHint}` };

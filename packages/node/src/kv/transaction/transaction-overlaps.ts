@@ -107,8 +107,9 @@ function forEachWrite({ deletes, nested, puts }: Branch, visit: (write: Write) =
 }
 
 /**
- * Counts the writes that cover each index of the sorted keys: a Fenwick tree of the differences
- * between neighbours.
+ * Counts how many writes cover each of the sorted keys. A write adds 1 at its start index and
+ * subtracts 1 at its end index, so a key's count is a prefix sum. A Fenwick tree computes those
+ * sums.
  */
 class Coverage {
   readonly #sums: Int32Array;

@@ -84,7 +84,8 @@ export class TransactionRun {
   readonly #draft: TransactionDraft;
   readonly #cost = noCost();
   /**
-   * From level 3 on, the limits apply to the actual cost. Below that, they apply to an estimate.
+   * True from store level 3 on, where a transaction's limits are checked against its actual cost.
+   * Below that level, they are checked against an estimate.
    */
   readonly #hasExactLimits: boolean;
   readonly #limits: CostLimits;
@@ -120,6 +121,7 @@ export class TransactionRun {
     return isAccepted && !this.start.isRepeat ? this.#draft.writeCount : 0;
   }
 
+  /** A generator that makes the transaction's writes, and yields wherever the event loop may run. */
   writes(): Steps {
     return this.#draft.commit();
   }
@@ -140,8 +142,8 @@ export class TransactionRun {
     const invalid = isRepeat ? null : checkTransaction(transaction, this.#limits.operations);
     if (invalid !== null) return invalid;
     const plan = yield* this.#plan(transaction);
-    // If the conditions stopped at the scan limit, the plan may have the wrong branches, so refuse
-    // now.
+    // If evaluating the conditions was cut short by the limit on scanned keys, the wrong branches
+    // may have been chosen. Refuse before using them.
     const scanRefusal = this.#exceedsScanLimit ? checkCost(this.#cost, this.#limits) : null;
     if (scanRefusal !== null) return scanRefusal;
     const steps = flattenPlan(plan);
@@ -335,9 +337,10 @@ export class TransactionRun {
 }
 
 /**
- * The number of keys at `revision`: exact for the current revision, and an upper bound for an
- * earlier one. Only a retry reads an earlier revision, and the bound lets it scan as much as the
- * original did. The result does not depend on how much history has been freed.
+ * The number of keys at `revision`, which determines how many keys a transaction may scan. It is
+ * exact for the current revision, and an upper bound for an earlier one. Only a retry uses an
+ * earlier revision, and the upper bound lets it scan at least as much as the first execution could.
+ * The result is the same on every member, however much history each has freed.
  */
 function maxKeyCountAt({ versions, revision: newest }: KvState, revision: number): number {
   const { keyCount, changes } = versions;

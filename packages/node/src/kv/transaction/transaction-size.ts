@@ -1,6 +1,7 @@
 import type { Operation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 
+/** How many MessagePack values each part of a transaction is encoded as. */
 const MESSAGEPACK_VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
 
 /**

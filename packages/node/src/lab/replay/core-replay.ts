@@ -13,6 +13,10 @@ import { FLAWED_CORES } from "./flawed-core.ts";
 export class CoreReplay {
   readonly core: TracedCore;
   readonly config: RaftConfig;
+  /**
+   * The trace that the core writes during one step: a flat list of values, which `rowsOf` splits
+   * into rows.
+   */
   readonly #cells: Cells = [];
   #randomValues: number[] = [];
 
@@ -40,7 +44,9 @@ export class CoreReplay {
   }
 
   /**
-   * Feeds `input` to the core, using the random values in `recorded`. Returns the core's effects.
+   * Feeds one recorded input to the core, and returns the core's effects as trace rows. `recorded`
+   * holds the effects of the original run. Its `dice` rows are the random numbers drawn then, which
+   * the core now gets again.
    */
   step(input: Row, recorded: readonly Row[]): Row[] {
     this.#randomValues = recorded

@@ -7,8 +7,8 @@ import { readTraces } from "./trace-file.ts";
 import { type ReplayResult, TraceReplay } from "./trace-replay.ts";
 
 /**
- * Writes a test that replays the traces in `recording` to `testPath`, and the traces to
- * `tracePath`.
+ * Turns a recording into a regression test. Writes the recording's traces to `tracePath`, and a
+ * test that replays them to `testPath`.
  */
 export async function exportTest(
   recording: string,
@@ -18,7 +18,8 @@ export async function exportTest(
   const replay = new TraceReplay();
   async function* lines(): AsyncGenerator<string> {
     for await (const line of readTraces(recording)) {
-      // Serialize first, because the replay takes ownership of the checkpoint's objects.
+      // Serialize the line before replaying it. A line may hold a checkpoint of the Raft core,
+      // whose objects the replay reuses and changes.
       yield `${JSON.stringify(line)}\n`;
       replay.replayPage(line);
     }
@@ -55,7 +56,11 @@ function importSpecifierFor(testPath: string): string {
   return ["@quorate/node/replay", "quorate/replay"].find(isFound) ?? import.meta.resolve("#replay");
 }
 
-/** The test requires identical outputs only if the replay matched and broke no rule. */
+/**
+ * Generates the test's source code. The test always checks that no Raft rule is broken. It also
+ * compares the core's outputs with the recorded ones, unless the replay during the export already
+ * differed or broke a rule.
+ */
 function generateTest(
   { broken, differs }: ReplayResult,
   specifier: string,

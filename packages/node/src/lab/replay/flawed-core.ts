@@ -3,9 +3,11 @@ import { commitByCounting, withoutJoint } from "../../model/stepped/missing-rule
 import { TracedCore } from "../../trace/traced-core.ts";
 
 /**
- * Traced Raft cores that each deliberately omit one safety rule, for teaching. A simulated scenario
- * must be replayed with the same flawed core that recorded it, because a correct core would decide
- * differently.
+ * Traced Raft cores that each deliberately omit one safety rule, for teaching. `commit` commits
+ * entries of earlier terms by counting their replicas. `joint` changes the membership without joint
+ * consensus.
+ * A simulated scenario must be replayed with the same flawed core that recorded it, because a
+ * correct core would decide differently.
  */
 export const FLAWED_CORES: Readonly<Record<"commit" | "joint", typeof TracedCore>> = {
   commit: class extends TracedCore {

@@ -10,7 +10,10 @@ import { requireRule, type Step, type TermAt } from "../../model/checkers/steps/
 import { checkPreVoteStep } from "../../model/checkers/steps/vote-rules.ts";
 import type { CoreReplay } from "./core-replay.ts";
 
-/** The simulator's invariants that can be checked without knowing what preceded the trace. */
+/**
+ * Checks Raft's invariants while a recorded trace is replayed. A trace can start in the middle of a
+ * node's life, so this runs only those of the simulator's checks that need no earlier history.
+ */
 export class ReplayRules {
   readonly #leaders = new Map<Term, NodeId>();
 

@@ -7,7 +7,8 @@ import type { TraceLine } from "../../trace/node-trace.ts";
 const LINE_MAX_CHARS = 16 * 1024 * 1024;
 
 /**
- * Reads the trace pages of a recording. The last line may be truncated, if the recorder was killed.
+ * Reads a recording, a file of JSON lines, and yields the lines that hold parts of a node's Raft
+ * trace. A truncated last line is ignored, because the recorder may have been killed.
  */
 export async function* readTraces(path: string): AsyncGenerator<TraceLine> {
   const file = createReadStream(path);

@@ -4,8 +4,9 @@ import type { TraceLine } from "../../trace/node-trace.ts";
 import { CoreReplay } from "./core-replay.ts";
 import { ReplayRules } from "./replay-rules.ts";
 
-/** The result of replaying recorded traces against the current core. */
+/** The result of feeding the inputs in recorded traces to the current version of the Raft core. */
 export interface ReplayResult {
+  /** How many inputs were replayed. */
   inputs: number;
   /** The first rule violation or exception, or null. */
   broken: string | null;
@@ -15,7 +16,10 @@ export interface ReplayResult {
 
 const SHOWN_MAX_CHARS = 300;
 
-/** Replays the traces of any number of nodes, page by page. */
+/**
+ * Replays the traces of any number of nodes, one page (batch of rows) at a time. In a trace, each
+ * input to the Raft core is a row, followed by a row for each effect (output) that it caused.
+ */
 export class TraceReplay {
   readonly result: ReplayResult = { inputs: 0, broken: null, differs: null };
   readonly #rules = new ReplayRules();

@@ -10,7 +10,10 @@ export type Bounds = Pick<
 
 /** The bytes that the limits count for each entry, in addition to its data. */
 const OVERHEAD_BYTES = 32;
-/** A limit may be exceeded by one entry. This is its assumed size, unless a larger one was seen. */
+/**
+ * The limit on bytes in flight may be exceeded by one entry. The check assumes this size for that
+ * entry, unless a larger entry has been sent.
+ */
 const ENTRY_MAX_BYTES = 4096;
 
 /** A message stays within the size limit, unless it has a single entry (Diss. §10.2.2). */
@@ -66,7 +69,8 @@ export function checkUncommitted(
     bytes += bytesOf([entry]);
     newestBytes ??= bytesOf([entry]);
   }
-  // A command of any size is accepted while the earlier ones are below the limit.
+  // The leader accepts a command of any size as long as the earlier uncommitted commands total less
+  // than the limit. So the newest command may overshoot it.
   const limit = bounds.uncommittedMaxBytes + (newestBytes ?? 0);
   requireInvariant(
     bytes < limit,

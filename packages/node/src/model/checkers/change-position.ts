@@ -2,8 +2,9 @@ import type { LogIndex } from "@quorate/wire";
 import type { CommandEnvelope, ListedChange } from "../../kv/commands/kv-command.ts";
 
 /*
- * The position of a change in the log. In an entry with several changes, each has a fractional
- * position between the entry's index and the next. Any other position is the index.
+ * A position is a number that orders changes in the log. Normally it is the entry's index. If an
+ * entry holds a batch of changes, each gets a fractional position: those of entry 7 lie between 7
+ * and 8.
  */
 
 /** Exceeds the number of changes in any entry. */
@@ -30,8 +31,9 @@ export function indexAt(position: number): LogIndex {
 }
 
 /**
- * Copies a batch's timestamps to one of its changes, which has none of its own. Even the batch's
- * first change needs them, because a lease may have expired by the batch's time.
+ * Returns `change` with the timestamps of its batch. A change in a batch has no timestamps of its
+ * own. Every change needs them, even the first, because the time decides whether a lease has
+ * expired.
  */
 export function withTimesOf(batch: CommandEnvelope, change: ListedChange): ListedChange {
   const { clusterTimeMs, proposedAtMs } = batch;

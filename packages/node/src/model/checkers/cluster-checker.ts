@@ -48,6 +48,7 @@ import { VoteLedger } from "./vote-ledger.ts";
 interface ObservedProcess {
   readonly node: NodeId;
   readonly core: RaftCore;
+  /** The checker's own copy of the process's log, with a hash for each entry. */
   readonly mirror: LogMirror;
   readonly configurations: ConfigurationMirror;
   view: RaftView;
@@ -56,7 +57,10 @@ interface ObservedProcess {
   isChangeRequested: boolean;
   /** The term in which it last sent TimeoutNow. */
   transferTerm: Term | null;
-  /** Null if its individual steps are not checked. */
+  /**
+   * Checks each step of the Raft core, that is, its handling of one input. Null if those checks are
+   * off.
+   */
   steps: StepMonitor | null;
 }
 
@@ -74,9 +78,10 @@ export interface LineageOptions {
 }
 
 /**
- * Observes the memory, disk and messages of every node of one lineage (one line of history; a
- * restore or a disk rollback starts another), and checks all invariants after every event. The cost
- * of a check is proportional to what changed.
+ * Observes the memory, disk and messages of every node, and checks all invariants after every
+ * event. The cost of a check is proportional to what changed.
+ * One checker covers one committed history. A restore from backup or a disk rollback can drop
+ * committed entries, so the cluster then needs a new checker.
  */
 export class ClusterChecker {
   readonly history: History = new History(() => this.#coverage.add("clientRetries"));
@@ -121,9 +126,9 @@ export class ClusterChecker {
   }
 
   /**
-   * Creates the checker for a new lineage that continues from `disks`, some of which were rolled
-   * back to older copies. The new checker inherits only the entries that those disks' nodes know to
-   * be committed, and takes over the processes that run on them.
+   * Creates the checker for a history that branches off here, because some of `disks` were rolled
+   * back to older copies. The new checker inherits only the entries that the nodes on `disks` know
+   * to be committed. It also takes over those nodes' processes.
    */
   fork(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
     const processes = [...this.#processes.values()].filter(
@@ -222,7 +227,10 @@ export class ClusterChecker {
     this.#processes.delete(node);
   }
 
-  /** An operator asks `node` for a membership change, so what it appends now is not automatic. */
+  /**
+   * Records that an operator asked `node` for a membership change. A configuration that the node
+   * appends in this turn is then not checked as an automatic promotion.
+   */
   changeRequested(node: NodeId): void {
     const observed = this.#processes.get(node);
     if (observed !== undefined) observed.isChangeRequested = true;
@@ -234,7 +242,10 @@ export class ClusterChecker {
     if (observed !== undefined) this.#observe(observed);
   }
 
-  /** `node` sends a message. Whatever the message promises must be durable. */
+  /**
+   * `node` sends a message. If it is a vote request, a vote or an acknowledgement, the state behind
+   * it must already be on disk.
+   */
   messageSent(node: NodeId, to: NodeId, message: RaftMessage): void {
     const disk = this.#disks.get(node);
     if (disk !== undefined) checkPromise(node, to, message, disk);
@@ -266,9 +277,9 @@ export class ClusterChecker {
   }
 
   /**
-   * `node` would serve a read under its lease. That requires a quorum that will not yet vote for
-   * another node (Diss. §6.4.1). A server that is down counts, because it withholds its vote after
-   * a restart.
+   * Checks that `node` may serve a read under its leader lease. That requires a quorum that will
+   * not yet vote for another node (Diss. §6.4.1). A server that is down counts towards that quorum,
+   * because a restarted server refuses to vote for a while.
    */
   leaseHeld(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
     checkLeaseRead(node, read, this.history.floor);
@@ -337,7 +348,10 @@ export class ClusterChecker {
     observed.steps?.observed(view);
   }
 
-  /** Must be called before the log mirror is updated. */
+  /**
+   * Updates the coverage counters for a new snapshot that meets a membership change or replaces a
+   * conflicting log. It reads the old log, so call it before the log mirror is updated.
+   */
   #countSnapshotOverlaps(
     { core, mirror }: ObservedProcess,
     before: RaftView,
@@ -423,8 +437,8 @@ export class ClusterChecker {
     before: RaftView,
     view: RaftView,
   ): void {
-    // Fail only if the disk was stalled both before and after. If several ticks run at once, the
-    // campaign may have begun in the first and the stall in a later one.
+    // A node must not campaign while its disk is stalled. Require the stall in both views: several
+    // ticks may have run between them, so the campaign may have begun before the stall did.
     requireInvariant(
       !before.isStalled || !view.isStalled,
       "No Disruption",

@@ -5,8 +5,9 @@ import { requireInvariant } from "./invariant-violation.ts";
 /**
  * An entry may be committed only while a quorum has it and all earlier entries on disk. A joint
  * configuration needs a quorum of both its old and its new voters. Disks of crashed nodes count
- * (Raft §5.4.2, §6, Diss. §10.2.1). `configurations` are those in force before and after the event
- * loop iteration that committed the entry.
+ * (Raft §5.4.2, §6, Diss. §10.2.1).
+ * `chainHash` is the hash of the log up to `index`. `configurations` are those in force before and
+ * after the event loop iteration that committed the entry. A quorum in either is enough.
  */
 export function checkCommitQuorum(
   index: LogIndex,

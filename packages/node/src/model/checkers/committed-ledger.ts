@@ -4,6 +4,7 @@ import { requireInvariant } from "./invariant-violation.ts";
 
 interface CommittedEntry {
   readonly entry: LogEntry;
+  /** The hash of the log up to and including this entry. */
   readonly chainHash: number;
   /** The term of the leader that committed it. */
   readonly committedInTerm: Term;
@@ -34,7 +35,7 @@ export class CommittedLedger {
     return this.startIndex + this.#entries.length;
   }
 
-  /** Begins with the entries of `source` up to `index`. */
+  /** Initializes this ledger with the entries of `source` up to `index`. */
   inherit(source: CommittedLedger, index: LogIndex): void {
     this.#startStateHash = source.#startStateHash;
     const shared = source.#entries.slice(0, index - this.startIndex);

@@ -7,7 +7,10 @@ export interface IndexedConfiguration {
   readonly configuration: Configuration;
 }
 
-/** The configurations in one process's log, as the checker reads them from the entries. */
+/**
+ * Tracks the membership configurations in one node's log, for the invariant checker. It decodes
+ * them from the entries itself, instead of relying on the node's own view.
+ */
 export class ConfigurationMirror {
   #configurations: IndexedConfiguration[] = [];
 
@@ -44,9 +47,10 @@ export class ConfigurationMirror {
   }
 
   /**
-   * The index of the configuration that staged `id` (made it a learner that is promoted once it
-   * catches up). `id` must be staged in the last configuration below `index`. Null if it was
-   * already staged in `base`, the configuration at the start of this log.
+   * Returns the index of the configuration entry that staged `id`. A staged node is a learner that
+   * will be promoted once it catches up. The search runs backwards from the last configuration
+   * below `index`, in which `id` must be staged. Returns null if `id` was already staged in `base`,
+   * the configuration at the start of this log.
    */
   stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
     let first: LogIndex | null = null;

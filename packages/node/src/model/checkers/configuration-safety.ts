@@ -30,7 +30,8 @@ export function checkAppended(change: AppendedConfiguration): void {
       `${leader} appended a configuration at ${appended.index} while the one at ` +
       `${before.index} is uncommitted`,
   );
-  // Leaving a joint configuration is exempt, because every leader would append the same successor.
+  // A leader may leave a joint configuration before it has committed an entry of its term. That is
+  // safe, because any other leader would append the same final configuration.
   requireInvariant(
     commitTerm === leaderTerm || before.configuration.votersOutgoing.length > 0,
     "Configuration Safety",
@@ -98,8 +99,9 @@ export function checkRetiredIds(
 }
 
 /**
- * A cluster's origin (the unique id of its history) never changes. A server that lost the origin
- * could mistake another cluster's data for its own.
+ * Checks that the cluster's origin never changes once it is set. The origin is an id that tells
+ * this cluster's history apart from any other. A server without it could mistake another cluster's
+ * data for its own.
  */
 export function checkOrigin(index: LogIndex, before: Configuration, after: Configuration): void {
   requireInvariant(
@@ -112,9 +114,9 @@ export function checkOrigin(index: LogIndex, before: Configuration, after: Confi
 }
 
 /**
- * A leader automatically promotes a staging server (a learner that is to become a voter) only after
- * a catch-up round (Diss. §4.2.1). The server then has the leader's log as of the start of the
- * round, so it must have the entry at `stagedAt`, which made it a staging server.
+ * Checks that a learner had caught up before the leader promoted it automatically (Diss. §4.2.1).
+ * `stagedAt` is the index of the entry that marked the learner for promotion. Catching up begins
+ * after that entry is appended, so the learner must have at least that entry.
  */
 export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView): void {
   requireInvariant(

@@ -1,6 +1,24 @@
 /**
  * Coverage marks: events that a simulation counts. A campaign (a run of many seeds) should reach
- * each of them, or it has not tested that case.
+ * each of them, or it has not tested that case. The less obvious names:
+ * - `readsBehindWrites`: a read was sent to a node that had not yet committed a finished write.
+ * - `bridges`: a partition into two halves, with one node that reaches both.
+ * - `snapshotsOverOtherLogs`: a snapshot replaced a conflicting log. With `snapshotsOverChanges`,
+ * that log held a later membership change.
+ * - `changesBehindSnapshots`: the log had a membership change after a new snapshot's index.
+ * - `originsMinted`: a cluster committed its unique id.
+ * - `answersOutOfTurn`: a session's write was answered while a later one was pending.
+ * - `commandsThatAreNone`: an entry with a garbled command was applied.
+ * - `snapshotsRotten`, `databasesRotten`: a stored file was corrupted. `snapshotsForged` keeps the
+ * checksums valid.
+ * - `healsUndisturbed`: a node came back without deposing the leader.
+ * - `deafLeadersReplaced`: a leader that could send but not receive was replaced.
+ * - `strangersRefused`, `historiesKeptApart`: a node from outside the cluster was kept out.
+ * - `streamsFollowedOn`: a subscriber resumed an event stream where it had left off.
+ * - `streamRuns`: runs over simulated TCP streams. `thinRuns`: runs over low-bandwidth links.
+ * - `tidyingsFailed`: a background sync of the database failed.
+ * - `readsAfterHiccups`: a leader answered a read just after a short pause.
+ * - `quorumsKept`: a removal that would have lost the quorum was refused.
  */
 export const COVERAGE_MARKS = [
   "elections",
@@ -194,9 +212,9 @@ export interface MarkThreshold {
 }
 
 /**
- * Marks that are required only after enough opportunities. Each threshold is well above 9.2 / p,
- * where p is the share of opportunities that reach the mark. At 9.2 / p, one correct campaign in
- * 10,000 would miss the mark by chance.
+ * Marks that are required only after enough opportunities. If each opportunity reaches a mark with
+ * probability p, then n opportunities all miss it with a probability of about e^(-np). That is 1 in
+ * 10,000 for n = 9.2 / p, and each threshold is well above this.
  */
 export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, MarkThreshold>>> = {
   configurationsRolledBack: { of: "seeds", atLeast: 500 },

@@ -5,12 +5,14 @@ import { requireInvariant } from "./invariant-violation.ts";
 /** The part of a disk that this check reads. */
 export interface DurableLog {
   readonly hardState: { readonly currentTerm: number };
+  /** A hash of the whole log up to `index`. Logs with equal hashes match up to there. */
   chainHashAt(index: LogIndex): number | null;
 }
 
 /**
- * A leader's record of a follower is accurate (Raft §5.3): the follower's durable log matches the
- * leader's up to `matchIndex`. A follower in a later term is exempt, as its log may have changed.
+ * Checks that a leader's `matchIndex` for a follower is accurate (Raft §5.3): the follower's
+ * durable log must match the leader's up to there. A follower in a later term is exempt, as a newer
+ * leader may have changed its log.
  */
 export function checkFollowerProgress(
   leader: NodeId,

@@ -27,11 +27,18 @@ export interface Operation {
   readonly key: Uint8Array;
   /** The command's bytes, unique to this operation; null for a read. */
   readonly command: Uint8Array | null;
-  /** The highest index that any client had seen when this was sent. The reply must not be older. */
+  /**
+   * The highest log index that any client had seen when this request was sent. The reply must
+   * reflect at least this index.
+   */
   readonly floor: LogIndex;
 }
 
 interface Version {
+  /**
+   * Where in the log the value was written: the entry's index, plus a fraction for a change inside
+   * a batched entry.
+   */
   readonly position: number;
   readonly value: string | null;
 }
@@ -49,6 +56,10 @@ export class History {
   readonly sessions: SessionLedger = new SessionLedger();
   readonly store: StoreChecker = new StoreChecker();
   readonly #versions = new Map<string, Version[]>();
+  /**
+   * The log position at which each change took effect, keyed by the change's content (see
+   * `identityOf`).
+   */
   readonly #effectPositions = new Map<string, LogIndex>();
   /** The number of changes in each batched entry. */
   readonly #changeCounts = new Map<LogIndex, number>();
@@ -58,13 +69,14 @@ export class History {
   /** Entries that contain an invalid command. */
   readonly #invalidIndexes = new Set<LogIndex>();
   /**
-   * Changes that only one client sends. Each maps to the newest session that the client knew to be
-   * expired when it first sent the change (0: none).
+   * The unique changes: puts and deletes whose content only one client sends. Each maps to the
+   * newest session that the client knew to be expired when it first sent the change, or to 0. Here
+   * a session is identified by the log index of the entry that opened it.
    */
   readonly #uniqueChanges = new Map<string, LogIndex>();
   /**
-   * Changes that were committed, as an original or a retry, after their session had ended. Each
-   * maps to the index that opened the newest such session.
+   * Changes that were committed after their session had ended, whether as the first attempt or as a
+   * retry. Each maps to the newest such session.
    */
   readonly #changesAfterExpiry = new Map<string, LogIndex>();
   readonly #onRetryCommitted: () => void;
@@ -72,7 +84,10 @@ export class History {
   /** Called with the key of each write when its client receives the acknowledgement. */
   onAcknowledged: ((key: Uint8Array) => void) | null = null;
 
-  /** `onRetryCommitted` is called when a retry commits a second copy of a unique change in a session. */
+  /**
+   * `onRetryCommitted` is called when a client's retry puts a unique change into the log again
+   * after it has taken effect.
+   */
   constructor(onRetryCommitted: () => void = () => undefined) {
     this.#onRetryCommitted = onRetryCommitted;
   }
@@ -174,7 +189,8 @@ export class History {
   /** Once a client has learned that its session expired, it sends no new change in that session. */
   #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
     const expiredSession = this.#uniqueChanges.get(identity) ?? 0;
-    // Random ids have no order, so sessions are compared by the entries that opened them.
+    // Session ids are random, so tell which session is newer by the indexes of the entries that
+    // opened them.
     const openedAt = this.sessions.openedAt(sessionId);
     requireInvariant(
       openedAt > expiredSession,
@@ -220,7 +236,10 @@ export class History {
     if (command !== null) this.#uniqueChanges.set(bytesText(command), expiredSession);
   }
 
-  /** The newest session that had ended when a copy of this change arrived; 0: none. */
+  /**
+   * The newest session in which this change was committed too late, after the session had ended. 0
+   * if there is none.
+   */
   expiredSessionFor({ command }: Operation): LogIndex {
     return command === null ? 0 : (this.#changesAfterExpiry.get(bytesText(command)) ?? 0);
   }

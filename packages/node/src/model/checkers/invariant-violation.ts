@@ -1,6 +1,17 @@
 /**
  * The invariants that every simulation checks. The first five are the guarantees of Raft Figure 3.
- * The others are further properties that the implementation must maintain.
+ * The others are further properties that the implementation must maintain. The less obvious names
+ * mean:
+ * - Replication Belief: a follower really has the entries that the leader's `matchIndex` claims.
+ * - Durability Before Promise: a node acknowledges only what is on its disk.
+ * - Watches Tell All: a watch delivers every change.
+ * - Leases Last: a lease lasts for its TTL, and then expires.
+ * - One History: no client moves unawares to a different or restored cluster.
+ * - Bounded Windows: data that is in flight or uncommitted stays within its limits.
+ * - Sent Once: a large payload is not sent again needlessly.
+ * - Rules Of A Step: a node reacts to each input as Raft prescribes.
+ * - Honest Outcomes: a request that is reported as not applied never takes effect.
+ * - Admission: only the cluster's genuine members are accepted as peers.
  */
 export const INVARIANTS = [
   "Election Safety",

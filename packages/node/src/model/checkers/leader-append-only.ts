@@ -2,7 +2,10 @@ import type { LogIndex, NodeId } from "@quorate/wire";
 import type { RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** Leader Append-Only (Raft §5.3): a leader never deletes or overwrites entries in its log. */
+/**
+ * Checks Leader Append-Only (Raft §5.3): a leader never deletes or overwrites entries in its log.
+ * Call it only for a step in which `node` truncated its log.
+ */
 export function checkLeaderAppendOnly(
   node: NodeId,
   before: RaftView,

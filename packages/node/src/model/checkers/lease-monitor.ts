@@ -17,9 +17,9 @@ interface MonitoredProcess {
 }
 
 /**
- * Checks the leader leases of one process (Diss. §6.4.1). A stalled process cannot know how long it
- * was stalled, so a round sent before the stall grants no lease after it, whatever the clock shows.
- * Only a round sent afterwards starts a new lease.
+ * Checks the leader leases of one process (Diss. §6.4.1). A lease starts with a round of
+ * heartbeats. A process that was stalled cannot be sure how much time has passed. So, whatever its
+ * clock shows, it must not use a lease again until a round sent after the stall is confirmed.
  */
 export class LeaseMonitor {
   readonly #node: NodeId;
@@ -55,7 +55,10 @@ export class LeaseMonitor {
     if (isStall) this.#lastRoundBeforeStall = this.#lastRound;
   }
 
-  /** The node, in the state `view`, would serve a read under its lease. */
+  /**
+   * Call when the node would serve a read under its lease. Checks that the lease comes from a round
+   * sent after the last stall.
+   */
   check({ currentTerm, confirmedRound }: RaftView): void {
     const { term, round } = this.#lastRoundBeforeStall;
     requireInvariant(
@@ -75,8 +78,9 @@ export interface LeaseRead {
 }
 
 /**
- * A lease read is served immediately from the current state. That state must include the read
- * index, which must be at least `highestSeenIndex`, the highest index that any client has seen (Diss. §6.4.1).
+ * Checks that a lease read would not be stale (Diss. §6.4.1). Such a read is served at once, so its
+ * read index must already be applied. The read index must also be at least `highestSeenIndex`, the
+ * highest index that any client has seen.
  */
 export function checkLeaseRead(
   node: NodeId,
@@ -97,9 +101,10 @@ export function checkLeaseRead(
 }
 
 /**
- * A lease is valid only while no other node can be elected, so a quorum must still refuse to vote
- * right now, whatever the leader's clock shows (Diss. §6.4.1). `configurations` are the committed
- * one and its successor. A new leader needs a quorum of each, so blocking either is enough.
+ * Checks that no other node could be elected while `node` uses its lease (Diss. §6.4.1). A quorum
+ * must still be refusing to vote right now, whatever the leader's clock shows. `configurations`
+ * holds the committed configuration and its successor. A candidate needs a quorum in both, so it is
+ * enough that a quorum of either one refuses.
  */
 export function checkLeaseQuorum(
   node: NodeId,

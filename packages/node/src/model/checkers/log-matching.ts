@@ -12,7 +12,10 @@ const TERMS_MAX = 2 ** 20;
 export class LogMatching {
   readonly #chainHashes = new Map<number, number>();
 
-  /** A log holds an entry of this index and term, with this chain hash. */
+  /**
+   * Records that `node` holds this entry, and checks that every entry seen with the same index and
+   * term had the same chain hash.
+   */
   entrySeen(index: LogIndex, term: Term, chainHash: number, node: NodeId): void {
     const key = index * TERMS_MAX + term;
     const known = this.#chainHashes.get(key);

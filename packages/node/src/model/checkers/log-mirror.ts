@@ -12,8 +12,9 @@ export interface LogChange {
 }
 
 /**
- * Mirrors one process's in-memory log, and hashes each entry once. Entries are immutable, so the
- * log is unchanged up to the last entry that is still the same object.
+ * A checker's copy of one node's in-memory log, with a cumulative hash for each entry. Entries are
+ * immutable, so `update` finds changes by comparing references: the log is unchanged up to the last
+ * entry that is the same object in both. Only the entries after that are hashed.
  */
 export class LogMirror {
   committedHashAt: HashAt;
@@ -42,7 +43,10 @@ export class LogMirror {
     return this.#entries[index - 1 - this.#baseIndex] ?? null;
   }
 
-  /** Updates the mirror from the log: `entryAt` for indexes `firstIndex` to `lastIndex`. */
+  /**
+   * Updates the mirror to match the node's log, which spans `firstIndex` to `lastIndex` and is read
+   * through `entryAt`.
+   */
   update(
     lastIndex: LogIndex,
     entryAt: (index: LogIndex) => LogEntry | null,
@@ -77,7 +81,7 @@ export class LogMirror {
     return { truncatedFrom, newFrom: lastUnchangedIndex + 1 };
   }
 
-  /** A snapshot has replaced the log up to `index`. */
+  /** Drops the entries up to `index`, because a snapshot has replaced them. */
   #startAfter(index: LogIndex): void {
     if (index === this.#baseIndex) return;
     const hash = this.committedHashAt(index) ?? this.chainHashAt(index) ?? UNKNOWN_CHAIN;

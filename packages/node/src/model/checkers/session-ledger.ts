@@ -12,7 +12,13 @@ interface OpenSession {
   readonly entryBySerial: Map<number, EntryId>;
 }
 
-/** The expected outcome of an entry in a session. */
+/**
+ * The expected outcome of an entry in a session.
+ * - `first`: the change takes effect.
+ * - `repeat`: a retry of the entry `of`.
+ * - `dropped`: the client has already acknowledged this serial number, so its result is gone.
+ * - `expired`: the session has ended.
+ */
 type Verdict =
   | { readonly kind: "first" }
   | { readonly kind: "repeat"; readonly of: EntryId }
@@ -84,7 +90,7 @@ export class SessionLedger {
     }
   }
 
-  /** `node` has applied a committed entry, with this result. */
+  /** Checks the result that `node` got from applying a committed entry against the expected outcome. */
   applied(node: NodeId, { index, term }: LogEntry, result: KvResult): void {
     const verdict = this.#verdicts.get(index);
     if (verdict === undefined) return;
@@ -112,8 +118,8 @@ export class SessionLedger {
   }
 
   /**
-   * Index of the entry that opened a session. Below store level (data format version) 3, that is
-   * the session id itself.
+   * Index of the entry that opened a session. Before version 3 of the store's data format, a
+   * session's id was that index.
    */
   openedAt(sessionId: number): LogIndex {
     return this.#openedAt.get(sessionId) ?? sessionId;
@@ -129,7 +135,10 @@ export class SessionLedger {
     return this.#effectIndexes.get(`${sessionId}/${serial}`) ?? null;
   }
 
-  /** The reply to a change must match the result of its single execution. */
+  /**
+   * Checks that the reply that a client got matches the result of the change's only execution.
+   * Returns the log index of that execution.
+   */
   acknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
     const first = this.effectIndexOf(sessionId, serial);
     const original = first === null ? undefined : this.#results.get(first);

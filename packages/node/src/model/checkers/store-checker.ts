@@ -48,7 +48,7 @@ export class StoreChecker {
   readonly model: StoreModel = new StoreModel();
   /** The changes of entries up to this index have been checked. */
   #checkedIndex = 0;
-  /** The newest compaction point at which a store was saved and loaded. */
+  /** The newest compaction revision at which `#checkSnapshot` has run. */
   #savedCompactRevision = -1;
 
   /** Records the next committed entry. Returns its changes. */
@@ -60,13 +60,13 @@ export class StoreChecker {
     return this.model.committed(entry, command, takesEffect);
   }
 
-  /** Whether the condition of the change at `index` did not hold. */
+  /** Whether the entry at `index` is a conditional write whose condition failed. */
   isConditionUnmet(index: LogIndex): boolean {
     const { outcome } = this.model.stateAt(index);
     return outcome?.kind === "done" && outcome.fields["kind"] === "conditionFailed";
   }
 
-  /** `node` has applied a committed entry, with this result. */
+  /** Checks the result that `node` got from applying a committed entry against the model. */
   applied(node: NodeId, { index }: LogEntry, result: KvResult): void {
     const { outcome, revision } = this.model.stateAt(index);
     if (outcome === null) return;
@@ -103,8 +103,9 @@ export class StoreChecker {
       this.#checkSnapshot(node, index, machine);
     }
     const isFullCheck = isRestored || index % FULL_CHECK_INTERVAL === 0;
-    // Skip the rest: another node already passed it at this index, and the comparison of state
-    // hashes catches any difference between the two.
+    // Skip the remaining checks if another node's store has already passed them at this index. The
+    // nodes' state hashes are compared elsewhere, which catches any difference between their
+    // stores.
     if (!isFullCheck && index <= this.#checkedIndex) return;
     this.#checkedIndex = Math.max(this.#checkedIndex, index);
     const before = this.model.stateAt(index - 1).revision;

@@ -13,8 +13,8 @@ export function checkTarget(
   { to, lastIndex }: { readonly to: NodeId; readonly lastIndex: LogIndex },
   entryAt: (index: LogIndex) => LogEntry | null,
 ): void {
-  // No transfer to `to` is in progress, so this is a removed leader stepping down. It may pick a
-  // successor that is behind.
+  // TimeoutNow without a transfer to `to` comes from a leader that is stepping down because it was
+  // removed from the cluster. Such a leader is allowed to pick a successor that is behind.
   if (view.transferTarget !== to) return;
   // The target may lack the last entry if that is a configuration: the leader may have appended it,
   // to finish a joint change, just after sending TimeoutNow.

@@ -26,6 +26,7 @@ export type OnDurable = (before: HardState, disk: SimDisk) => void;
  * are stored as encoded records.
  */
 export class SimDisk {
+  /** The faults that are currently injected, such as a full disk or a stalled sync. */
   readonly trouble: DiskTrouble = new DiskTrouble();
   readonly #onDurable: OnDurable;
   readonly #committedHashAt: HashAt;
@@ -37,6 +38,10 @@ export class SimDisk {
   /** Element i is the hash of the log up to index `#baseEntry.index + i`. */
   #chain: number[] = [EMPTY_CHAIN];
   #hardState: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
+  /**
+   * Where the log ended before damage truncated it, or null. The node votes only for candidates
+   * whose logs reach that point.
+   */
   #voteFloor: EntryId | null = null;
   #hasLostEntries = false;
   /**
@@ -152,8 +157,8 @@ export class SimDisk {
   }
 
   /**
-   * Mirrors a repair: adopts the state that a real data directory recovered after it was damaged.
-   * The directory had the same contents as this disk.
+   * Copies the result of a real repair to this disk. The caller has damaged a real data directory
+   * that had the same contents as this disk, and passes the state that was recovered from it.
    */
   repaired({ beforeFirst, entries, voteFloor }: RecoveredState): void {
     const lastIndex = beforeFirst.index + entries.length;

@@ -53,7 +53,12 @@ export interface ServerSetup {
   readonly isChecked: boolean;
 }
 
-/** When writes complete: immediately, when the cluster settles, or when the test decides. */
+/**
+ * When disk writes complete.
+ * - `atOnce`: immediately.
+ * - `whenSettled`: when the test runs the cluster until it is idle.
+ * - `whenTold`: only when the test calls `finishWrite`.
+ */
 export type DiskPace = "atOnce" | "whenSettled" | "whenTold";
 
 /** A write of a snapshot file, or of a log batch. */
@@ -141,7 +146,10 @@ export class ClusterServer {
     this.#drain();
   }
 
-  /** Loses the process and the page cache. `writeSurvives`: the write in flight reached the disk. */
+  /**
+   * Simulates a crash, which loses the process's memory and all unsynced writes. With
+   * `writeSurvives`, the write in flight reaches the disk anyway.
+   */
   crash(writeSurvives = false): void {
     this.isUp = false;
     this.disk.crash(writeSurvives ? this.disk.unsyncedBatches : 0);

@@ -8,7 +8,10 @@ import type { DiskPace, ServerSetup } from "./cluster-server.ts";
 import { TICKS } from "./inputs.ts";
 
 export interface SteppedClusterSetup {
-  /** The terms of the entries in each server's log, so that a figure of the paper can be set up. */
+  /**
+   * Each server's initial log, given as the terms of its entries, as in the figures of the Raft
+   * paper.
+   */
   readonly logs: Readonly<Record<NodeId, readonly Term[]>>;
   /**
    * The voters at the start; default: all. A server that is neither voter nor learner waits to be
@@ -23,9 +26,9 @@ export interface SteppedClusterSetup {
   /** When disk writes complete. Default: `whenSettled`, which means during `Cluster.settle()`. */
   readonly diskPace?: DiskPace;
   /**
-   * Every server's random source: returns an integer below `exclusiveMax`. By default it selects
-   * the longest election timeout, so voters are willing to vote for another candidate well before
-   * they campaign themselves.
+   * The random source of every server: returns an integer below `exclusiveMax`. The default always
+   * draws the longest election timeout. A follower that has lost its leader is then willing to
+   * grant votes well before it starts its own campaign.
    */
   readonly below?: (exclusiveMax: number) => number;
   /** For tests of the checker: a faulty core, and the limits to enforce. */
@@ -47,7 +50,10 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
   leaseReads: false,
 };
 
-/** The range from which a core draws its first read id. */
+/**
+ * A core draws its first read id from this range. The default random source recognizes that draw by
+ * its range, and gives each server a different id.
+ */
 const READ_ID_RANGE = 2 ** 48;
 
 /** Creates an entry for a server's initial log: a put whose value is "index@term". */

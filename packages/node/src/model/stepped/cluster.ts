@@ -27,7 +27,7 @@ export interface Read {
   isAborted: boolean;
 }
 
-/** Far more steps than any test needs to settle. */
+/** The limit on steps in one call of `settle`. It is far more than any test needs. */
 const STEPS_MAX = 100_000;
 
 /**
@@ -40,7 +40,7 @@ export class Cluster implements ServerObserver {
   readonly ids: readonly NodeId[];
   /** Messages in flight, oldest first. */
   network: InFlightMessage[] = [];
-  /** Selects the messages that stay in flight when the cluster settles. */
+  /** Selects the messages that `settle` leaves undelivered. */
   shouldHold: (envelope: InFlightMessage) => boolean = () => false;
   readonly #servers: ReadonlyMap<NodeId, ClusterServer>;
   readonly #blockedLinks = new Set<string>();
@@ -180,7 +180,10 @@ export class Cluster implements ServerObserver {
     return this.#blockedLinks.has(`${from}>${to}`) || !this.isUp(to);
   }
 
-  /** Delivers a message, in any order, even one that was already removed from the network. */
+  /**
+   * Delivers a message. It need not be the oldest in `network`, or be there at all, so a test can
+   * reorder and duplicate messages.
+   */
   deliver(envelope: InFlightMessage): void {
     const at = this.network.indexOf(envelope);
     if (at >= 0) this.network.splice(at, 1);
@@ -222,13 +225,14 @@ export class Cluster implements ServerObserver {
   }
 
   /**
-   * Ticks all running servers until `id` leads. It campaigns first, at a time when the others are
-   * free to vote. Returns false if it lost every election.
+   * Ticks all running servers until `id` is the leader. Only `id` may reach its election timeout.
+   * Returns false if it lost every election.
    */
   campaign(id: NodeId): boolean {
     for (let ticks = 0; ticks < 10 * TICKS.electionTicks; ticks += 1) {
       if (this.view(id).role === "leader") return true;
-      // The others tick so that they become free to vote, but stop short of campaigning.
+      // Tick the others too, because a server refuses to vote while it has recently heard from a
+      // leader. Stop each one tick before its own election timeout.
       const others = this.ids.filter(
         (other) => other !== id && this.isUp(other) && this.view(other).electionTicksLeft > 1,
       );

@@ -9,8 +9,8 @@ export const CODEC: ConfigurationCodec = {
 };
 
 /**
- * Small tick counts for tests. The shortest election timeout is ten ticks, and a random value of 0
- * selects it.
+ * Small tick counts for tests. The election timeout is randomized from `electionTicks` upwards, so
+ * it is exactly ten ticks if the random source returns 0.
  */
 export const TICKS = { heartbeatTicks: 2, electionTicks: 10 } as const;
 

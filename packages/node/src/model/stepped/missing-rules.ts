@@ -13,6 +13,10 @@ export class WithoutCommitRule extends RaftCore {
   }
 }
 
+/**
+ * Advances a leader's commit index to the highest index that a majority has, without checking that
+ * entry's term. It does so by exporting the core's state (`image`), editing it and loading it back.
+ */
 export function commitByCounting(core: RaftCore): void {
   const { role, configuration, peers, durableIndex } = core.view();
   if (role !== "leader") return;

@@ -77,14 +77,18 @@ function changesOf(steps: readonly Operation[]): Changes | null {
     if (success === null || failure === null) return null;
     // Only one of the two branches runs, so both may put the same key.
     if (!add(new Set([...success.puts, ...failure.puts]))) return null;
-    // As in etcd, a nested delete conflicts only with what follows it.
+    // As in etcd, the deletes of a nested transaction conflict with the puts of later nested
+    // transactions, but not of earlier ones. Direct puts are checked last, against all deletes.
     deletes.push(...success.deletes, ...failure.deletes);
   }
   const isValid = steps.every((step) => step.kind !== "put" || add(new Set([textOf(step.key)])));
   return isValid ? { puts, deletes } : null;
 }
 
-/** An open-ended range covers nothing here, because etcd allows a put alongside such a delete. */
+/**
+ * Whether deleting `range` conflicts with putting `key`. As in etcd, an open-ended range never
+ * conflicts.
+ */
 function covers(range: KeyRange, key: ByteText): boolean {
   return textOf(range.rangeEnd) !== "\0" && isKeyInRange(range, key);
 }

@@ -3,8 +3,8 @@ import type { ModelChange } from "./model-store.ts";
 import { isKeyInRange } from "./model-store.ts";
 
 /**
- * The expected result of a History request, across all pages, if the store has made `changes` and
- * compacted some.
+ * The expected result of a History request, across all pages. `changes` are all changes that the
+ * store has made, including those that the compaction at `compactRevision` has discarded.
  */
 export function expectedHistory(
   changes: readonly ModelChange[],

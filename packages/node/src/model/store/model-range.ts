@@ -37,8 +37,8 @@ export function applySelection(
   ];
   const isFiltered = bounds.some((bound) => bound > 0);
   let kvs = records.filter((record) => passesRevisionFilters(record, selection));
-  // In this case etcd reads only the first `limit + 1` keys before it sorts, even if it sorts by
-  // something other than the key.
+  // With a limit but no sort order or revision filter, etcd reads only the first `limit + 1` keys
+  // and sorts just those, even if `sortTarget` is not the key.
   if (limit > 0 && sortOrder === "none" && !isFiltered) kvs = kvs.slice(0, limit + 1);
   const sign = sortOrder === "descend" ? -1 : 1;
   kvs = kvs.toSorted((a, b) => sign * COMPARE[sortTarget](a, b));

@@ -76,8 +76,8 @@ function checkPut(
   if (step.kind !== "put") return null;
   const key = textOf(step.key);
   const keepsOld = step.ignoreValue || step.ignoreLease;
-  // An earlier step may have deleted the key: validation allows that if the delete's range is
-  // open-ended.
+  // An earlier step may have deleted the key. Validation normally rejects a put and a delete of the
+  // same key, but not if the delete's range is open-ended.
   const wasDeleted = earlierSteps.some(
     (one) => one.kind === "deleteRange" && isKeyInRange(one, key),
   );

@@ -49,8 +49,8 @@ export class StoreModel {
   readonly #store = new ModelStore();
   readonly #leases = new Map<LeaseId, ModelLease>();
   /**
-   * Keyed by log position: the entry's index, plus a fraction for the changes within a batched
-   * entry.
+   * The state after each log entry, by index. If an entry holds a batch of changes, the states
+   * after the individual changes have fractional keys, between that index and the next.
    */
   readonly #states = new Map<number, ModelState>();
   #lastIndex = 0;
@@ -116,7 +116,10 @@ export class StoreModel {
     return found.map(({ key }) => key);
   }
 
-  /** The watch event for a change, from a store that is readable from `compactRevision` on. */
+  /**
+   * The watch event for a change. It has no `prevKv` if the previous revision is below
+   * `compactRevision`.
+   */
   eventOf(record: ModelRecord, compactRevision: number): ModelEvent {
     const before = record.modRevision - 1;
     // etcd does not look up a previous value for the first version of a key.
@@ -136,8 +139,8 @@ export class StoreModel {
   }
 
   /**
-   * Applies the next committed entry, and returns its changes. `command` is null if the entry has
-   * none. `takesEffect` is false for a duplicate, or for a change in an expired session.
+   * Applies the next committed entry, and returns its changes. `command` is null if the entry holds
+   * no command. `takesEffect` is false for a duplicate, or for a change in an expired session.
    */
   committed(
     entry: EntryId,

@@ -27,8 +27,9 @@ import { budgetOwner } from "./budget-owner.ts";
 const CATCH_UP_MAX_MS = 1000;
 
 /**
- * What a front end needs to admit callers: identities, logins, refusals, and notification of
- * revoked rights.
+ * Authentication and authorization, shared by the native and etcd API servers. It identifies
+ * callers, checks logins, audits refusals, and notifies listeners when rights may have been
+ * revoked.
  */
 export class AccessControl {
   readonly policy: Policy;
@@ -49,7 +50,10 @@ export class AccessControl {
     this.#lastNotified = node.store.access;
   }
 
-  /** The caller of a new connection. `identity` is that of its verified certificate. */
+  /**
+   * Determines who is calling on a new connection, and audits the login if the caller is known.
+   * `identity` comes from the connection's verified certificate.
+   */
   identify(
     connection: Pick<Caller, "name" | "address" | "isEncrypted">,
     identity: Identity | null,
@@ -59,7 +63,10 @@ export class AccessControl {
     return caller;
   }
 
-  /** Like {@link identify}, for a connection that may still be refused: no login is reported. */
+  /**
+   * Like {@link identify}, but does not audit a login. Use it for a connection that may still be
+   * refused.
+   */
   callerOf(
     connection: Pick<Caller, "name" | "address" | "isEncrypted">,
     identity: Identity | null,
@@ -100,8 +107,8 @@ export class AccessControl {
   /** Whether entries that this node has not applied yet could overturn `refusal`. */
   mayBeOutdated({ code }: Refusal, { principal, node }: Caller): boolean {
     if (code === "invalid" || code === "tooLarge") return false;
-    // For an anonymous caller, only a `disableAuth` entry could overturn the refusal, and the
-    // setting `secure` rules that out.
+    // An anonymous caller gains rights only if a log entry disables authentication. With the
+    // setting `secure`, the node requires authentication regardless, so the refusal is final.
     return principal !== null || node !== null || !this.#node.security.isSecure;
   }
 
@@ -150,19 +157,28 @@ export class AccessControl {
     this.#listeners.delete(listener);
   }
 
-  /** Opens an account of the memory budget for the caller's user. */
+  /**
+   * Opens an account that tracks the caller's use of the node's memory budget. That memory counts
+   * against the caller's user.
+   */
   openAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
     return this.#node.budget.open(budgetOwner(caller, this.policy), onEvicted);
   }
 
-  /** Reports the entry's changes of access, unless it was already applied before a restart. */
+  /**
+   * Call for each applied entry. If the entry changed access control, the change is audited, unless
+   * the entry is only being replayed after a restart.
+   */
   onApplied(entry: LogEntry, result: KvResult | null): void {
     this.policy.onApplied(entry);
     if (result?.kind !== "accessChanged" || entry.index <= this.policy.replayedUpTo) return;
     this.audit.changed(entry, result.accessRevision);
   }
 
-  /** Call after each entry, and after a snapshot was installed. */
+  /**
+   * Notifies the listeners if the access-control state has changed. Call it after applying an entry
+   * or installing a snapshot.
+   */
   applied(): void {
     const { access } = this.#node.store;
     if (access === this.#lastNotified) return;
@@ -181,7 +197,10 @@ export class AccessControl {
   }
 }
 
-/** Handles every identity except a user certificate that the cluster key issued. */
+/**
+ * Converts a certificate's identity to a principal. Do not pass a user certificate from the
+ * cluster's own CA, which `certificateCaller` handles.
+ */
 function principalOf(identity: Identity | null): Principal | null {
   if (identity === null || identity.kind === "node") return null;
   if (identity.kind === "admin") return { kind: "admin" };

@@ -51,7 +51,10 @@ export class AccessRequests {
     });
   }
 
-  /** Call after the read barrier. */
+  /**
+   * Returns the access settings that the caller may see. It reads local state, so call it only once
+   * a linearizable read may be served.
+   */
   read({ requestId }: ReadAccessRequest, caller: Caller): ClientReply | Refusal {
     const { access, store, security } = this.#node;
     const rights = access.policy.rightsOf(caller);
@@ -67,9 +70,10 @@ export class AccessRequests {
     done: Done,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
-    // Some certificates are valid even without being registered in the store, so their revocation
-    // is proposed twice: the first removes any registration, and the second lists the serial as
-    // revoked.
+    // A certificate is normally revoked by deleting its record from the store. But a restored
+    // cluster accepts some certificates without a record, since they may be newer than its backup.
+    // For those, the change is listed twice: the first deletes any record, and the second marks the
+    // serial as revoked.
     const changes = requested.flatMap((one): AccessChange[] =>
       one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
         ? [one, one]
@@ -85,6 +89,11 @@ export class AccessRequests {
     );
   }
 
+  /**
+   * Returns why this node cannot propose the changes now, or null. Access control needs a recent
+   * store level (data format version). `hold.expectedLevel` is the level that the cluster is
+   * expected to upgrade to.
+   */
   #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
     const { driver, store, hold, disk } = this.#node;
     const { role, leaderId } = driver.view();

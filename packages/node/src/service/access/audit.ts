@@ -44,7 +44,7 @@ export class Audit {
     };
   }
 
-  /** `entry` has changed users, roles or settings. */
+  /** Reports each change that `entry` has made to users, roles or access settings. */
   changed(entry: LogEntry, accessRevision: number): void {
     const command = decodeCommand(entry.data);
     if (command.kind !== "changeAccess") return;
@@ -66,7 +66,11 @@ export class Audit {
     }
   }
 
-  /** This node is about to serve `request`. Only administrative ones are reported. */
+  /**
+   * Reports a request that this node is about to serve, if it is administrative. Request types
+   * marked `folded` are reported whether administrative or not, but with a rate limit, because
+   * programs repeat them routinely.
+   */
   accepted(request: ClientRequest, caller: Caller): void {
     const { permission } = CLIENT_REQUESTS[request.type];
     const { audit, auditDetail } = traitsOf(request.type);
@@ -82,7 +86,10 @@ export class Audit {
     else this.#telemetry.emit(draft);
   }
 
-  /** Reports only refusals for lack of rights. Their messages may name keys, and are left out. */
+  /**
+   * Reports a refused request, if it failed authentication or lacked permission. The error message
+   * is left out, because it may contain key names.
+   */
   refused(type: ClientRequest["type"], caller: Caller, { code }: Pick<Refusal, "code">): void {
     if (code !== "unauthenticated" && code !== "permissionDenied") return;
     this.#coalescers.accessDenied.add({

@@ -4,8 +4,9 @@ import type { Policy } from "./policy.ts";
 import { sourceKey } from "./source-key.ts";
 
 /**
- * Whose share of the memory budget a caller uses: its user's, or its host's if authentication is
- * disabled. The kind `stranger` is for a caller that has not authenticated.
+ * Returns who is charged for a caller's use of the memory budget. That is the caller's user, or the
+ * caller's host if authentication is disabled. If it is enabled and the caller has not
+ * authenticated, the host is charged under the kind `stranger`.
  */
 export function budgetOwner(
   caller: Caller,

@@ -5,9 +5,12 @@ import type { UnrecordedCredential } from "../../kv/access/restored-access.ts";
 import type { Caller } from "../request-context.ts";
 
 /**
- * Creates the caller for a user certificate that the cluster key issued. Some users' certificates
- * are valid only if registered in the store, and others need no registration. A node that has just
- * joined may not know the user yet when the client connects, so the principal is resolved lazily.
+ * Creates the caller for a user certificate that was signed with the cluster key.
+ * There are two candidate principals. Normally the certificate is registered in the store. But if
+ * the cluster was restored from a backup that predates the certificate, it can be valid without a
+ * record.
+ * A node that has just joined may not know the user yet, and so accept neither candidate. The
+ * choice is then retried whenever `principal` is read.
  */
 export function certificateCaller(
   connection: Omit<Caller, "principal">,

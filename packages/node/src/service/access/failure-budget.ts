@@ -1,12 +1,18 @@
 import type { Clock } from "../../ports/clock.ts";
 
-/** A source address may fail this many logins in a burst, and then one in each interval. */
+/**
+ * A source address may fail this many logins in a burst, and after that one login per
+ * `FAILURE_INTERVAL_MS`.
+ */
 export const FAILURES_BURST = 10;
 export const FAILURE_INTERVAL_MS = 1000;
 /** Beyond this many sources, the one that failed longest ago is forgotten. */
 const SOURCES_MAX = 4096;
 
-/** Limits failed logins by source, and so both password guessing and the processor time that it takes. */
+/**
+ * Rate-limits failed logins per source address. This slows password guessing, and bounds the CPU
+ * time spent on checking wrong passwords.
+ */
 export class FailureBudget {
   readonly #clock: Pick<Clock, "nowMs">;
   /**

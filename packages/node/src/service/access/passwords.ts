@@ -42,7 +42,10 @@ export class Passwords {
     this.#failures = new FailureBudget(clock);
   }
 
-  /** Calls `done` once, now or later. `address` is the caller's. */
+  /**
+   * Verifies a login. `address` is the client's, and is used to limit failed attempts. Calls `done`
+   * exactly once, possibly synchronously.
+   */
   check(
     { user, password }: AuthenticateRequest,
     address: string,
@@ -71,7 +74,10 @@ export class Passwords {
     this.#enqueue<Principal | Refusal>(source, verify, done);
   }
 
-  /** Calls `done` once, now or later, with the changes in which hashes have replaced the passwords. */
+  /**
+   * Replaces each plaintext password in `changes` with its hash. Calls `done` exactly once,
+   * possibly synchronously, with the resulting changes or a refusal.
+   */
   hashAll(
     changes: readonly AccessChange[],
     address: string,
@@ -117,8 +123,9 @@ export class Passwords {
       reject: () => this.#clock.soon(() => done(BUSY)),
       run: (finished) => {
         const end = (result: Result | Refusal): void => {
-          // Call `done` through the clock, not from the promise. In an embedded node, the clock
-          // catches any exception and halts the node.
+          // Call `done` from a clock callback, in case it throws. Inside this promise handler, an
+          // exception would become an unhandled rejection. In a node that is embedded in an
+          // application, the clock instead catches it and halts just the node.
           this.#clock.soon(() => done(result));
           finished();
         };

@@ -32,12 +32,19 @@ export class PermissionCheck {
     return "wait";
   }
 
-  /** Audits a refusal from {@link judge}, and returns the error for the caller. */
+  /**
+   * Records a refusal from {@link authorize} in the audit log, and returns the error to send to the
+   * client.
+   */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }
 
-  /** Call before authorizing a request that may have arrived after the last wait began. */
+  /**
+   * Forgets the last catch-up, so that the next refusal can trigger a new one. Call it before
+   * authorizing a request that may have arrived after the last catch-up began, because that
+   * catch-up may have missed a permission that the request relies on.
+   */
   reset(): void {
     this.#isCaughtUp = null;
   }
@@ -52,8 +59,9 @@ export class PermissionCheck {
 }
 
 /**
- * The promise form of {@link PermissionCheck}, for a request that has no others queued behind it.
- * Resolves to the refusal, or to null if the request is allowed.
+ * Checks one request with a {@link PermissionCheck}, and awaits the catch-up if one is needed. Use
+ * it where no later requests have to be held back during that wait. Resolves to the refusal, or to
+ * null if the request is allowed.
  */
 export async function checkPermission(
   access: AccessControl,

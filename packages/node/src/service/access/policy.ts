@@ -17,7 +17,10 @@ import { actionOf, carriesPassword } from "../request-traits.ts";
 
 type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">;
 
-/** Requiring TLS cannot be undone, so the caller must prove that it can connect with TLS. */
+/**
+ * Refuses a plaintext caller's request to make TLS mandatory. That change cannot be undone, so the
+ * caller must send it over TLS, to prove that it will not be locked out.
+ */
 const LOCKS_ITSELF_OUT: Refusal = {
   code: "invalid",
   message:
@@ -39,8 +42,9 @@ const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   backup: ["backup"],
   root: ["root"],
   node: ["root"],
-  // Key permissions are normally checked per key. This fallback applies to a request whose row in
-  // request-traits.ts has no `action`.
+  // A request for keys is normally checked against the user's permissions on those keys. If the
+  // request type does not declare which keys it touches (no `action` in request-traits.ts), only
+  // root may send it.
   keys: ["root"],
 };
 
@@ -90,7 +94,10 @@ export class Policy {
       : checkNode(request, permission, caller.node);
   }
 
-  /** Null if the caller is no valid user. While authentication is disabled, everybody is root. */
+  /**
+   * The caller's rights, or null if the caller is not a valid user. While authentication is
+   * disabled, everybody is root.
+   */
   rightsOf({ principal }: Caller): Rights | null {
     return this.isAuthEnabled ? this.#node.store.access.rightsOf(principal) : ADMIN_RIGHTS;
   }
@@ -107,9 +114,10 @@ export class Policy {
   ): Refusal | null {
     const { lastApplied, live } = this.#node.driver;
     if (caller.principal?.kind === "user" && lastApplied < this.replayedUpTo) return REPLAYING;
-    // After a restore, a certificate's validity can depend on when it was issued. That is checked
-    // only here, and not again when the command is applied, so it needs up-to-date state. A new
-    // leader may not have applied all committed entries yet, so it asks such callers to retry.
+    // After a restore from a backup, a certificate's validity can depend on its issue time. Log
+    // entries do not carry that time, so this check cannot be repeated when the command is applied.
+    // It must therefore run on up-to-date state. A new leader may not have applied all committed
+    // entries yet, so it asks callers with such a certificate to retry.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
     if (isNewLeader && issueTimeIn(caller.principal) !== undefined) return { code: "notReady" };
     const rights = this.rightsOf(caller);

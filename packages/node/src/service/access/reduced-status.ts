@@ -1,14 +1,15 @@
 import type { NodeStatus, SecurityStatus } from "@quorate/wire";
 
 /**
- * What any user may know: enough to find the leader and the members, and to avoid a node that cannot
- * serve. Counts and sizes describe other users' data, so they are zero. The kept fields are listed, so
- * that a new one is hidden by default.
+ * Reduces a node's status to what an unprivileged user may see. That is enough to find the leader
+ * and the members, and to avoid a node that cannot serve. Counts and sizes describe other users'
+ * data, so they are set to zero. Visible fields are copied by name, so that a field added to
+ * `NodeStatus` is hidden by default.
  */
 export function reducedStatus(status: NodeStatus): NodeStatus {
   const { clusterId, nodeId, incarnation, bootId, softwareVersion, address, retired } = status;
   const { role, currentTerm, leaderId, members, configurationIndex, storageState } = status;
-  // These are no secret: every read returns the revision and the applied index too.
+  // `revision` and `lastApplied` are safe to show, because read replies contain them too.
   const { revision, lastApplied, electionTimeoutMs, heartbeatIntervalMs, messageDelayMs } = status;
   return {
     ...HIDDEN,
@@ -26,7 +27,8 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     currentTerm,
     leaderId,
     members,
-    // These are no secret: the connection handshake shows them too.
+    // The id of the cluster's history, and the ids that it had before a restore or recovery. They
+    // are safe to show, because the connection handshake contains them too.
     origin: status.origin ?? null,
     replaces: status.replaces ?? [],
     configurationIndex,

@@ -2,8 +2,9 @@ import { isIPv6 } from "node:net";
 import { parseAddress } from "@quorate/wire/net";
 
 /**
- * The key by which limits identify a sender: the host of `host:port`, or for IPv6 its /64 network,
- * because one machine can use every address in it.
+ * The key under which per-client limits count a remote `host:port` address. For IPv4 it is the
+ * host. For IPv6 it is the host's /64 network, because one machine can use every address in such a
+ * network.
  */
 export function sourceKey(address: string): string {
   const host = parseAddress(address)?.host ?? address;

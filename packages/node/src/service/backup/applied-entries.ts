@@ -22,9 +22,9 @@ import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * Entries are added to a reply until it reaches this size. It equals the bytes that a node accepts
- * from one writer's connection at a time, so that a reader, which has only one request in flight,
- * can keep up with large puts.
+ * Entries are added to a ReadEntries reply until it reaches this size. The reader, such as the
+ * archiver, has only one request in flight. For it to keep up with large puts, a reply must hold as
+ * many bytes as a node accepts at a time from one writing connection.
  */
 const REPLY_BYTES = 4 * 1024 * 1024;
 /**
@@ -43,9 +43,9 @@ export interface EntrySource {
 }
 
 /**
- * Whether more applied entries follow `after` than fit in one reply. Such a reply claims nothing
- * about the end of the log, so it can skip the read barrier, whose delay would keep the reader from
- * catching up.
+ * Whether the applied entries after the reader's position are too many for one reply. If so, the
+ * reply does not claim to reach the end of the log, and needs no read barrier (ReadIndex). Skipping
+ * the barrier matters, because its delay would keep the reader from catching up.
  */
 export function hasBacklog(source: EntrySource, { after }: ReadEntriesRequest): boolean {
   const { driver } = source;
@@ -90,9 +90,10 @@ export function readAppliedEntries(
 }
 
 /**
- * Re-encodes guarded (conditional) writes in the form that older releases know. Otherwise versions
- * 0.3 and 0.4 would silently skip these writes when they replay an archived log, and restore a
- * wrong state: they do not stop at an upgrade entry that they do not know.
+ * Re-encodes guarded (conditional) writes in the form that older releases know. When versions 0.3
+ * and 0.4 replay an archived log, they do not stop at the entry that upgrades the store to a newer
+ * format. They would go on, silently skip the writes in the newer encoding, and restore a wrong
+ * state.
  */
 function forArchive(entry: LogEntry): LogEntry {
   const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;

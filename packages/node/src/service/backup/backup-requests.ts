@@ -28,8 +28,9 @@ const IDLE_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
 const REMEMBERED_MAX = 64;
 /**
- * An open backup keeps old values from being freed. However small the backup is, it may retain this
- * many bytes of them. The setting `history-bytes` overrides this.
+ * How many bytes of old values an open backup may keep from being freed before it is dropped. The
+ * setting `history-bytes` replaces this default. A large backup gets more: up to half of its own
+ * size.
  */
 const RETAINED_DEFAULT_BYTES = 64 * 1024 * 1024;
 const RETAINED_MIN_BYTES = 1024 * 1024;
@@ -90,8 +91,9 @@ export class BackupRequests {
   readonly #backups = new Map<number, Backup>();
   readonly #activeBackups = new Set<Backup>();
   /**
-   * Closed connections, which must not open a backup: a read barrier may complete after its
-   * connection has closed.
+   * Connections that have closed. A request to open a backup first waits for a read barrier
+   * (ReadIndex), and its connection may close meanwhile. The backup must not be opened then,
+   * because nobody would read it.
    */
   readonly #disconnected = new WeakSet<RequestContext>();
   #lastHandle = 0;
@@ -103,8 +105,8 @@ export class BackupRequests {
   }
 
   /**
-   * When the newest backup that a client has confirmed as saved was taken. Stale backups (taken
-   * without a read barrier) do not count.
+   * The time of the newest backup that a client has confirmed saving. This is when the backup was
+   * taken, not when it was saved. Stale backups (taken without a read barrier) do not count.
    */
   get lastSavedAtMs(): number | null {
     return this.#lastSavedAtMs;
@@ -165,8 +167,10 @@ export class BackupRequests {
   }
 
   /**
-   * Chunks are assigned in the order of the requests. If the application's next chunk is not ready,
-   * the request gets an empty reply, which is delayed so that the client does not spin.
+   * Replies with the next chunk of a backup. Requests get their chunks in the order in which they
+   * arrive. If the application has not produced its next chunk yet, the reply is empty, and the
+   * client asks again. That empty reply is delayed, so that the client does not poll in a tight
+   * loop.
    */
   read(
     request: ReadBackupRequest,
@@ -225,11 +229,16 @@ export class BackupRequests {
     return { type: "CloseBackupReply", requestId };
   }
 
+  /** Whether more applied log entries remain for this request than fit in one reply. */
   hasBacklog(request: ReadEntriesRequest): boolean {
     return hasBacklog(this.#node, request);
   }
 
-  /** Call after the read barrier, or right after {@link hasBacklog} was true. */
+  /**
+   * Reads applied log entries for an archiver. Call it after the read barrier. The barrier may be
+   * skipped if {@link hasBacklog} has just returned true, because the reply then does not claim to
+   * reach the end of the log.
+   */
   entries(request: ReadEntriesRequest): ClientReply | Refusal {
     return readAppliedEntries(this.#node, request);
   }
@@ -291,7 +300,8 @@ export class BackupRequests {
       timeMs: Math.round(wallMs()),
       isStale,
     };
-    // Capped, so that a store can be backed up however many leases it has.
+    // The memory needed for streaming grows with the number of leases. Cap the charge, or else a
+    // store with very many leases would never fit the budget, and could not be backed up.
     const bytes = Math.min(bytesToStream(store), account.largestBytes / 2);
     const shortfall = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
@@ -306,7 +316,10 @@ export class BackupRequests {
     return shortfall ?? this.#guard(capture) ?? { code: "stopping" };
   }
 
-  /** Returns the reason for the client. */
+  /**
+   * Logs that the application failed to save its state. Returns the error text to send to the
+   * client.
+   */
   #reportFailedSave(error: ApplicationError): string {
     const text =
       "the application could not save a backup; the same failure in a snapshot will stop this node";
@@ -330,8 +343,9 @@ export class BackupRequests {
       (store.changes.end - streaming.changesEndAtStart) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
-    // The backup also retains the history from before it began, which uses quota that new keys may
-    // need.
+    // `supersededBytes` counts only values that were replaced since the backup began. The backup
+    // also keeps older history from being freed to make room for new keys, which can push the store
+    // over its quota. Measure that excess too.
     const overQuotaBytes =
       store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
     const retainedBytes = Math.max(supersededBytes, overQuotaBytes);

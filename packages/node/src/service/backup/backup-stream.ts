@@ -11,18 +11,24 @@ import type { Clock } from "../../ports/clock.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import { assert } from "../../raft/index.ts";
 
-/** Small enough that building one delays heartbeats and writes by about a millisecond. */
+/** Small enough that building a chunk delays heartbeats and writes by only about a millisecond. */
 const CHUNK_BYTES = 128 * 1024;
 
-/** What a version of a key takes besides its key and value, in a snapshot and roughly in memory. */
+/**
+ * The bytes that each version of a key needs in addition to the key and value. Exact for a
+ * snapshot, and approximate for memory.
+ */
 export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 
 /**
- * Memory for the block buffers of the snapshot writer and of the verifier. Each may grow to hold
- * the largest value.
+ * Memory for two buffers: one in which the snapshot is written, and one in which the verifier reads
+ * it back (see {@link BackupStream}). Each may grow to hold the largest value.
  */
 const BLOCKS_BYTES = 4 * 1024 * 1024;
-/** Memory per lease or changed session: the snapshot writer's copy, and the verifier's record of it. */
+/**
+ * The most memory needed per lease and per client session. The snapshot writer copies every lease
+ * and every changed session, and the verifier keeps a record of each.
+ */
 const LEASE_BYTES = 384;
 const SESSION_BYTES = 512;
 /** Memory per change, because the verifier counts the changes of each revision. */
@@ -37,7 +43,10 @@ export function bytesToStream({ leaseCount, sessionCount, changes }: KvStateMach
   return BLOCKS_BYTES + recordsBytes + (changes.end - changes.start) * CHANGE_BYTES;
 }
 
-/** The part of a backup's header that the store does not know. */
+/**
+ * The fields of a backup's header that the caller supplies: where and when the backup was taken.
+ * The store supplies the rest.
+ */
 export type BackupPoint = Pick<
   BackupHeader,
   "clusterId" | "origin" | "replaces" | "node" | "index" | "term" | "timeMs" | "isStale"
@@ -80,8 +89,8 @@ export class BackupStream {
     this.#firstChunk = Buffer.concat([this.#encoder.start, preamble]);
     const { keyCount, changes, payloadBytes } = store;
     const historyBytes = content === "whole" ? store.historyBytes : 0;
-    // An upper bound: a version may be counted twice, as a key and as the change that created the
-    // key.
+    // The number of versions is an upper bound. A key's current version is counted twice if the
+    // change that wrote it is still in the history.
     const changeCount = changes.end - changes.start;
     const versions = historyBytes === 0 ? keyCount : keyCount + changeCount;
     this.estimatedBytes = payloadBytes + historyBytes + versions * VERSION_OVERHEAD_BYTES;
@@ -98,8 +107,7 @@ export class BackupStream {
 
   /**
    * Returns the next chunk, which the caller may keep. It is empty after the end.
-   *
-   * @throws {BackupError} if the backup could not be restored.
+   * @throws {BackupError} if verification shows that the backup would not be restorable.
    */
   read(): Uint8Array {
     if (this.#isEnded) return new Uint8Array(0);

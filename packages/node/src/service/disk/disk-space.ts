@@ -10,17 +10,21 @@ import { SnapshotSize } from "./snapshot-size.ts";
 
 const MIB = 1024 * 1024;
 /**
- * Kept free in addition to the space for the next snapshot, for deletes and the writes in flight.
- * On a tiny disk the margin is a quarter of the disk.
+ * The safety margin that is kept free on top of the space for the next snapshot. It leaves room to
+ * log deletes, and to finish the writes in flight. On a tiny disk the margin is a quarter of the
+ * disk.
  */
 const MARGIN_BYTES = 16 * MIB;
 /** The disk is measured at this interval, and after each MiB of entries. */
 const MEASURE_MS = 1000;
-/** The pause after a snapshot has run out of space although it seemed to fit, as under a disk quota. */
+/**
+ * How long to wait before retrying a snapshot that seemed to fit but ran out of space. A disk quota
+ * can cause that.
+ */
 const RETRY_MS = 5000;
 /**
- * A snapshot that is needed only by a follower waits until this many times the previous snapshot's
- * duration has passed.
+ * Limits how often snapshots are taken just for a follower. If the last snapshot took 2 s, the next
+ * such snapshot waits 20 s.
  */
 const PAUSE_FACTOR = 10;
 /** An entry's size on disk, without its data. */
@@ -35,8 +39,9 @@ interface DiskSpaceCallbacks {
 }
 
 /**
- * Reserves disk space for the next snapshot. Only a snapshot frees disk space, and it needs space
- * first, so a node that wrote until its disk was full could never free any (decision 51).
+ * Reserves disk space for the next snapshot. A node frees space only by compacting its log, and for
+ * that it must first write a snapshot. So a node that wrote until its disk was full could never
+ * free any (decision 51).
  */
 export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   readonly #node: Replica;
@@ -56,8 +61,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    */
   #retryAtMs: number | null = null;
   /**
-   * The bytes of the current snapshot and log that a new snapshot would replace. Infinity if they
-   * include entries that the last compaction kept for lagging followers.
+   * The bytes of the current snapshot and log that a new snapshot would replace. Infinity if the
+   * amount is unknown, as when the last compaction kept entries for lagging followers. A new
+   * snapshot is then assumed to free space.
    */
   #replaceableBytes = Infinity;
   /** Bytes of entries stored since the last snapshot, in total and while disk space was low. */
@@ -225,8 +231,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
       this.#reclaimSpace(volume);
       this.#callbacks.onMeasured();
     };
-    // Continue through the clock, because `finish` may start a snapshot. In an embedded node, the
-    // clock catches any exception from the application.
+    // Run `finish` through `clock.soon`, because it may start a snapshot, which calls the user's
+    // state machine. If that throws in a node embedded in the user's program, the clock catches the
+    // exception.
     volume.measure((space) => clock.soon(() => finish(space)));
   }
 
@@ -242,9 +249,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   /**
-   * Allocates or releases the emergency reserve of disk space. It is released when another program
-   * fills the disk. A node with little data keeps no reserve, because a snapshot would free
-   * nothing.
+   * Creates or deletes the reserve file, which holds disk space for an emergency. If another
+   * program fills the disk, deleting the file makes room for a snapshot. A node with little data
+   * keeps no reserve, because a snapshot would free nothing.
    */
   #adjustReserve(volume: Volume, nowMs: number): void {
     const { freeBytes } = this.#space;

@@ -11,10 +11,14 @@ import type { Refusal } from "../refusal.ts";
 import type { Shortage } from "../../storage/index.ts";
 
 interface Dependencies extends Replica {
+  /** The faults that an operator or a test has injected, such as a simulated full disk. */
   readonly faults: AimedFaults | null;
 }
 
-/** What a node does about a disk that is short of space, or has lost the node's files. */
+/**
+ * Handles a node's disk problems: low free space, and files that are deleted or replaced while the
+ * node runs.
+ */
 export class Disk {
   readonly space: DiskSpace;
   readonly observers: readonly DriverObserver<KvResult>[];
@@ -53,8 +57,8 @@ export class Disk {
    * not exhausted.
    */
   logState(): StorageState {
-    // Lost files are reported as `stalled`, because released clients would not understand a new
-    // state.
+    // Report lost files as `stalled`. A dedicated state would be more precise, but clients of
+    // existing releases would not understand it.
     if (this.loss !== null) return "stalled";
     if ((this.#node.faults?.disk.shortage ?? null) !== null) return "full";
     const state = this.#node.directory.state();
@@ -90,8 +94,8 @@ export class Disk {
   }
 
   /**
-   * On the leader, accounts for a write that adds about `bytes` to the store. Returns the refusal
-   * if disk space is too low, or null.
+   * The leader's disk space check for a write that adds about `bytes` to the store. Returns a
+   * refusal if space is too low. Otherwise it counts `bytes` as in flight, and returns null.
    */
   refuseGrowth(bytes: number): Refusal | null {
     const { identity, store } = this.#node;
@@ -106,7 +110,10 @@ export class Disk {
     return { code: "overloaded", message: "the writes in flight may fill the disk; retry later" };
   }
 
-  /** The message to send, or null to drop it. */
+  /**
+   * Filters an outgoing Raft message: returns the message to send, or null to drop it. A node that
+   * has lost a file sends nothing.
+   */
   outbound(to: NodeId, message: RaftMessage | null): RaftMessage | null {
     return message === null || this.loss !== null ? null : this.#followers.outbound(to, message);
   }

@@ -56,8 +56,9 @@ export class LostFiles {
   }
 
   /**
-   * Schedules a new snapshot. Even an immediate one goes through the clock, because in an embedded
-   * node the clock catches any exception from the application.
+   * Schedules a new snapshot. It uses a timer even for a delay of 0, because taking a snapshot runs
+   * the user's state machine, which may throw. In an embedded node, the clock catches exceptions
+   * from its timer callbacks.
    */
   #retakeAfter(delayMs: number): void {
     this.#timer = this.#node.clock.after(delayMs, () => {

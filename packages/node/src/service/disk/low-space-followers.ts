@@ -5,8 +5,9 @@ import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
 
 /**
- * A follower that the quorum needs is sent a backlog up to this size even if its disk is full, so
- * that deletes can still commit. This much fits in its preallocated write-ahead log.
+ * If there is no quorum without a follower, the leader sends it up to this many bytes of missing
+ * entries even if its disk is full, so that deletes can still commit. This much fits in the
+ * follower's preallocated write-ahead log.
  */
 const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
 
@@ -19,8 +20,8 @@ interface SpaceReport {
 
 /**
  * Flow control for followers that lack disk space for their next snapshot. Each advertises how many
- * bytes of entries it still accepts. If it lacks more than that, the leader drops the messages with
- * those entries, which Raft tolerates like any message loss.
+ * bytes of entries it still accepts. If a follower is behind by more than that, the leader drops
+ * the messages that would send it entries. Raft tolerates this like any message loss.
  */
 export class LowSpaceFollowers implements DriverObserver<unknown> {
   readonly #node: Replica;
@@ -39,8 +40,9 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   }
 
   /**
-   * Whether a new snapshot of `bytes` would help some follower: it has disk space for that, but not
-   * for the log entries or the existing snapshot that it would be sent now.
+   * Whether taking a new snapshot of size `bytes` would let some follower catch up. That follower
+   * must have disk space for the new snapshot, but not for the log entries or the existing snapshot
+   * that it would be sent now.
    */
   needSnapshotOf(bytes: number): boolean {
     const { driver } = this.#node;
@@ -91,8 +93,9 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   }
 
   /**
-   * Whether the follower has space for all the entries that it lacks. Sending only some would not
-   * restore the quorum, and would use up the space for a snapshot that could.
+   * Whether the follower has space for all the entries that it lacks. Sending only some is useless,
+   * because a follower helps to commit only once it has caught up. They would also take the disk
+   * space that it needs to catch up from a snapshot.
    */
   #fitsBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
     const { driver } = this.#node;

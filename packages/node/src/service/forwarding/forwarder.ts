@@ -17,8 +17,9 @@ import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-lin
 
 const CHECK_INTERVAL_MS = 100;
 /**
- * A link with pending requests is closed once this many consecutive checks have found it stale. The
- * delay lets a leader that steps down gracefully reply to them.
+ * A link is stale if its member is disconnected, or is no longer the leader that it was opened for.
+ * A stale link with pending requests is closed only after this many consecutive checks, so that a
+ * leader that steps down gracefully can still reply.
  */
 const STALE_CHECKS_MAX = 3;
 
@@ -34,12 +35,12 @@ interface Upstream {
 }
 
 /**
- * Forwards requests to other members. Every caller has its own connections, so its requests keep
- * their order and meet the same limits and backpressure as if it had connected itself. These
- * connections do not enable forwarding, so a request travels one hop at most. With TLS they carry
- * this node's certificate, and name the caller with `ActAs`. This class charges the connections to
- * the memory budget of the caller's user. The front end charges each request until its reply
- * arrives.
+ * Forwards requests to other members. Each caller gets its own connections (links) to those
+ * members, so its requests keep their order and meet the same limits and backpressure as if it had
+ * connected directly. The receiving member never forwards them again. With TLS, a link uses this
+ * node's certificate, and names the caller in an `ActAs` message.
+ * The links count against the memory budget of the caller's user. The requests are not counted
+ * here: the API server that received a request counts it until its reply arrives.
  */
 export class Forwarder {
   readonly #node: Dependencies;
@@ -96,9 +97,10 @@ export class Forwarder {
     const { clusterId, bootId } = identity;
     const account = access.openAccount(context.caller, (reason) => link.close(reason));
     const bytes = connectionBytes(security.hasCertificate);
-    // The caller's connection is of no use without the link, so the link may exceed the user's
-    // share of connection memory. Exceeding the limit for all users evicts another connection, so
-    // only an essential request (one that is served even when memory is short) may do that.
+    // Connection memory has a limit per user and a limit for all users. The link may always exceed
+    // the per-user limit, because the caller's connection is useless without it. Exceeding the
+    // overall limit evicts another connection, so only an essential request (one that is served
+    // even when memory is short) may do that.
     if (isEssential(request)) {
       account.charge("connections", bytes);
     } else {

@@ -38,15 +38,19 @@ export interface MemberLinkOptions {
   readonly route: MemberRoute;
   readonly hello: Hello;
   /**
-   * Reports the member's lineage (its cluster's identity and leadership history). Called before any
-   * reply that depends on the update.
+   * Receives the identity of the member's cluster and its recent leadership history, by which
+   * clients detect a restore. It is called on connecting and whenever they change, before any reply
+   * that depends on the change.
    */
   readonly onLineage: (update: HistoryUpdate) => void;
   /** Called once, before the pending requests fail. */
   readonly onClose: () => void;
 }
 
-/** Called exactly once. A reply has the id of the caller's request. */
+/**
+ * Receives the result of a forwarded request, exactly once. A reply carries the request id that the
+ * caller used, not the id used on this link.
+ */
 export type ForwardCallback = (reply: ClientReply | Refusal) => void;
 
 interface Pending {
@@ -173,8 +177,8 @@ export class MemberLink {
 
   #connected(connection: Connection): void {
     const { bootId, origin = null, epochs, replaces } = connection.remoteHello;
-    // Accept only the process whose lineage the peer handshake has verified, and no other process
-    // at the same address.
+    // Accept only the process that passed the peer handshake, which verified that it shares this
+    // cluster's history. A different boot id means that another process now listens at the address.
     if (this.#isClosed || bootId !== this.route.bootId) {
       connection.close();
       this.close("it has restarted");
@@ -236,8 +240,9 @@ export class MemberLink {
   }
 
   /**
-   * If the member refuses the link's first ActAs as overloaded, it has handled none of the link's
-   * requests.
+   * Closes the link after a refused ActAs. If the refusal is `overloaded` and no ActAs was accepted
+   * before, the member has handled none of the link's requests. They then fail as `overloaded`,
+   * instead of with an unknown outcome.
    */
   #onActAsRefused({ code, message }: ErrorReply): void {
     const unhandled =

@@ -32,14 +32,20 @@ interface PendingQuery {
   readonly done: Done;
 }
 
-/** Serves reads of the application's state. */
+/**
+ * Serves queries: reads of the user's custom state machine (the application). If the application
+ * has no answer yet, a query can wait, and is evaluated again whenever the state changes.
+ */
 export class QueryRequests {
   readonly #node: Dependencies;
   readonly #reads: ReadRequests;
   readonly #indexWaits: RevisionWaits;
   readonly #waiters: QueryWaiters;
   readonly #workCounter = { work: 0 };
-  /** Separate from the store's pacer, so that no range read waits behind slow queries. */
+  /**
+   * Limits the time spent on queries per event loop iteration. The key-value store has its own
+   * pacer, so that no range read waits behind slow queries.
+   */
   readonly #pacer: ReadPacer;
   #changeCount = 0;
 
@@ -52,8 +58,8 @@ export class QueryRequests {
   }
 
   /**
-   * Serves a query. A linearizable query needs only one read index however long it then waits,
-   * because the state only advances.
+   * Serves a query. A linearizable query obtains a read index once, on arrival. It needs no new one
+   * after waiting for an answer, because any later state is also at or past that index.
    */
   query(request: QueryRequest, done: Done, context: RequestContext): void {
     const { store, driver, clock } = this.#node;

@@ -5,8 +5,9 @@ import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
 /**
- * Converts a query's duration to work units, because an application's work cannot be counted
- * directly. 4 ms use up the budget of one event loop iteration.
+ * The work units that one millisecond of a query counts as. The application's work can only be
+ * timed, not counted. At this rate, 4 ms use up `TURN_WORK`, the work budget of one event loop
+ * iteration.
  */
 export const QUERY_WORK_PER_MS: number = TURN_WORK / 4;
 
@@ -20,7 +21,7 @@ interface Waiter {
   done(isReady: boolean): void;
 }
 
-/** The queries that have no answer yet. */
+/** The long-polling queries that are waiting for the application's state to change. */
 export class QueryWaiters {
   readonly #node: ServiceDependencies;
   readonly #checkQueue: TurnQueue;
@@ -66,8 +67,8 @@ export class QueryWaiters {
 
   /**
    * Periodically requests a read index, to verify that this member is not partitioned, stuck or
-   * removed: to a waiting query, that would look like a cluster without writes. If the request
-   * fails, the waits end, and the clients' next requests go elsewhere.
+   * removed. Such a member applies no new writes, so its queries would wait in vain. If the request
+   * fails, all waits end, and the clients' next requests go to another member.
    */
   #scheduleProbe(): void {
     const { clock, progress, config } = this.#node;

@@ -8,9 +8,9 @@ import { isScan } from "../request-traits.ts";
 type Connection = Pick<RequestContext, "whenWritable">;
 
 /**
- * Limits how much scanning one event loop iteration does. Front ends pace reads by reply size,
- * which is not enough: a count or a filtered read can scan many keys for a small reply, and
- * hundreds of them can become ready together.
+ * Limits how many keys reads may scan in one event loop iteration (its work budget). The API
+ * servers already apply backpressure by reply size, but that is not enough. A count or a filtered
+ * read can scan many keys for a small reply, and hundreds of such reads can become ready together.
  */
 export class ReadPacer {
   readonly #store: Pick<KvStateMachine, "work">;
@@ -22,8 +22,8 @@ export class ReadPacer {
   }
 
   /**
-   * Like the connection's `whenWritable`, but a scan also waits for an event loop iteration with
-   * work budget left.
+   * Calls `read` once the connection can take a reply. If the request scans a range, it also waits
+   * for an event loop iteration that has work budget left.
    */
   whenReadable(request: ClientRequest, connection: Connection, read: () => void): void {
     if (isScan(request)) this.#tryScan(request, connection, read, false);

@@ -157,6 +157,10 @@ export class ReadRequests {
     return tooStaleRefusal(ageMs, maxStalenessMs);
   }
 
+  /**
+   * Describes a write that this node may have logged but not applied yet, and whose absence would
+   * make `reply` misleading. This happens after a restart. Returns null if the reply can be sent.
+   */
   #findMissingWrite(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
     const { driver } = this.#node;
     if (!("type" in reply)) return null;

@@ -6,7 +6,10 @@ interface Wait {
   readonly timeout: Timer;
 }
 
-/** Reads that wait for the store to reach a revision. Queries use it for a log index. */
+/**
+ * Tracks reads that are waiting for the store to reach a revision. Queries to a custom state
+ * machine use this class too, and pass a log index as the revision.
+ */
 export class RevisionWaits {
   readonly #clock: Clock;
   readonly #waits = new Set<Wait>();
@@ -16,7 +19,8 @@ export class RevisionWaits {
   }
 
   /**
-   * Calls `done` once, asynchronously: with true at `revision`, or with false after `timeoutMs`.
+   * Waits for the store to reach `revision`. Calls `done` once, asynchronously: with true when it
+   * is reached, or with false if `timeoutMs` passes first.
    */
   add(revision: number, timeoutMs: number, done: (isReached: boolean) => void): void {
     const timeout = this.#clock.after(timeoutMs, () => {

@@ -13,13 +13,14 @@ const SCAN_MAX = 4096;
 export interface WatchCursor {
   readonly request: WatchRequest;
   readonly range: KeyRange;
-  /**
-   * The first change that was neither sent nor skipped: its revision, and its offset in that
-   * revision.
-   */
+  /** The revision of the next change to consider: the first that was neither sent nor skipped. */
   revision: number;
+  /** That change's offset within its revision (etcd's sub-revision). */
   sub: number;
-  /** Positions of the changes to send. Null if the watcher is behind, and scans the history. */
+  /**
+   * The changes to send, as positions in the store's change log. Null if the watcher has fallen
+   * behind, and finds its changes by scanning the history.
+   */
   pending: number[] | null;
   /** The revision that has been sent only in part, or 0. */
   partRevision: number;
@@ -37,8 +38,9 @@ export class EventBatch {
   readonly changeCount: number;
   readonly #store: KvStateMachine;
   /**
-   * The cursor before the batch. Its `pending` list holds only the covered changes and the next
-   * one.
+   * A copy of the cursor from before the batch, for comparison with other watchers' cursors. Its
+   * `pending` list is cut to the changes that the batch consumes, plus one, which determines where
+   * the cursor ends up.
    */
   readonly #startCursor: WatchCursor;
   #bytes = 0;

@@ -17,7 +17,10 @@ const PAUSE_MS_PER_SINK = 0.05;
 const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
 
-/** A watcher, and the connection that it belongs to. */
+/**
+ * A watcher. `sink` is its connection. With `isSentPerWatch`, each watch on that connection gets a
+ * separate message.
+ */
 interface PacedWatcher {
   readonly sink: { readonly isSentPerWatch?: boolean };
 }
@@ -76,8 +79,8 @@ export class FanOutPacer<W extends PacedWatcher> {
 }
 
 /**
- * Maps each recipient of a message (a connection, or a watcher that gets its own) to the time that
- * it adds to the pause, in ms.
+ * Maps each message recipient to the time that it adds to the pause, in ms. The recipient is the
+ * connection, or the watcher if each watch gets a separate message.
  */
 function pausesByRecipient(watchers: readonly PacedWatcher[]): Map<object, number> {
   const pauses = new Map<object, number>();

@@ -13,10 +13,10 @@ interface Proof {
 }
 
 /**
- * Incremental checks ("proofs") that a key range had no events in automatically compacted
- * revisions, so that its watchers can skip those revisions. Watchers of the same range share one.
- * Proofs that need several steps run one after another, because each has to keep up with all
- * writes.
+ * Runs incremental scans ("proofs") that check that a key range had no events in automatically
+ * compacted revisions. The range's watchers can then skip those revisions. Watchers of the same
+ * range share a proof. Long proofs run one at a time, because every running proof must also examine
+ * every new write.
  */
 export class IdleProofs {
   readonly #store: KvStateMachine;
@@ -51,8 +51,8 @@ export class IdleProofs {
   }
 
   /**
-   * Runs one step of the watcher's proof, or of the oldest queued proof if the watcher's is waiting
-   * behind it.
+   * Runs one step of a proof. If the watcher's own proof has begun but is incomplete, the step goes
+   * to the oldest queued proof. Otherwise it goes to the watcher's own.
    */
   step(watcher: WatchCursor): void {
     const watcherProof = this.#byWatcher.get(watcher);

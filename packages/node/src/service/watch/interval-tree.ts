@@ -1,4 +1,7 @@
-/** The keys from `start` up to, but not including, `end`, as `keyText`. */
+/**
+ * The keys from `start` up to, but not including, `end`. Both are Latin-1 strings from `keyText`,
+ * which sort like the keys' bytes.
+ */
 export interface Interval {
   readonly start: string;
   readonly end: string;
@@ -15,7 +18,10 @@ interface Branch<Item> {
 
 type Tree<Item> = Branch<Item> | null;
 
-/** Distinct intervals in an AVL tree, so that adding, removing and each match take O(log n). */
+/**
+ * A set of distinct intervals, stored in an AVL tree. Adding or removing one takes O(log n).
+ * Finding the intervals that contain a key takes O(log n) per result.
+ */
 export class IntervalTree<Item extends Interval> {
   #root: Tree<Item> = null;
 

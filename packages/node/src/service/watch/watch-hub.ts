@@ -13,14 +13,17 @@ import { WatcherIndex } from "./watcher-index.ts";
 const PENDING_MAX = 1024;
 /**
  * Maximum number of queued changes across all watchers, at 8 bytes each. Regardless of this limit,
- * each watcher may queue `PENDING_MIN` changes: that memory is included in the fixed charge per
- * watch.
+ * each watcher may queue `PENDING_MIN` changes, because the node budgets a fixed amount of memory
+ * for every watch, which covers them.
  */
 const PENDING_ALL_MAX: number = 1024 * 1024;
 const PENDING_MIN = 32;
 /** Maximum number of changes that one dispatch queues in total. Further watchers scan instead. */
 const DISPATCHED_MAX = 500_000;
-/** The work of examining one change for a watcher, apart from building its event. */
+/**
+ * The cost of examining one change for a watcher, apart from building its event. Costs are in work
+ * units of about 50 ns. One event loop iteration has a budget of `TURN_WORK` units.
+ */
 const CHANGE_WORK = 4;
 /**
  * Work units for looking up the watchers of a key, not counting the key's bytes. Waking them costs
@@ -34,8 +37,8 @@ const LOOKUP_WORK = 30;
 const PROGRESS_MIN_MS = 500;
 const PROGRESS_MAX_MS = 10_000;
 /**
- * The maximum interval for a watcher that asks for progress: a client's local mirror of keys needs
- * progress to know that it is current.
+ * The maximum interval for a watcher that requests progress notifications. A client that caches
+ * keys locally relies on these notifications to know that its cache is current.
  */
 const WANTED_PROGRESS_MAX_MS = 2000;
 const PROGRESS_MS_PER_WATCHER = 2;
@@ -52,9 +55,10 @@ export interface WatchSink {
   /** Signals that the watcher may have a message. The sink pulls it when it has capacity. */
   ready(watcher: Watcher): void;
   /**
-   * Whether the sink's watchers skip automatically compacted revisions that had no events for them.
-   * This is for etcd's clients, which do not expect the progress notifications that keep other
-   * watchers ahead of compaction.
+   * Whether the sink's watchers may skip automatically compacted revisions that had no events for
+   * them. Normally, progress notifications keep an idle client's resume revision ahead of
+   * compaction. etcd's clients do not expect those notifications, so they may resume from a
+   * compacted revision.
    */
   readonly skipsCompacted?: boolean;
 }
@@ -68,12 +72,14 @@ export interface WatchMessage {
 }
 
 /**
- * `current`: a watcher has been sent every event up to the store's revision. `ahead`: it starts
- * later than the next revision.
+ * How far a watcher has got, relative to the store's revision.
+ * - `behind`: it may have unsent events.
+ * - `current`: it has been sent every event up to that revision.
+ * - `ahead`: it starts later than the store's next revision.
  */
 export type WatchSyncState = "behind" | "current" | "ahead";
 
-/** One watch. It stores positions in the history, and no events. */
+/** One watch. It buffers no events, only positions in the store's log of changes (the history). */
 export interface Watcher extends WatchCursor {
   readonly sink: WatchSink;
   /** All events up to this revision have been sent. */
@@ -82,10 +88,11 @@ export interface Watcher extends WatchCursor {
 }
 
 /**
- * Notifies watchers of changes. Watchers that are up to date are looked up by the changed key. A
- * watcher that is behind, because it starts in the past or its client reads slowly, scans the
- * history from its own position. A slow client therefore needs no buffer, and delays no other.
- * Consecutive watchers that are due the same events share them, built and encoded once.
+ * Notifies watchers of changes. For each new change, a dispatch looks up the up-to-date watchers of
+ * the key and queues the change for them. A watcher that is behind, because it starts in the past
+ * or its client reads slowly, scans the history from its own position instead. A slow client
+ * therefore needs no buffer, and delays no other client. The last batch of events is cached, so
+ * that watchers that need the same events share one encoded copy.
  */
 export class WatchHub {
   readonly #store: KvStateMachine;
@@ -239,8 +246,9 @@ export class WatchHub {
   }
 
   /**
-   * If the watcher's next message is the one with these `events`, which {@link next} has just
-   * returned, counts it as sent to this watcher too. Otherwise returns false and changes nothing.
+   * Lets another watcher reuse the `events` that {@link next} has just returned. If they are also
+   * the next events of `watcher`, marks them as sent to it and returns true. Otherwise returns
+   * false and changes nothing.
    */
   share(watcher: Watcher, events: readonly WatchEvent[]): boolean {
     const batch = this.#lastBatch;
@@ -332,8 +340,9 @@ export class WatchHub {
       if (nextPending !== undefined) watcher.sink.ready(watcher);
     }
     const message = this.#buildMessage(watcher, batch);
-    // The dispatch has paused within this revision, and may find no further event for this watcher.
-    // Wake the watcher later, so that it sends the revision's final message.
+    // The client has received part of a revision and is waiting for the rest. The dispatch has
+    // paused within that revision, and will not wake this watcher unless it finds another event for
+    // it. So schedule a wake-up here, to send the revision's final message.
     if (watcher.partRevision > 0 && pending?.length === 0) {
       this.#turnQueue.add(watcher.sink, () => this.#wake(watcher));
     }

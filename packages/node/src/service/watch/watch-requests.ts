@@ -9,7 +9,10 @@ import type { WatchHub, WatchSink, WatchSyncState } from "./watch-hub.ts";
 
 type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
 
-/** A watch that a front end pulls events from, whenever its sink is notified and has capacity. */
+/**
+ * An open watch, from which the native API or the etcd API pulls events. The connection (a
+ * `WatchSink`) is notified when there may be events, and calls `next` when it has room to send.
+ */
 export interface OpenWatch {
   /** The watcher's own copy of the request, whose key range selects the events. */
   readonly request: WatchRequest;
@@ -18,18 +21,25 @@ export interface OpenWatch {
   /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
   next(): WatchEvents | Refusal | null;
   /**
-   * Whether this watch's next message is `message`, which another watch has just returned. If so,
-   * the caller must deliver `message` to this watch too.
+   * Lets several watches reuse one message. Pass a `message` that another watch's `next` has just
+   * returned. If it is this watch's next message too, this watch moves past it and returns true,
+   * and the caller must deliver it.
    */
   share(message: WatchEvents): boolean;
-  /** Yields the events from the start of `revision` again. The caller has delivered none of them. */
+  /**
+   * Moves the watch back, so that `next` returns the events from `revision` on again. The caller
+   * must not have delivered any of them.
+   */
   rewind(revision: number): void;
   /** Whether the watch is behind, current with or ahead of the store's revision. */
   standing(): WatchSyncState;
   close(): void;
 }
 
-/** Validates watch requests, and opens them at the hub. */
+/**
+ * Validates watch requests, and registers them with the `WatchHub`, which distributes the store's
+ * changes to all watchers.
+ */
 export class WatchRequests {
   readonly #hub: WatchHub;
   readonly #store: WatchedStore;
@@ -44,7 +54,8 @@ export class WatchRequests {
     const refusal = this.#validate(request);
     if (refusal !== null) return refusal;
     const { requestId, startRevision } = request;
-    // Copy the range: the watcher keeps its request, which must not retain the frame.
+    // The request's keys are views into the network frame. Copy them, or the long-lived watcher
+    // would keep the whole frame in memory.
     const watcher = hub.open({ ...request, ...copyRange(request) }, sink);
     if (watcher === null) return compactedRefusal(startRevision, store.compactRevision);
     const { revision } = store;

@@ -15,7 +15,10 @@ export interface Watched {
  */
 const NO_END = "\u0100";
 
-/** Selects the digest bits that form a key's bucket: a small integer, which is a fast map key. */
+/**
+ * A key's bucket is the low 30 bits of its digest (hash). V8 stores such small integers unboxed,
+ * which makes them fast `Map` keys.
+ */
 const BUCKET_MASK = 0x3fff_ffff;
 
 /** Finds the watchers of a key without scanning all watchers. */
@@ -58,13 +61,14 @@ export class WatcherIndex<W extends Watched> {
   }
 
   /**
-   * A filter that is much faster than {@link visit}. False if no key with this digest is watched.
+   * A quick check to run before the much slower {@link visit}. False means that no key with this
+   * digest is watched. True may be a false positive.
    */
   mayHaveWatchers(digest: number): boolean {
     return !this.#byRange.isEmpty || this.#keysInBucket.has(digest & BUCKET_MASK);
   }
 
-  /** Calls `visit` for each watcher of `key`. It may remove that watcher. */
+  /** Calls `visit` for each watcher of `key`. The callback may remove the watcher that it is given. */
   visit(key: Uint8Array, visit: (watcher: W) => void): void {
     const text = keyText(key);
     for (const watcher of this.#byKey.get(text) ?? []) visit(watcher);

@@ -8,8 +8,9 @@ import { GRACE_MAX_MS, Outages } from "./outages.ts";
 /** While there are leases, a working leader proposes a timestamp at least this often. */
 const TIMESTAMP_GAP_MAX_MS = 1250;
 /**
- * The most idle time that a new leader adds to the clock. Long idle times occur without leases,
- * because then no regular timestamps are proposed.
+ * A new leader advances the clock by the time since it received its last entry, but by no more than
+ * this. The gap can be long if there are no leases, because then no periodic timestamps are
+ * proposed.
  */
 const IDLE_MAX_MS = 10_000;
 
@@ -18,14 +19,15 @@ type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
 /**
  * The time that a leader stamps on its commands, and by which sessions and leases expire (Diss.
  * §6.3). A new leader continues from the timestamp of the newest command in its log, plus the
- * monotonic time since it received that command. It received the command after it was stamped, so
- * its time is never ahead of the previous leader's. Wall clocks, clock skew and leader changes
- * therefore never expire anything early.
+ * monotonic time since it received that command. The command was received after it was stamped, so
+ * the new leader's time is never ahead of the previous leader's. Wall clocks, clock skew and leader
+ * changes therefore never expire anything early.
  *
- * An outage (a period without commits) is not counted, and sets the clock back by a grace period in
- * which clients can renew their leases. The state machine keeps the highest timestamp, so its time
- * stands still until this clock has caught up. The state machine of every release behaves that way,
- * and the next leader derives the rest of the grace period from the timestamps in its log (decision
+ * Clients cannot renew their leases during an outage (a period without commits). So the clock does
+ * not count the outage, and is also set back by a grace period. In every release, the state machine
+ * keeps the highest timestamp that it has applied. Its time therefore stands still, and nothing
+ * expires, until this clock has caught up. If the leader changes meanwhile, the next one continues
+ * from the set-back timestamps in its log, which preserves the rest of the grace period (decision
  * 0039).
  */
 export class ClusterClock {
@@ -44,7 +46,10 @@ export class ClusterClock {
    */
   #leaderLostMs: number | null = -Infinity;
   #leaderTerm: Term = 0;
-  /** Whether the store has every lease of the earlier terms. */
+  /**
+   * Whether this leader has applied an entry of its own term, so that the store has all leases
+   * granted in earlier terms.
+   */
   #isCaughtUp = false;
   /**
    * The local time at which this leader was last known to be able to commit, and the cluster time
@@ -77,8 +82,9 @@ export class ClusterClock {
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
     const becameLeader = before.role !== "leader" && after.role === "leader";
     const hasCommitted = after.commitIndex > before.commitIndex;
-    // Ignore the no-op that a new leader appends, which has no timestamp. A leader's other entries
-    // do count as received, because this node may be elected again.
+    // Record when the log last changed. Skip a new leader's no-op, which has no timestamp. Include
+    // the other entries that a leader appends: if it is re-elected, it will continue the clock from
+    // them.
     if (!isSameLog && !becameLeader) this.#lastEntryReceivedMs = nowMs;
     if (after.role === "leader") {
       if (after.currentTerm !== this.#leaderTerm) this.#beginLeadership(after.currentTerm, nowMs);
@@ -125,8 +131,9 @@ export class ClusterClock {
   }
 
   /**
-   * Only a limited number of short outages get a grace period. Followers count them too, or each
-   * new leader would start with a full allowance.
+   * Ends a period without a working leader. Grace periods for short outages are rate-limited.
+   * Followers also count each outage against that limit, because otherwise every leader change
+   * would reset it.
    */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostMs === null) return;
@@ -138,14 +145,16 @@ export class ClusterClock {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
     const silentMs = nowMs - this.#lastEntryReceivedMs;
-    // If the previous leader was frozen along with this node, or could not write, its loss was
-    // noticed late. So the time by which its next timestamp is overdue also counts as downtime.
+    // This node may have noticed the leader's loss late: both may have been frozen, or the leader
+    // may have been unable to write. While there are leases, a working leader sends timestamps
+    // regularly. So the time by which the next timestamp is overdue also counts as downtime.
     const overdueMs = leaseCount > 0 ? silentMs - TIMESTAMP_GAP_MAX_MS : 0;
     const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
     this.#leaderTerm = term;
     this.#isCaughtUp = false;
     this.#lastAvailableLocalMs = nowMs;
-    // A new store's clock starts at the longest grace period, so that it can be set back.
+    // Start a new store's clock at `GRACE_MAX_MS` instead of 0, so that setting it back after an
+    // outage cannot make it negative.
     if (newestMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
     else if (this.#outages.isOutage(downMs, nowMs)) {
       this.#lastAvailableClusterMs = this.#setBack(newestMs, downMs);
@@ -171,7 +180,7 @@ export class ClusterClock {
     // next.
     const { clusterTimeMs, leaseCount } = this.#store;
     const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;
-    // A timestamp of 0 means none.
+    // Return at least 1, because 0 marks a command without a timestamp.
     return Math.max(timeMs, clusterTimeMs - graceMaxMs, 1);
   }
 

@@ -9,7 +9,10 @@ import { writesIn } from "../../kv/transaction/transaction-size.ts";
 const LEGACY_VALUE_MAX_BYTES: number = 1024 * 1024;
 export const LEGACY_ENTRY_MAX_BYTES: number = 1536 * 1024;
 
-/** Returns null if every version can store the request's values. */
+/**
+ * Refuses a request with a value that is too large for older Quorate releases. Returns null if all
+ * its values fit.
+ */
 export function checkValueSizes(request: ClientRequest): Refusal | null {
   const sizeBytes = largestValueOf(request);
   if (sizeBytes <= LEGACY_VALUE_MAX_BYTES) return null;

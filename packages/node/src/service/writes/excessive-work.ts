@@ -35,8 +35,9 @@ export function checkTransactionLength(
   const defaultMax = LIMITS.transactionOperations.value;
   const max = hasLongTransactions ? maxTxnOps : defaultMax;
   const isTooLong = lengthOf(transaction) > max;
-  // With the default limit, also cap the number of encoded values: a member on an older version
-  // would skip an entry that has too many.
+  // While the default operation limit applies, also limit how many values the encoded transaction
+  // contains. An older release cannot decode an entry with more, so a member that runs it would
+  // skip the entry.
   if (!isTooLong && (max > defaultMax || countEncodedValues(transaction) < BODY_VALUES_MAX)) {
     return null;
   }
@@ -60,11 +61,13 @@ function describeHowToRaiseLimit(length: number, setting: number, isEnabled: boo
 }
 
 /**
- * A transaction that always fails, to propose in place of one that this leader refuses. Clients
- * assume that a refusal holds for every retry of a write in a session. But another attempt may be
- * in the log already, or reach a leader that accepts it. When the placeholder is applied, the
- * session either records a refusal for the write's serial number, or reveals that the write was
- * applied.
+ * Builds a placeholder: a transaction that always fails, which the leader proposes instead of one
+ * that it refuses.
+ * The leader cannot simply reply with the refusal. A client with a session takes a refusal to mean
+ * that no attempt of that write is ever applied. But another attempt may be in the log already, or
+ * may yet reach a leader that accepts it. The placeholder has the write's serial number, so
+ * applying it settles the outcome. Either the session records the refusal for all attempts, or it
+ * reveals that the write was already applied.
  */
 export function placeholderFor(request: TxnRequest): TxnRequest {
   return { ...request, transaction: TOO_DEEP };

@@ -21,9 +21,10 @@ interface GrowthAccount {
 }
 
 /**
- * Limits how much a leader's log may grow during a snapshot, and divides that among connections.
- * Connections that write little draw on a reserve, so they continue even while the snapshot makes
- * no progress, as during its final sync.
+ * Limits how much a leader's log may grow while a snapshot is being written. The regular allowance
+ * (`releasedBytes`) grows as the snapshot progresses. Once it is used up, each connection may still
+ * take a small share of a reserve. Connections that write little can thus continue while the
+ * snapshot makes no progress, as during its final sync.
  */
 export class LogAllowance {
   readonly #driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">;
@@ -61,7 +62,10 @@ export class LogAllowance {
   }
 }
 
-/** The keys and values that a write puts into the log, even those that it only compares or deletes. */
+/**
+ * The size of the keys and values that a write puts into the log, including those that it only
+ * compares or deletes.
+ */
 export function loggedBytes(request: WriteRequest): number {
   if (request.type === "Txn") return transactionBytes(request.transaction);
   return request.type === "Delete" ? request.key.length : addedBytes(request);

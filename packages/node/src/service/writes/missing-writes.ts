@@ -4,13 +4,14 @@ import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 
 /**
- * For a node that has not heard from a leader since it started: explains why its state may lack a
- * write to `key` (null: to any key). Returns null if the node knows of no such write.
- *
- * At startup a node reads its commit index from disk and applies up to it. After a crash that index
- * may be slightly behind, so later entries may or may not be committed. A key that exists is
- * returned with its older value, but a key that such an entry may create is not reported as
- * missing.
+ * Explains why a stale read may miss a write, on a node that has not heard from a leader since it
+ * started. Returns null if the node knows of no such write.
+ * At startup a node applies its log up to the commit index stored on disk. After a crash that index
+ * may be slightly behind, so later entries may also be committed. Returning an older value is
+ * acceptable. But the node must not answer "not found" if one of those entries may have created the
+ * key.
+ * @param key the key that was read, or null to consider writes to any key.
+ * @param isFound whether the read found the key.
  */
 export function describeMissingWrite(
   key: Uint8Array | null,

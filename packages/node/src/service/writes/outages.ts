@@ -10,14 +10,17 @@ export const GRACE_MAX_MS = 10_000;
  */
 const OUTAGE_MIN_MS = 750;
 const SHORT_OUTAGE_MAX_MS = 5000;
-/** A node grants a grace period for this many short outages in a row, and then for one per interval. */
+/**
+ * The rate limit on short outages. Up to this many in a row get a grace period. After that, only
+ * one per `SHORT_OUTAGE_INTERVAL_MS` does.
+ */
 const SHORT_OUTAGES_MAX = 3;
 const SHORT_OUTAGE_INTERVAL_MS = 60_000;
 
 /**
- * Decides which periods without commits are outages, after which leases get a grace period. Short
- * ones are rate-limited, or a slow disk or a series of slow failovers would keep dead clients'
- * leases alive forever.
+ * Decides which periods without commits count as outages, after which leases get a grace period.
+ * Short outages are rate-limited. Otherwise a slow disk or a series of slow failovers would keep
+ * dead clients' leases alive forever.
  */
 export class Outages {
   /**
@@ -44,8 +47,9 @@ export class Outages {
   }
 
   /**
-   * How much of a period without commits counts towards lease expiry, if it is not an outage:
-   * enough that time advances, but too little to expire a renewed lease.
+   * How much lease time elapses during a period without commits that does not count as an outage.
+   * Some must elapse, so that abandoned leases still expire. It is capped, so that a lease does not
+   * expire just because its renewal could not commit.
    */
   chargedMs(downMs: number): number {
     return Math.min(downMs, this.#minMs);
@@ -59,7 +63,10 @@ export class Outages {
     this.#bucketFullAtMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;
   }
 
-  /** Whether the `downMs` before `nowMs` are an outage. */
+  /**
+   * Whether a period without commits, which lasted `downMs` and ended at `nowMs`, counts as an
+   * outage.
+   */
   isOutage(downMs: number, nowMs: number): boolean {
     if (downMs <= this.#minMs) return false;
     const hasAllowance =

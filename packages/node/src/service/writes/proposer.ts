@@ -37,10 +37,11 @@ export class Proposer {
   }
 
   /**
-   * Stamps the command with the cluster time, encodes it and proposes it. Returns a refusal, and
-   * never calls `done`, if the command does not fit into an entry: only a transaction or an
-   * application's command can be that large. The principal is left out below store level (data
-   * format version) 5, where a member would skip an entry that has one.
+   * Stamps the command with the cluster time, encodes it and proposes it. If the command is too
+   * large for a log entry, returns a refusal and never calls `done`. Only a transaction or an
+   * application's command can be that large.
+   * `principal` is the user who sent the command. It is encoded only if the store's level (its data
+   * format version) is at least 5, because an older member would skip an entry that names a user.
    */
   propose(
     command: Command,
@@ -52,8 +53,9 @@ export class Proposer {
     if (role === "leader") this.beforeCommand(currentTerm);
     const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
-    // An upgrade is proposed only once every member supports its level, so the upgrade entry itself
-    // can already carry a wall-clock time.
+    // An entry may carry a wall-clock time only at a level with the "stamps" feature. For an
+    // upgrade command, check the level that it upgrades to: it is proposed only once every member
+    // supports that level.
     const includesWallTime = hasFeature(
       command.kind === "upgrade" ? command : this.#store,
       "stamps",

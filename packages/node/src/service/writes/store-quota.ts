@@ -23,8 +23,8 @@ export class StoreQuota {
   readonly #allowances: ReturnType<typeof leaseAndReplyLimits>;
 
   /**
-   * An open backup keeps old values in memory. Those are charged to the memory budget, not to this
-   * quota.
+   * `backups` reports how many bytes of old values are kept in memory for backups in progress.
+   * Those bytes count against the node's memory budget, so this quota leaves them out.
    */
   constructor(store: KvStateMachine, limits: StoreLimits, backups?: BackupRequests) {
     this.#backups = backups;
@@ -49,9 +49,11 @@ export class StoreQuota {
   }
 
   /**
-   * Limits the unacknowledged replies that sessions store. It counts them from the serial numbers
-   * in the request, because the stored session does not show the writes in flight. A client's
-   * oldest write always passes, and retries of its later writes pass as it acknowledges replies.
+   * Limits the replies that sessions store until their clients acknowledge them. Each session may
+   * always store `GUARANTEED_REPLIES`. Any beyond that are "extra" replies, which share one limit.
+   * A session's replies are counted from the serial numbers in the request, because the stored
+   * session does not show the writes in flight. A client is never stuck: its oldest write is always
+   * allowed, and each reply that it acknowledges makes room for another write.
    */
   #checkReplies(request: WriteRequest): Refusal | null {
     const { extraReplies } = this.#allowances;
@@ -81,7 +83,10 @@ export class StoreQuota {
     return { code: "storageFull", reason: "storeQuota", message };
   }
 
-  /** Backpressure for writes that outpace the freeing of history. Clients retry this code. */
+  /**
+   * Rejects a write while old versions take the store too far over its quota, because compacted
+   * values have not been freed yet. The code is `overloaded`, so clients retry.
+   */
   #delayForHistory(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
     const overBytes = this.#store.usedBytes - ceilingBytes;

@@ -9,8 +9,9 @@ import { assert } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * Callbacks of the batcher. A `Waiter` is what the caller needs to reply to one write. Each is
- * passed to either `settle` or `refuse`, exactly once.
+ * The callbacks through which the batcher reports each write's result. A `Waiter` is an opaque
+ * value that the caller passes to `add`, and uses to reply to that write. Each waiter is passed
+ * back exactly once, to either `settle` or `refuse`.
  */
 interface BatchHandlers<Waiter> {
   /**
@@ -29,9 +30,9 @@ const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
  * The size charged to a batch for each step (compare or operation) of a transaction, besides its
- * key and value. It is far more than the encoded size, so that a batch has no more steps than one
- * large transaction. That matters because each step may read a stored value, and a member applies
- * an entry without pausing.
+ * key and value. It is deliberately far more than the encoded size, to limit a batch to as many
+ * steps as one large transaction. More steps would block the event loop for too long: each may read
+ * a stored value, and a member applies the whole entry without yielding.
  */
 const STEP_OVERHEAD_BYTES = 256;
 
@@ -94,8 +95,8 @@ export class WriteBatcher<Waiter> {
   }
 
   /**
-   * The bytes of `change` are read up to a tick later, so the caller must not modify them. A
-   * transaction must pass {@link fitsBatch}.
+   * Adds a write to the current batch. Its bytes are not copied, and may be read up to a tick
+   * later, so the caller must not modify them. A transaction must pass {@link fitsBatch}.
    */
   add(change: ListedChange, waiter: Waiter): void {
     const sizeBytes = CHANGE_OVERHEAD_BYTES + weightOfChange(change);

@@ -67,8 +67,9 @@ type Applied = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
 type Reply = (reply: ClientReply) => void;
 
 /**
- * The data needed to reply to a write. It excludes the request, whose frame would otherwise stay
- * alive until the reply, and then until a full garbage collection.
+ * The data needed to reply to a write. It excludes the request, which references the buffer of its
+ * network frame. A buffer that is kept until the reply lives so long that only a full garbage
+ * collection frees it.
  */
 interface Waiter {
   readonly reply: Reply;
@@ -112,7 +113,10 @@ export class WriteRequests {
     else this.#proposeAlone(request, reply, principal);
   }
 
-  /** Null unless this node leads, and its `max-txn-ops` forbids the transaction. */
+  /**
+   * Returns a refusal if this node is the leader and the transaction exceeds its `max-txn-ops`.
+   * Otherwise returns null.
+   */
   lengthRefusal(request: TxnRequest): Refusal | null {
     const { store, driver, config } = this.#node;
     const { maxTxnOps = LIMITS.transactionOperations.value } = config.storeLimits;
@@ -130,8 +134,9 @@ export class WriteRequests {
   }
 
   /**
-   * Refuses a transaction with too many operations, and returns whether it did. In a session, the
-   * refusal goes through the log, so that it also holds for retries.
+   * Refuses a transaction with too many operations, and returns whether it did. In a session,
+   * retries must get the same answer, even from a leader with another limit. So a placeholder, a
+   * transaction that always fails, is proposed instead, and the session records its refusal.
    */
   #refuseIfTooLong(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
     const refusal = this.lengthRefusal(request);
@@ -143,7 +148,10 @@ export class WriteRequests {
     return true;
   }
 
-  /** A separate method, so that the closure does not retain the request. */
+  /**
+   * Wraps `reply` so that the placeholder's failure is reported as `refusal`. This is a separate
+   * method so that the closure does not retain the request.
+   */
   #wrapPlaceholderReply(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
     return (outcome) => {
       const translated = placeholderRefusal(outcome, refusal);
@@ -225,8 +233,10 @@ export class WriteRequests {
       !hasFeature(store, "randomSessionIds") &&
       driver.live.role === "leader"
     ) {
-      // Make the client retry if random session ids are about to be enabled. Until then a session's
-      // id is a log index, which a cluster rebuilt at the same addresses would reuse.
+      // Without the feature `randomSessionIds`, a session's id is a log index. A cluster re-created
+      // at the same addresses would reuse that id. So if the feature level that the cluster is
+      // upgrading to (`expectedLevel`) includes random ids, make the client retry after the
+      // upgrade.
       const message =
         "the cluster is still enabling the features that its members support; retry shortly";
       return hasFeature({ level: this.#node.hold.expectedLevel }, "randomSessionIds")
@@ -282,7 +292,7 @@ export function commandOfChange(request: ChangeRequest): KeyChange | StoreChange
   }
 }
 
-/** Returns null if the request may be proposed, whatever the store contains. */
+/** Runs the checks that do not depend on the store's contents. Returns null if the request passes. */
 export function validateWrite(request: WriteRequest): Refusal | null {
   if (request.type === "Put" && !isValueSize(request.value.length)) {
     const { length } = request.value;
@@ -344,8 +354,8 @@ const FORGOTTEN_REPLY: Refusal = {
 };
 
 /**
- * The reply field that tells a client that sessions also deduplicate application commands, if they
- * do.
+ * Returns `{ coversCommands: true }` if sessions also deduplicate application commands, and
+ * otherwise `{}`. The result is spread into replies, to inform the client.
  */
 function coverageField(store: ServiceDependencies["store"]): {
   readonly coversCommands?: true;

@@ -8,8 +8,9 @@ import { LogAllowance, loggedBytes } from "./log-allowance.ts";
 import type { WriteRequest } from "./write-requests.ts";
 
 /**
- * Only writes of at least this size count against the window of bytes in flight. A connection
- * cannot have enough smaller writes in flight to fill a slow link for long.
+ * Only writes of at least this size count against the window (the limit on bytes proposed but not
+ * yet answered). Smaller writes are exempt, because one connection cannot have enough of them in
+ * flight to saturate a slow link for long.
  */
 const LARGE_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;
@@ -20,8 +21,8 @@ const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
  */
 const TARGET_MS = 500;
 /**
- * Waiting writes check at this interval whether the snapshot in progress allows the log to grow
- * further.
+ * While a snapshot is being written, the log may grow only in step with the snapshot's progress.
+ * Writes that this limit holds back are tried again at this interval.
  */
 const POLL_MS = 5;
 /**
@@ -54,17 +55,19 @@ interface QueuedWrite extends Write {
 }
 
 /**
- * Backpressure for writes that outpace a network link or a snapshot. Entries commit in log order,
- * so a keep-alive would wait for every large write before it, and its lease would expire. Writes
- * wait here instead if they exceed the window of bytes in flight, or the limit on log growth during
- * a snapshot. Each connection keeps its order, and connections are served round-robin.
+ * Backpressure for writes that outpace a network link or a snapshot. Entries commit in log order.
+ * If many large writes entered the log at once, a lease keep-alive behind them could commit too
+ * late, and the lease would expire.
+ * So a write waits here, before it is proposed, if it would exceed the window of bytes in flight or
+ * the limit on log growth during a snapshot. Each connection's writes stay in order, and
+ * connections are served round-robin.
  */
 export class WriteWindow {
   readonly #node: ServiceDependencies;
   readonly #logGrowthAllowance: LogAllowance;
   /**
-   * Queued writes by the client's address, which forwarding preserves. The first queue in the map
-   * is served next.
+   * Queued writes by client address. A write that a follower forwarded still has the original
+   * client's address. The first queue in the map is served next.
    */
   readonly #queues = new Map<string, Set<QueuedWrite>>();
   #inFlightBytes = 0;
@@ -79,7 +82,10 @@ export class WriteWindow {
     this.#logGrowthAllowance = new LogAllowance(node.driver);
   }
 
-  /** If true, `request` is admitted, and skips {@link add}. */
+  /**
+   * The fast path for small writes. Returns true if `request` may be proposed at once. Otherwise
+   * the caller must pass it to {@link add}.
+   */
   tryAdmit(request: WriteRequest, { address }: Caller): boolean {
     const sizeBytes = loggedBytes(request);
     if (sizeBytes >= LARGE_BYTES || this.#queues.has(address)) return false;
@@ -87,8 +93,8 @@ export class WriteWindow {
   }
 
   /**
-   * Calls `propose` now or later. The queues are bounded, because the front ends charge each
-   * request to the memory budget until its reply.
+   * Proposes the write now, or queues it. The queues need no size limit of their own, because each
+   * request is charged to the node's memory budget until it is answered.
    */
   add(write: Write, { address }: Caller): void {
     const sizeBytes = loggedBytes(write.request);
@@ -132,7 +138,10 @@ export class WriteWindow {
     propose(request, sizeBytes < LARGE_BYTES ? reply : this.#trackInFlight(sizeBytes, reply));
   }
 
-  /** Separate from `#start`, so that the closure does not retain the request's frame. */
+  /**
+   * Counts a write as in flight until its reply. This is a separate method so that the returned
+   * closure cannot capture the request, which would keep its receive buffer in memory.
+   */
   #trackInFlight(sizeBytes: number, reply: Reply): Reply {
     const startMs = this.#node.clock.nowMs();
     this.#inFlightBytes += sizeBytes;
@@ -171,7 +180,8 @@ export class WriteWindow {
     for (const [address, queue] of this.#queues) {
       const [next] = queue;
       if (next === undefined) continue;
-      // Large writes do not pass each other, or the largest might never fit.
+      // Once one large write does not fit, hold back all later large writes in this pass. Otherwise
+      // they could keep the window full, and starve the largest write.
       this.#isWindowFull ||= !this.#fits(next.sizeBytes);
       if (this.#isWindowFull && next.sizeBytes >= LARGE_BYTES) continue;
       if (!this.#logGrowthAllowance.tryAdmit(address, next.sizeBytes)) {
@@ -198,8 +208,8 @@ export class WriteWindow {
 }
 
 /**
- * Copies a request that must wait, because its keys and values are views of a shared read buffer or
- * frame arena.
+ * Copies a request so that it can be queued. The original's keys and values point into a buffer
+ * that is shared with other requests.
  */
 export function copyRequest(request: WriteRequest): WriteRequest {
   const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);

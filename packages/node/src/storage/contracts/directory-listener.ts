@@ -7,6 +7,9 @@ export interface DirectoryListener {
    * has not been verified yet, so use anything built from the chunks only once it is open.
    */
   onSnapshotRead(chunk: Uint8Array): void;
-  /** The chunks so far belonged to the wrong snapshot. Discard them. */
+  /**
+   * The chunks so far came from a snapshot that turned out not to be the one to load. Discard them:
+   * reading starts over with the right snapshot.
+   */
   onSnapshotAgain(): void;
 }

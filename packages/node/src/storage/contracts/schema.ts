@@ -1,10 +1,14 @@
-/** The format of a new directory, which 0.1 can read; see docs/reference/data-directory.md. */
+/**
+ * The format of a new data directory. Release 0.1 can read it. See
+ * docs/reference/data-directory.md.
+ */
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
  * The highest directory format that this release opens. Formats 3 to 11 have the same tables as
- * format 2. They mark logs that may contain commands of store levels (versions of the command set)
- * 2 to 10, which earlier releases would skip.
+ * format 2. They only signal that the log may contain newer commands: those of versions 2 to 10 of
+ * the command set (the store level). An earlier release then refuses the directory, instead of
+ * skipping those commands.
  */
 export const FORMAT_NEWEST = 11;
 

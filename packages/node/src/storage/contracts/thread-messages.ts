@@ -18,8 +18,8 @@ export interface DirectoryIdentity {
   /** Wall-clock time of the bootstrap, in ISO 8601. Informational only. */
   readonly createdAt: string;
   /**
-   * How many times the directory has been opened, including this time. Durable before it is
-   * reported.
+   * How many times the directory has been opened, including this time. The storage thread syncs the
+   * new count to disk before it reports the directory as opened.
    */
   readonly bootNumber: number;
 }
@@ -97,8 +97,9 @@ export interface DirectoryContents {
   /** The index and term of the entry that precedes the first one in the log. */
   readonly beforeFirst: EntryId;
   /**
-   * After a damaged log was truncated: a bound on the entries that may have been lost. The node
-   * votes only for candidates whose logs reach it.
+   * Set after a damaged log was truncated: an upper bound on the last entry that the log held
+   * before. The node may have acknowledged the lost entries, so it votes only for candidates whose
+   * logs are at least as up to date as this bound.
    */
   readonly voteFloor: EntryId | null;
   /** Describes the damage that was found and truncated at startup, or null if there was none. */
@@ -109,15 +110,18 @@ export interface DirectoryContents {
 export interface FileLoss {
   readonly what: string;
   /**
-   * False if the file was overwritten: closing the database would then write its pages into the new
-   * contents.
+   * Whether it is safe to close the database. False if the file was overwritten in place: on close,
+   * SQLite would write the old database's pages into the file, and corrupt its new contents.
    */
   readonly mayClose: boolean;
 }
 
 /** A report from the storage thread. */
 export type StorageReport =
-  /** The log follows this snapshot, whose file can be verified while the log is read. */
+  /**
+   * Names the snapshot that precedes the log. Sent before the entries, so that the snapshot file
+   * can be verified while the log is still being read.
+   */
   | { readonly kind: "snapshotFound"; readonly point: SnapshotPoint }
   | { readonly kind: "entries"; readonly records: Uint8Array }
   /** Discard the entries received so far: the log will be sent again. */

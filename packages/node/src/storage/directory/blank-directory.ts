@@ -23,8 +23,8 @@ const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
 const LEARNER_FILE = "learner";
 
 /**
- * Files that a node may have left while it waited to become a member. `lock` and `starting.json` do
- * not indicate that there is data.
+ * Files that a node creates while it waits to become a member. A directory that contains only these
+ * still counts as empty.
  */
 const OWN_FILES = [...WAITING_FILES, LEARNER_FILE, RESTORE_FOLDER, "lock", "starting.json"];
 
@@ -50,8 +50,9 @@ export interface BlankDirectoryOptions {
 export type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
 
 /**
- * The directory of a node that has no data yet. The node's `WaitingRecord` is in a separate SQLite
- * file, whose lock keeps other processes out, as the lock of `raft.db` does later.
+ * The directory of a node that has no data yet, and waits to become a member. The node keeps its
+ * waiting state (`WaitingRecord`) in a SQLite file, `waiting.db`. That file's lock keeps other
+ * processes out, as the lock of `raft.db` does for a member.
  */
 export class BlankDirectory implements WaitingDirectory {
   readonly record: WaitingRecord | null;
@@ -88,7 +89,8 @@ export class BlankDirectory implements WaitingDirectory {
       fs.accessSync(directory, fs.constants.W_OK);
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
-      // By default, closing deletes the journal by path, which may be on another volume by then.
+      // By default, SQLite deletes its journal by path on closing. If a volume has been mounted
+      // over the directory by then, that would delete a file on the new volume.
       database.pragma("journal_mode = PERSIST");
       database.pragma("synchronous = FULL");
       database.pragma("fullfsync = ON");
@@ -109,8 +111,9 @@ export class BlankDirectory implements WaitingDirectory {
   }
 
   /**
-   * Whether a mount has hidden the directory. Copying a member's files into the directory
-   * deliberately does not trigger this, because the copy may be incomplete.
+   * Whether a volume has been mounted over the directory, in which case the node starts again on
+   * that volume. A member's files that are merely copied into the directory deliberately do not
+   * count, because the copy may be incomplete.
    */
   isCovered(): boolean {
     return this.#guard.isCovered();
@@ -165,9 +168,9 @@ export class BlankDirectory implements WaitingDirectory {
 
 /**
  * Finishes the creation of a member's directory by deleting `waiting.db`. Call it before the member
- * takes part in Raft. If that file outlived `raft.db`, the node could create an empty log under the
- * same incarnation (directory id), and vote twice in a term.
- *
+ * takes part in Raft. Otherwise, if `raft.db` were lost later, the node could use `waiting.db` to
+ * create an empty log under the same directory id. Its peers would not notice the loss, and it
+ * could vote twice in a term.
  * @throws StorageError `io`.
  */
 export function removeWaitingRecord(directory: string): void {
@@ -181,7 +184,10 @@ export function removeWaitingRecord(directory: string): void {
   }
 }
 
-/** Whether the node in `directory` took the place of a learner. */
+/**
+ * Whether the node in `directory` must stay a learner, because the member that it replaced was a
+ * learner.
+ */
 export function staysLearner(directory: string): boolean {
   return fs.existsSync(join(directory, LEARNER_FILE));
 }
@@ -207,7 +213,8 @@ function readRecord(database: Database, options: BlankDirectoryOptions): Waiting
   if (stored === null) return null;
   const { clusterId, nodeId, ...record } = stored;
   if (clusterId === options.clusterId && nodeId === options.nodeId) return record;
-  // A node without a reservation from `quorate init` may be renamed.
+  // The configured name or cluster id has changed. That is allowed until `quorate init` has
+  // reserved the node for a new cluster: the old record is simply ignored.
   if (record.reservations.length === 0) return null;
   throw new StorageError({
     code: "otherNode",

@@ -16,12 +16,15 @@ import { findSystemCause } from "../log/write-probe.ts";
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
 /**
- * Entries that file systems create in a new volume. The manual also tells operators to move old
- * data into `lost+found`.
+ * Names that do not make a directory count as non-empty. File systems create `lost+found` in a new
+ * volume, and the manual tells operators to move old data there.
  */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
 
-/** The folder that bin/compile-cache.js creates among the user's caches, before a node starts. */
+/**
+ * The name of the folder that bin/compile-cache.js creates in the user's cache directory, before a
+ * node starts.
+ */
 const COMPILE_CACHE = "quorate-compiled";
 
 export interface BootstrapOptions {
@@ -44,7 +47,10 @@ export interface BootstrapOptions {
    * snapshot file.
    */
   readonly restored?: EntryId;
-  /** The format of that snapshot. Default: that of a new directory. */
+  /**
+   * For a restore: the data format version of the initial snapshot. Default:
+   * `FORMAT_FIRST_RELEASE`.
+   */
   readonly formatVersion?: number;
   /** The initial rows of the `peers` table. */
   readonly peers?: readonly (readonly [NodeId, PeerIdentity])[];

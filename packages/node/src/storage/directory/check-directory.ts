@@ -56,7 +56,10 @@ function namesIn(directory: string): string[] | null {
   }
 }
 
-/** A dangling link is not a missing directory: its disk may just not be mounted. */
+/**
+ * Whether `path` is a symbolic link. Listing a dangling link also fails with ENOENT, but must not
+ * count as a missing directory: the target's disk may just not be mounted.
+ */
 function isLink(path: string): boolean {
   return fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
@@ -72,7 +75,11 @@ function notBootstrapped(directory: string, what: string): StorageError {
   });
 }
 
-/** A directory with a node's other files but no database must not be reused for a new node. */
+/**
+ * The error for a directory without a database. If a node's other files are there, the database was
+ * lost: the error is then `damaged`, so that the directory is not reused for a new node. Otherwise,
+ * or after an unfinished bootstrap, it is `notBootstrapped`.
+ */
 function missingDatabaseError(directory: string, names: readonly string[]): StorageError {
   const orphan = names.find(
     (name) => name === SNAPSHOTS_FOLDER || /^raft\.db(?:-wal|\.damaged|-wal\.damaged)$/u.test(name),

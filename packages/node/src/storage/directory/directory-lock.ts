@@ -35,10 +35,11 @@ export type LockState =
   | { readonly kind: "free" };
 
 /**
- * Identifies the process that has a data directory open: a unix socket that replies to each
- * connection with one line of JSON. Mutual exclusion comes from SQLite's lock on the database file,
- * which the kernel releases when the process dies. Only the holder of that lock creates or removes
- * the socket, so a dead process's socket can be replaced without a race.
+ * A unix socket that tells other processes who has a data directory open. It replies to each
+ * connection with one line of JSON.
+ * The socket itself excludes nobody. That is done by SQLite's lock on the database file, which the
+ * kernel releases when the process dies. Only the holder of SQLite's lock creates or removes the
+ * socket, so a dead process's socket can be replaced without a race.
  */
 export class DirectoryLock {
   readonly #server: Server;
@@ -82,8 +83,8 @@ export class DirectoryLock {
   }
 
   /**
-   * Removes the socket. Call it before unlocking the database, after which the path may be another
-   * process's.
+   * Removes the socket. Call this before unlocking the database. Afterwards, another process may
+   * have created its own socket at the same path.
    */
   async release(): Promise<void> {
     for (const socket of this.#connections) socket.destroy();

@@ -45,7 +45,10 @@ export function contradictedError(directory: string, evidence: string): StorageE
   });
 }
 
-/** Why a node cannot run on a replaced directory. `autoJoin` is the node's setting. */
+/**
+ * The error with which a node refuses to run on data that a restore or recovery has superseded. The
+ * advice on rejoining depends on the node's `autoJoin` setting.
+ */
 export function replacedError(directory: string, autoJoin: boolean): StorageError {
   const rejoin = autoJoin
     ? "start the node again: it joins by itself"

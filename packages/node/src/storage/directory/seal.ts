@@ -13,7 +13,8 @@ export interface SecurityFlags {
 
 /**
  * The durable record that `quorate recover` has stopped this member after its cluster lost quorum.
- * The member's log is frozen, and it takes no further part in the old cluster.
+ * The member is then called sealed: its log is frozen, and it takes no further part in the old
+ * cluster.
  */
 export interface Seal {
   readonly clusterId: ClusterId;
@@ -24,11 +25,15 @@ export interface Seal {
    * this node.
    */
   readonly folder: string;
-  /** The security flags that protect the old data while the node has no store to read them from. */
+  /**
+   * The old cluster's security flags. They are normally read from the store, but a sealed node runs
+   * without one and must still protect the old data.
+   */
   readonly flags: SecurityFlags;
   /**
-   * The rows that record a held (not yet confirmed) upgrade, to copy into the new data directory.
-   * Absent from seals that version 0.2.0 wrote.
+   * The rows of the `peers` table that record that an upgrade is on hold until `quorate
+   * finish-upgrade`. They are copied into the new data directory. Absent from seals that version
+   * 0.2.0 wrote.
    */
   readonly hold?: PeerRows;
 }
@@ -44,7 +49,10 @@ export interface SealStore {
   recoveredBy(): RecoveryPlan | null;
 }
 
-/** The data that a sealed node has set aside. Every change is durable on return, or throws. */
+/**
+ * A sealed node's data from the old cluster. A method that changes it returns only once the change
+ * is durable, and otherwise throws.
+ */
 export interface SealedData {
   readonly seal: Seal;
   reseal(seal: Seal): void;
@@ -52,9 +60,9 @@ export interface SealedData {
   unseal(): void;
   /** Streams the snapshot to `listener`, and returns the log. */
   read(listener: DirectoryListener): Promise<RecoveredState>;
-  /** Reads that snapshot again, on demand. */
+  /** Reads the same snapshot as `read`, in chunks that the caller pulls. */
   readSnapshot(point: SnapshotPoint): Chunks;
-  /** When its snapshot was written, in ms since 1970. 0 without one. */
+  /** When the snapshot was written, in ms since 1970. 0 if there is no snapshot. */
   snapshotTimeMs(): number;
   /**
    * The size of the backup file that `writeCopy` makes of the old data. Null until that file is
@@ -65,7 +73,10 @@ export interface SealedData {
   readCopy(offset: number, maxBytes: number): Promise<Uint8Array>;
 }
 
-/** Why a node with `log` is not the survivor that `plan` describes, or null if it is. */
+/**
+ * Checks that `plan` lists this node as a surviving member, with the same log. Returns the
+ * mismatch, or null if there is none.
+ */
 export function checkSurvivor(log: SurvivorLog, plan: RecoveryPlan): string | null {
   const planned = plan.survivors.find(({ id }) => id === log.id);
   if (planned?.incarnation !== log.incarnation || planned.name !== log.name) {

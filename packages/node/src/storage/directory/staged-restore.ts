@@ -15,28 +15,30 @@ import { errorCode, fromSystemError } from "../failures/storage-error.ts";
 import type { DirectoryGuard } from "../failures/directory-guard.ts";
 
 /**
- * Holds a restore's initial snapshot until `raft.db` refers to it. A `snapshots` folder without
- * `raft.db` would look like data loss.
+ * The folder in which a restore keeps (stages) its snapshot until `raft.db` refers to it. The
+ * snapshot cannot go straight into `snapshots`: at startup, that folder without a `raft.db` would
+ * look like data loss.
  */
 export const RESTORE_FOLDER = "restoring";
 
 const UNFINISHED_FILE = "unfinished";
 
 /**
- * Matches `<origin>.<stateHash>.<index>-<term>.snap`. The name holds all of the staged snapshot's
- * metadata, so one rename publishes both atomically.
+ * Matches `<origin>.<stateHash>.<index>-<term>.snap`, where `origin` is the restored cluster's
+ * unique id. All of the metadata is in the name, so one atomic rename stores the snapshot and its
+ * metadata together.
  */
 const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
 
 /**
- * The offset of the snapshot content's version, after four magic bytes. That version is also the
- * format version of a directory that holds the snapshot.
+ * Where a snapshot file stores its format version: after the header and four magic bytes. A data
+ * directory that holds the snapshot gets the same format version.
  */
 const FORMAT_OFFSET = HEADER_BYTES + 4;
 
 /**
- * Sync periodically: a single sync at the end could exceed the restore command's timeout, which
- * restarts whenever there is progress.
+ * The file is synced each time this many bytes have been written. The restore command times out if
+ * it sees no progress, and one long sync at the end could trigger that.
  */
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
 
@@ -114,7 +116,7 @@ export class StagedRestore implements RestoreStaging {
     return Math.max(FORMAT_FIRST_RELEASE, Math.min(bytes.readUInt32BE(), FORMAT_NEWEST));
   }
 
-  /** Durable on return. */
+  /** Durably deletes the staged snapshot. */
   discard(): void {
     this.#guard.check();
     this.#state = null;

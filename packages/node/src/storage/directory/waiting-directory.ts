@@ -9,10 +9,10 @@ import type {
 } from "@quorate/wire";
 import type { PeerIdentity } from "../contracts/thread-messages.ts";
 
-/** Rows of the table of peers. */
+/** Rows of the `peers` table, which stores the identity that each peer last presented. */
 export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 
-/** What a node without data keeps across restarts. */
+/** What a node keeps across restarts while it has no data and waits to create or join a cluster. */
 export interface WaitingRecord {
   /** The incarnation (unique id) that the node's data directory will have. */
   readonly incarnation: Incarnation;
@@ -32,13 +32,16 @@ export interface InitialState extends EntryId {
   readonly stateHash: string;
 }
 
-/** Stages a restore's initial state, from the end of the upload until the node becomes a member. */
+/**
+ * Keeps the uploaded state of a restore on disk until the node becomes a member of the restored
+ * cluster.
+ */
 export interface RestoreStaging {
   /** The durable state, or null. */
   readonly state: InitialState | null;
   /**
-   * Replaces the state. It is durable when the promise resolves. Calls must not overlap, and each
-   * chunk is valid until the next is asked for.
+   * Replaces the staged state, which is durable when the promise resolves. Calls must not overlap.
+   * The caller may reuse a chunk's buffer as soon as the next chunk is requested.
    */
   write(
     state: InitialState,
@@ -61,12 +64,18 @@ export interface DirectoryPlan {
   readonly restored?: InitialState & { readonly addresses: readonly MemberAddress[] };
 }
 
-/** The locked directory of a node that has no data yet. Its writes are durable on return, or throw. */
+/**
+ * The locked directory of a node that has no data yet. Each write is durable when the method
+ * returns, and throws if it fails.
+ */
 export interface WaitingDirectory {
   /** Null at the first start. */
   readonly record: WaitingRecord | null;
   readonly stage: RestoreStaging;
-  /** Whether its path leads to another directory by now, such as a volume that was mounted late. */
+  /**
+   * Whether the directory's path now leads to a different directory, for example because a volume
+   * was mounted over it after the node started.
+   */
   isCovered(): boolean;
   save(record: WaitingRecord): void;
   /** Turns it into a member's directory, atomically. */

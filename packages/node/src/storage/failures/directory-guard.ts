@@ -3,9 +3,10 @@ import * as fs from "node:fs";
 import { errorCode, StorageError } from "./storage-error.ts";
 
 /**
- * Notices that a data directory's path now leads elsewhere, as when a volume is mounted over it. Open
- * files stay in the old directory, so a write by path would split the data and damage both. Check
- * before each creation, rename or deletion.
+ * Detects that a data directory's path now leads to another directory, as when a volume is mounted
+ * over it. Open files stay in the old directory, but new files would go to the new one. That would
+ * split the data and damage both directories. Call {@link check} before creating, renaming or
+ * deleting a file.
  */
 export class DirectoryGuard {
   readonly directory: string;
@@ -17,8 +18,8 @@ export class DirectoryGuard {
   }
 
   /**
-   * Whether the path now leads to another directory. False while it leads nowhere, as between two
-   * renames.
+   * Whether another directory now covers (hides) the original one at this path. False if nothing
+   * exists at the path, as happens between two renames.
    */
   isCovered(): boolean {
     return (inodeOf(this.directory) ?? this.#inode) !== this.#inode;

@@ -8,7 +8,10 @@ export const FILE_CHECK_MS = 1000;
 
 const BIGINT = { bigint: true } as const;
 
-/** Says why `path` no longer leads to the file that `descriptor` is open on, or returns null. */
+/**
+ * Checks that `path` still refers to the file that is open as `descriptor`. Returns a message if
+ * that file was deleted, moved or replaced, and otherwise null.
+ */
 export function findLoss(path: string, descriptor: number): string | null {
   try {
     return describeIfReplaced(path, fs.statSync(path, BIGINT), fs.fstatSync(descriptor, BIGINT));

@@ -22,12 +22,15 @@ export const STORAGE_ERROR_CODES = [
 /** Why a data directory is unusable. The error itself states the remedy. */
 export type StorageErrorCode = (typeof STORAGE_ERROR_CODES)[number];
 
-/** The parts of a {@link StorageError}'s message: "subject verb. remedy". */
+/**
+ * The parts of a {@link StorageError}. Its message is `<subject> <verb>. <remedy>`, as in "/data/n1
+ * is in use by another process. Stop that process".
+ */
 export interface StorageErrorFields {
   readonly code: StorageErrorCode;
   /** The path of the affected directory or file. */
   readonly subject: string;
-  /** What is wrong with it. */
+  /** What is wrong, as a phrase that follows the path: "is in use by another process". */
   readonly verb: string;
   /** What the operator can do. */
   readonly remedy: string;
@@ -88,7 +91,10 @@ export function isLocked(error: unknown): boolean {
   return /^SQLITE_(?:BUSY|LOCKED)/u.test(errorCode(error) ?? "");
 }
 
-/** Whether `error` means that the disk is full or the quota is exhausted. */
+/**
+ * Whether `error` means that the disk is full or the quota is exhausted. `isOfRoom` tells a
+ * shortage of disk space from other shortages, such as of memory.
+ */
 export function isOutOfSpace(error: unknown): boolean {
   return shortageOf(errorCode(error))?.isOfRoom === true;
 }
@@ -130,8 +136,8 @@ function sqliteNotLoaded(path: string, cause: unknown): StorageError {
 
 /**
  * Converts a SQLite or file system error on `path` into a StorageError.
- *
- * @throws InvariantError if `error` is one: a bug is not an operational error.
+ * @throws InvariantError if `error` is an InvariantError. It is rethrown, so that a bug is not
+ * reported as a disk problem.
  */
 export function fromSystemError(path: string, activity: string, error: unknown): StorageError {
   if (error instanceof InvariantError) throw error;
@@ -142,7 +148,8 @@ export function fromSystemError(path: string, activity: string, error: unknown):
   if (code === "ERR_DLOPEN_FAILED" || code === "MODULE_NOT_FOUND") {
     return sqliteNotLoaded(path, error);
   }
-  // SQLITE_ERROR: one of our statements does not match the tables in the file.
+  // SQLITE_ERROR also counts as damage: it means that the file's tables are not those that our SQL
+  // expects.
   const isUnreadable = code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB";
   if (isUnreadable || code === "SQLITE_ERROR") {
     return damaged(path, `SQLite reported ${code} while ${activity}`, error);

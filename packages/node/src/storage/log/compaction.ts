@@ -16,7 +16,10 @@ const SPARE_BYTES = 4 * 1024 * 1024;
 /** A step works in slices of this size, and checks its deadline after each slice. */
 const SLICE_BYTES = 64 * 1024;
 
-/** However slow the disk is, old rows are deleted this many times as fast as new ones are added. */
+/**
+ * A step ignores its deadline until it has deleted this many times the bytes appended since the
+ * previous step. So compaction keeps up with writes even on a slow disk.
+ */
 const DELETE_RATIO = 2;
 
 interface RowSlice {
@@ -26,12 +29,12 @@ interface RowSlice {
 }
 
 /**
- * Incrementally deletes the rows that a snapshot covers, and frees their pages. A crash midway
+ * Incrementally deletes the log rows that a snapshot covers, and frees their pages. A crash midway
  * leaves rows that the next start ignores and deletes.
- *
- * Writes wait for the current step, and SQLite reads every page that it frees or moves. These pages
- * are old. If they have left the page cache, they are read from disk one at a time, and a full step
- * would take 50 ms or more. A step therefore ends early once `isPastDeadline` returns true.
+ * A step blocks log writes, so it must be short. But SQLite reads every page that it frees or
+ * moves, and these old pages may have left the page cache. Reading them from disk one at a time can
+ * make a full step take 50 ms or more. A step therefore ends early once `isPastDeadline` returns
+ * true.
  */
 export class Compaction {
   readonly #database: Database;
@@ -110,7 +113,10 @@ export class Compaction {
     return true;
   }
 
-  /** The next slice, of at most `maxCount` rows. Reads no row beyond it. */
+  /**
+   * Finds the next slice of rows to delete: at most `maxCount` rows, and about `SLICE_BYTES`. It
+   * iterates, so that SQLite reads no rows beyond the slice.
+   */
   #oldestRows(maxCount: number): RowSlice | null {
     let lastIndex = 0;
     let count = 0;

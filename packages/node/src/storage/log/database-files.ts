@@ -5,14 +5,15 @@ import { findLoss } from "../failures/lost-files.ts";
 import type { WalFile } from "./wal-file.ts";
 
 /**
- * How much of the database file is fingerprinted. The first pages hold the term, the vote, the
- * commit index and the root of the log.
+ * How many bytes at the start of the database file are checksummed to detect an overwrite. These
+ * pages hold the term, the vote, the commit index and the root page of the log table.
  */
 const HEAD_BYTES = 128 * 1024;
 
 /**
- * Notices that an open database or its write-ahead log was deleted, replaced or overwritten. SQLite
- * does not: it keeps writing to its descriptors. Timestamps are ignored, so that `touch` is harmless.
+ * Detects that an open database or its write-ahead log was deleted, replaced or overwritten. SQLite
+ * itself would not notice, and would keep writing to its open file descriptors. Timestamps are
+ * ignored, so that `touch` is harmless.
  */
 export class DatabaseFiles {
   readonly #path: string;
@@ -73,7 +74,10 @@ export class DatabaseFiles {
       : null;
   }
 
-  /** Close the database first: closing any descriptor of a file releases the process's locks on it. */
+  /**
+   * Call only after SQLite has closed the database. Under POSIX, closing any descriptor of a file
+   * releases all of the process's locks on that file, including SQLite's.
+   */
   close(): void {
     fs.closeSync(this.#descriptor);
   }

@@ -27,6 +27,10 @@ interface SnapshotRow extends Checksummed {
   readonly configurationIndex: number;
 }
 
+/**
+ * `beforeFirst` is the entry just before the first stored one. The vote floor is where the log
+ * ended before damage truncated it, if that happened.
+ */
 interface LogBoundsRow extends Checksummed {
   readonly beforeFirstIndex: number;
   readonly beforeFirstTerm: number;
@@ -70,9 +74,8 @@ export class DatabaseLoader {
   }
 
   /**
-   * Compares the schema with the expected one. It can be corrupted like any other row, and has no
-   * checksum.
-   *
+   * Compares the schema with the expected one. SQLite stores the schema in rows, which can be
+   * corrupted like ours, but have no checksum.
    * @throws StorageError `damaged` if the schema is not that of this format.
    */
   checkSchema(): void {
@@ -107,9 +110,8 @@ export class DatabaseLoader {
 
   /**
    * Returns the stored state, and streams the log to `listener` up to the first damaged entry. If
-   * there is a `warning`, the result is the intact part, which must be made durable before it is
-   * used.
-   *
+   * an entry is damaged, the result has a `warning` and describes only the log before that entry.
+   * The caller must then persist this truncated state before using it.
    * @throws StorageError `damaged`. The listener must discard everything it has received.
    */
   contents(identity: DirectoryIdentity, listener: LoadListener): LoadedContents {
@@ -255,8 +257,8 @@ function schemaOf(database: Database): string {
 }
 
 /**
- * The more up-to-date of two vote floors. A vote floor is where the log ended before damage
- * truncated it: the node must not vote for a candidate that is behind it.
+ * The more up-to-date of two vote floors. The node may have acknowledged the entries that it lost
+ * to damage, so it must not vote for a candidate whose log ends before the floor.
  */
 function higherVoteFloor(stored: EntryId | null, found: EntryId | null): EntryId | null {
   if (stored === null || found === null) return stored ?? found;
@@ -287,20 +289,19 @@ function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryI
 }
 
 /**
- * Has SQLite check the structure of its pages. With a corrupted structure, every row that is read
- * can look valid while others are missing or stale, and a write can fail or overwrite a page in
- * use.
- *
+ * Runs SQLite's check of the database's page structure. If that structure is corrupted, the rows
+ * that are read can all look valid while other rows are missing or stale. A write could also fail,
+ * or overwrite a page in use.
  * @throws StorageError `damaged`.
  */
 function checkPages(database: Database, path: string): void {
-  // Skip constraint checks: an entry that violates one also fails its checksum, and can be
-  // replicated again.
+  // Ignore CHECK constraints, so that one bad log entry does not fail the whole database. Such an
+  // entry is caught later by its checksum, and the leader can send it again.
   database.pragma("ignore_check_constraints = ON");
   const result = database.pragma("quick_check(1)", { simple: true });
   database.pragma("ignore_check_constraints = OFF");
   if (result === "ok") return;
-  // The description follows a heading line.
+  // SQLite's report is a heading line followed by the problem. Keep only the problem.
   const what = String(result)
     .split("\n")
     .findLast((line) => line !== "");

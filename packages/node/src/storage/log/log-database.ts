@@ -37,6 +37,10 @@ export const SYNCHRONOUS_NORMAL = 1;
 
 interface LogBounds {
   readonly beforeFirst: EntryId;
+  /**
+   * Where the log ended before it was damaged, or null. The node refuses its vote to candidates
+   * whose logs are behind this entry.
+   */
   readonly voteFloor: EntryId | null;
 }
 
@@ -86,7 +90,10 @@ export class LogDatabase {
     this.#compaction = new Compaction(database, contents.beforeFirst.index);
   }
 
-  /** Counts this start in the boot number, durably, and returns the new identity. Call it once. */
+  /**
+   * Durably increments the boot number, which counts the node's starts, and returns the updated
+   * identity. Call it once.
+   */
   prepareForWrites(sizeMaxBytes: number | null): DirectoryIdentity {
     // Syncs the migration of an older format, if any: no write may begin before it is durable.
     this.#wal.sync();
@@ -108,8 +115,9 @@ export class LogDatabase {
   }
 
   /**
-   * Returns the loss if a database file was deleted, replaced or overwritten, and otherwise null.
-   * After a loss nothing more may be committed, because the next start would not find it.
+   * Checks whether a database file was deleted, replaced or overwritten. Returns what happened, or
+   * null if nothing did. After such a loss nothing more may be committed, because the next start
+   * would not find those writes.
    */
   findLoss(): FileLoss | null {
     const files = this.#files;
@@ -204,9 +212,9 @@ export class LogDatabase {
   }
 
   /**
-   * Copies the write-ahead log into the database file; the next commit restarts the log. Returns
-   * false if the disk is full, in which case the log still has all the data.
-   *
+   * Copies the write-ahead log (WAL) into the database file, so that the next commit reuses the WAL
+   * from its start. Returns false if the disk is full, in which case the WAL still has all the
+   * data.
    * @throws StorageError as {@link LogDatabase.commit} does.
    */
   checkpoint(): boolean {
@@ -248,9 +256,9 @@ export class LogDatabase {
   }
 
   /**
-   * Returns normally if `error` means that a file of `sizeBytes` had no space to grow. If SQLite
-   * hides the cause, a probe write finds it.
-   *
+   * Returns normally if `error` means that a file of `sizeBytes` had no space to grow. Some SQLite
+   * errors do not reveal the system error behind them. For those, a test write to a temporary file
+   * finds it.
    * @throws StorageError with the system's error for any other cause.
    */
   #throwUnlessOutOfSpace(operation: string, error: unknown, sizeBytes: number): void {
@@ -336,8 +344,8 @@ export class LogDatabase {
 
   /**
    * Appends the entries in `records`, replacing any stored entries from their first index on. Each
-   * row reuses its encoded entry's checksum, which therefore also covers the transfer between
-   * threads.
+   * row stores the checksum that the main thread computed when it encoded the entry. So corruption
+   * on the way to the storage thread is detected too.
    */
   #writeEntries(records: Uint8Array): void {
     let isFirst = true;

@@ -45,16 +45,18 @@ export interface LogReadResult {
   /** A description of the damage, or null if the log is intact. */
   readonly damage: string | null;
   /**
-   * An upper bound on where the log ended before it was damaged: at least as up-to-date (Raft
-   * §5.4.1) as its last entry. Null if nothing is lost, or only entries that the snapshot covers.
+   * An upper bound on the last entry that the log had before it was damaged. This index and term
+   * are at least as up-to-date (Raft §5.4.1) as that entry's. Null if no entry was lost, or if the
+   * snapshot covers all lost entries.
    */
   readonly endBeforeDamage: EntryId | null;
 }
 
 /**
- * Reads a log whose pages have been verified, and stops before the first corrupted entry.
- * `onEntries` receives the entries in order, in chunks in the format of `encodeEntries`. The caller
- * must discard those up to the result's `beforeFirst`. `path` is used in error messages.
+ * Reads the Raft log from SQLite, and stops before the first corrupted entry. The database's pages
+ * must already have been verified. `onEntries` receives the entries in order, in chunks in the
+ * format of `encodeEntries`. Damage can move the log's start forward, so the caller must discard
+ * any received entries up to the result's `beforeFirst`. `path` is used in error messages.
  */
 export class LogReader {
   readonly #database: Database;
@@ -79,7 +81,11 @@ export class LogReader {
     this.#last = context.beforeFirst;
   }
 
-  /** @throws StorageError `damaged` if rows are missing, since their number is then unknown. */
+  /**
+   * Reads the whole log.
+   * @throws StorageError `damaged` if rows are missing, since it is then unknown how many entries
+   * were lost.
+   */
   read(): LogReadResult {
     const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#context.snapshot;
     let damage = this.#scan();
@@ -143,8 +149,9 @@ export class LogReader {
   }
 
   /**
-   * Verifies the table's last row even if the log appears empty. That row is then either a
-   * compacted entry, or an entry whose index was corrupted.
+   * Verifies the checksum of the table's last row. This matters when the log appears empty, because
+   * the scan then read no row. The last row may be a compacted entry that is not deleted yet, or a
+   * live entry whose index was corrupted.
    */
   #requireIntactLastRow(): void {
     const row = this.#lastRow();
@@ -154,7 +161,8 @@ export class LogReader {
 
   /**
    * Detects a last entry whose index was corrupted to a low value, so that it looks like a
-   * compacted row. This is cheap, because compacted rows are soon deleted.
+   * compacted row. Such a row matches its checksum when given the index that follows the log's end.
+   * There are few rows to try, because compacted rows are soon deleted.
    */
   #requireNoMisplacedLastEntry(): void {
     const index = this.#last.index + 1;

@@ -19,9 +19,10 @@ import type { DirectoryContents } from "../contracts/thread-messages.ts";
 export type NewContents = Omit<DirectoryContents, "warning">;
 
 /**
- * Creates a database file, for a new directory or from the intact part of a damaged one. On return
- * the file's contents are durable, but its directory entry is not. `writeLog` passes each chunk of
- * the log to its callback, in the format of `encodeEntries`.
+ * Creates a database file, either for a new data directory or to salvage the intact part of a
+ * damaged database. On return the file's contents are durable, but its parent directory has not
+ * been synced. `writeLog` supplies the Raft log: it must call `onEntries` with each chunk, in the
+ * format of `encodeEntries`.
  */
 export function writeNewDatabase(
   path: string,
@@ -36,7 +37,8 @@ export function writeNewDatabase(
     database.pragma(`page_size = ${PAGE_BYTES}`);
     database.pragma("auto_vacuum = INCREMENTAL");
     database.pragma("journal_mode = MEMORY");
-    // SQLite need not sync: nothing relies on the file until it has its final name.
+    // SQLite need not sync each write. The file is synced once below, and nothing relies on it
+    // until the caller has moved it into place.
     database.pragma("synchronous = OFF");
     database.pragma(`application_id = ${APPLICATION_ID}`);
     database.exec(SCHEMA);

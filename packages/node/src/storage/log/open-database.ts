@@ -190,10 +190,12 @@ function connectAndLoad(
 }
 
 /**
- * Checkpoints the recovered frames durably, and refills the write-ahead log with zeros. Frames that
- * a crash left beyond the end of the log have the same salts as new frames would. After a second
- * crash they would look like evidence of a lost commit. A checkpoint alone does not prevent this:
- * it changes the salts only if it had frames to copy.
+ * Checkpoints the frames that SQLite recovered, durably, and refills the write-ahead log with
+ * zeros.
+ * A crash can leave stale frames beyond the end of that log. SQLite marks frames with salts
+ * (numbers from the log's header), and new frames would get the same salts as the stale ones. After
+ * a second crash, `findDamage` would then mistake the stale frames for a lost commit. A checkpoint
+ * alone does not prevent this: it changes the salts only if it had frames to copy.
  */
 function resetWal(connection: Database, wal: WalFile): void {
   // The recovered frames may be only in the page cache.
@@ -268,9 +270,10 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
 
 /**
  * Closes a connection after `error`, and preserves the unverified write-ahead log for the next
- * start. Closing deletes that log, so it is renamed first and put back afterwards, unless another
- * process holds the lock. If this process dies in between, or another start has created a new log
- * by then, the directory stays unusable. That is safer than losing the log's contents.
+ * start. SQLite deletes that log on close, so it is moved to {@link damagedWalPath} first and put
+ * back afterwards. It is left alone if another process holds the lock.
+ * The log stays at that path if this process dies in between, or if another start has created a new
+ * log meanwhile. The database then cannot be opened, which is safer than losing the log's contents.
  */
 function closeUnverified(connection: Database, path: string, error: unknown): void {
   const walPath = `${path}-wal`;

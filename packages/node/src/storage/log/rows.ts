@@ -30,6 +30,11 @@ export function snapshotValues(point: SnapshotPoint): Values {
   return withChecksum([lastIncludedIndex, lastIncludedTerm, text, configurationIndex]);
 }
 
+/**
+ * The row of `log_bounds`. `beforeFirst` is the entry that precedes the log's first. `voteFloor` is
+ * set if entries were lost to disk damage: the node then votes only for candidates whose logs are
+ * at least that up to date.
+ */
 export function logBoundsValues(beforeFirst: EntryId, voteFloor: EntryId | null): Values {
   const floor = voteFloor === null ? [null, null] : [voteFloor.index, voteFloor.term];
   return withChecksum([beforeFirst.index, beforeFirst.term, ...floor]);

@@ -5,7 +5,8 @@ import { findLoss } from "../failures/lost-files.ts";
 import { isOutOfSpace } from "../failures/storage-error.ts";
 
 /**
- * Up to this size the write-ahead log is overwritten in place, so commits change no file metadata.
+ * SQLite's write-ahead log file is filled with zeros to this size in advance. Commits then
+ * overwrite it instead of growing it, so their syncs need not update the file's metadata.
  */
 const WAL_PREFILL_BYTES: number = 8 * 1024 * 1024;
 
@@ -22,8 +23,9 @@ const CHECKSUMS_OFFSET = 16;
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
 /**
- * Prefill in small writes: Linux caches a file in units as large as the writes that created it, and
- * later scans a whole unit for each block that is written or synced.
+ * The size of each write when prefilling. Linux caches a file in units as large as the writes that
+ * created it. It later scans a whole unit whenever one block is written or synced, so large units
+ * would slow down commits.
  */
 const PREFILL_STEP_BYTES = 256 * 1024;
 
@@ -32,10 +34,12 @@ const MAGIC_LITTLE_ENDIAN = 0x377f0682;
 const MAGIC_BIG_ENDIAN = 0x377f0683;
 
 /**
- * Our own descriptor of an open database's `-wal` file. It stays open as long as the database,
- * because Linux reports a failed write-back once to each descriptor that was open at the time. Only
- * the thread that holds the database's exclusive lock may use it. SQLite locks the database file
- * and never this one, so closing the descriptor releases no lock.
+ * Direct access to an open SQLite database's `-wal` file, through a descriptor separate from
+ * SQLite's. Only the thread that holds the database's exclusive lock may use it.
+ * The descriptor stays open as long as the database, because Linux reports a failed write-back only
+ * to descriptors that were open at the time, once to each. Closing a descriptor drops the process's
+ * locks on its file. That is harmless here, because SQLite locks the database file and never the
+ * `-wal` file.
  */
 export class WalFile {
   readonly #prefillBytes: number;
@@ -58,14 +62,17 @@ export class WalFile {
     return fs.fstatSync(this.#descriptor).size;
   }
 
-  /** Says why `path` no longer leads to this file, or returns null. */
+  /**
+   * Checks whether the file at `path` was deleted or replaced while open. Returns a description of
+   * what happened, or null if it is still this file.
+   */
   findLoss(path: string): string | null {
     return findLoss(path, this.#descriptor);
   }
 
   /**
-   * The log's checksum after `frames` frames, or null if any frame from number `from` up to there
-   * is missing.
+   * The log's cumulative checksum after its first `frames` frames. Returns null if one of the
+   * frames numbered `from` to `frames - 1` is missing.
    */
   checksumAfter(frames: number, from: number = frames - 1): string | null {
     const header = this.#read(0, HEADER_BYTES);
@@ -103,21 +110,21 @@ export class WalFile {
   }
 
   /**
-   * Returns evidence that the log was once longer than what SQLite recovered, or null if there is
-   * none. SQLite silently stops at the first frame with a bad checksum. A crash can tear one
-   * transaction, but only one, because the next does not begin until the previous one is synced. So
-   * frames of this log that follow a lost commit prove that durable data is gone. If either a crash
-   * or corruption could explain the frames, we assume a crash, because a node that refuses to start
-   * has to be replaced.
-   *
+   * Looks for durable transactions that SQLite's recovery has dropped, and returns a description of
+   * the damage, or null. SQLite silently stops at the first frame with a bad checksum.
+   * A crash can tear only the last transaction, because each is synced before the next begins. So
+   * if the dropped frames contain a commit and then more frames of this log, that commit was
+   * durable, and has been lost to corruption. If a crash could also explain the frames, we assume a
+   * crash, because a node that refuses to start has to be replaced.
    * @param validFrames The number of frames that SQLite found valid.
    */
   findDamage(validFrames: number): string | null {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null) return null;
     if (isZero(header)) {
-      // A crash cannot leave data behind a zero header, so that is damage: the header reaches the
-      // disk before any frame, and only after the old contents are gone.
+      // A header of zeros with data after it means damage. A crash cannot cause that, because the
+      // disk is updated in this order: the old contents are removed, then the header is written,
+      // then the frames.
       return this.#isEmpty() ? null : "the header of the write-ahead log is missing";
     }
     if (!isValidHeader(header)) return "the header of the write-ahead log has a wrong checksum";
@@ -137,9 +144,11 @@ export class WalFile {
   }
 
   /**
-   * Whether the frame at `position`, which has two predecessors, was written completely. One of
-   * those may be the frame that stopped SQLite, so this accepts a checksum that continues from
-   * either the previous frame's stored checksums or its recomputed ones.
+   * Whether the frame at `position` was written completely, judging by its checksum. At least two
+   * frames must precede it.
+   * A frame's checksum continues from the previous frame's, but that frame may be the corrupt one.
+   * So two starting values are tried: the checksum stored in the previous frame, and the same
+   * checksum recomputed from the frame before that.
    */
   #isComplete(position: number, header: DataView): boolean {
     const frameBytes = frameBytesOf(header);
@@ -156,10 +165,12 @@ export class WalFile {
   }
 
   /**
-   * Durably erases the frames that a rolled-back transaction wrote after the first `frames`.
-   * Otherwise, if a crash later tore a shorter transaction, they would look like proof that it was
-   * durable and then lost. A copy-on-write file system may have no space for this. The call can then
-   * be repeated.
+   * Keeps the first `frames` frames, and durably erases the later ones, which a rolled-back
+   * transaction wrote. Otherwise a shorter transaction could overwrite only some of them. If a
+   * crash tore that transaction, {@link findDamage} would take the leftover frames as proof that it
+   * had been durable.
+   * On a copy-on-write file system, erasing can fail for lack of space. It is safe to call this
+   * again.
    */
   eraseAfter(frames: number): void {
     const header = this.#read(0, HEADER_BYTES);
@@ -176,7 +187,8 @@ export class WalFile {
       if (frameHeader === null || !belongsToLog(frameHeader, header)) break;
     }
     const zeros = new Uint8Array(FRAME_HEADER_BYTES);
-    // Backwards, so that a repeated call finds the frames that are left.
+    // Erase from the end. If this fails midway, the remaining frames still start at `frames`, where
+    // the next call looks for them.
     for (let frame = end - 1; frame >= frames; frame -= 1) {
       const position = positionOf(frame, header);
       for (let done = 0; done < zeros.length;) {
@@ -231,8 +243,9 @@ function isZero(view: DataView): boolean {
 
 /**
  * Whether a frame belongs to the log that starts with `header`, and not to an earlier log in the
- * same file. One matching salt is enough: the first is a counter, and the second is random for each
- * log. Both are in the same sector, so if only one matches, the other was corrupted on disk.
+ * same file. Each log has two salts, a counter and a random number, which its frames repeat. An
+ * earlier log's frame matches neither, so one match is enough. Both salts are in one sector and are
+ * written together, so a single mismatch means corruption on disk.
  */
 function belongsToLog(frameHeader: DataView, header: DataView): boolean {
   return [0, 4].some(

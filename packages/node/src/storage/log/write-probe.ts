@@ -48,9 +48,9 @@ export function findWriteError(path: string, offset: number): Error | null {
 }
 
 /**
- * Returns the system error behind a SQLite error in `directory`, or else `error` itself. A node must
- * recognize a lack of inodes or quota, because it can resume after those. Call it before any cleanup
- * that frees space.
+ * Returns the system error that caused a SQLite error in `directory`, or else `error` itself. The
+ * cause matters because a node that has run out of inodes or quota can resume once space is freed.
+ * Call this before any cleanup that frees space, or the test write may succeed.
  */
 export function findSystemCause(directory: string, error: unknown): unknown {
   if (!["SQLITE_CANTOPEN", ...AMBIGUOUS_SQLITE_ERRORS].includes(errorCode(error) ?? "")) {

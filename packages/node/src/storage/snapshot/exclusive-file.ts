@@ -14,9 +14,9 @@ interface Libc {
 let libc: Libc | null | undefined;
 
 /**
- * Whether no descriptor other than `descriptor` is open on its file, in any process or container.
- * Tests this by requesting a write lease, which Linux grants only in that case (fcntl(2)). Returns
- * false where the test is unavailable.
+ * Whether `descriptor` is the only open descriptor of its file, across all processes and
+ * containers. It tests this by requesting a kernel write lease on the file (F_SETLEASE in
+ * fcntl(2)), which Linux grants only in that case. Returns false where the test is unavailable.
  */
 export function isOnlyDescriptor(descriptor: number): boolean {
   if (libc === undefined) libc = loadLibc();

@@ -14,11 +14,10 @@ import { damaged, errorCode, fromSystemError } from "../failures/storage-error.t
 export type SnapshotPosition = Pick<SnapshotPoint, "lastIncludedIndex" | "lastIncludedTerm">;
 
 /**
- * Opens and verifies the snapshot file for `point`. Returns null if `point` is before the first
- * entry. It modifies nothing, so it can run before the rest of the directory is verified.
- * `onContent` receives the content as it is read, and returns false to stop. The content may be
- * used once the promise resolves.
- *
+ * Opens and verifies the snapshot file for `point`. Returns null if `point` has index 0, which
+ * means that there is no snapshot. It modifies nothing, so it can run before the rest of the
+ * directory is verified. `onContent` receives the content as it is read, and returns false to stop.
+ * That content is not verified until the promise resolves.
  * @throws StorageError `damaged` if the file is missing or corrupted, or `io`.
  */
 export async function openSnapshot(
@@ -34,9 +33,9 @@ export async function openSnapshot(
 }
 
 /**
- * Opens a partly received snapshot that is newer than `current` (the file for `point`), and deletes
- * all other snapshot files. The directory must be locked and verified.
- *
+ * Finds the snapshot files worth keeping, and deletes all others. It keeps `current`, the already
+ * opened file for `point`. It also opens and keeps one partly received newer snapshot, if there is
+ * one, so that its transfer can resume. The directory must be locked and verified.
  * @throws StorageError `io`.
  */
 export async function findSnapshots(

@@ -32,9 +32,8 @@ export class OpeningSnapshot {
   }
 
   /**
-   * Returns the open file of the snapshot that the database names, or null if `position` is before
-   * the first entry.
-   *
+   * Returns the open snapshot file for `position`, the snapshot position recorded in the database.
+   * Returns null if that position is index 0, which means that there is no snapshot yet.
    * @throws StorageError as {@link openSnapshot} does.
    */
   open(position: SnapshotPosition): Promise<StoredSnapshot | null> {
@@ -86,7 +85,10 @@ function newestIn(folder: string): SnapshotPosition | null {
   return positions.toSorted((a, b) => b.lastIncludedIndex - a.lastIncludedIndex)[0] ?? null;
 }
 
-/** Empty if the folder is missing or unreadable. The code that needs the folder reports that. */
+/**
+ * Lists the folder, or returns an empty list if it is missing or unreadable. Such an error is
+ * reported later, when the folder is actually needed.
+ */
 function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder);

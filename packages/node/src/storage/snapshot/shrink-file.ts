@@ -13,19 +13,18 @@ const STEP_PAUSE_MS = 50;
 const FIRST_PAUSE_MS = 500;
 
 /**
- * The file systems on which gradual truncation is safe: ext4, XFS and tmpfs, as statfs(2) names
- * them. A network or overlay file system may have readers that an fcntl(2) lease does not reveal,
- * and a copy-on-write one needs space to truncate.
+ * The file systems on which gradual truncation is safe: ext4, XFS and tmpfs, by their statfs(2)
+ * type. Other readers of a file are detected with an fcntl(2) lease, which can miss readers on a
+ * network or overlay file system. A copy-on-write file system needs free space to truncate.
  */
 export const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x01021994]);
 
 /**
- * Truncates a deleted file of `folder` step by step, and yields its size after each. Closing it
- * would free all blocks at once, which can stall every sync on the disk for over 100 ms.
- *
- * The file stays whole if a backup tool has a hard link to it or is still reading it, and if the
- * disk is so short of space that the caller should free it at once.
- *
+ * Gradually truncates a file that was deleted from `folder` but is still open, and yields its size
+ * after each step. Simply closing the file would free all blocks at once, which can stall every
+ * sync on the disk for over 100 ms.
+ * Does nothing if a backup tool has a hard link to the file or is still reading it. Also does
+ * nothing if the disk is so short of space that the caller should free the whole file at once.
  * @throws AbortError once `signal` is aborted.
  */
 export async function* shrinkDeletedFile(
@@ -38,7 +37,7 @@ export async function* shrinkDeletedFile(
   const { type, bavail, bsize } = await statfs(folder);
   if (bavail * bsize < 2 * size) return;
   await delay(FIRST_PAUSE_MS, undefined, { signal });
-  // A file without a name gets no new readers or links, so one check is enough.
+  // A deleted file cannot get new readers or hard links, so one check is enough.
   if (!LOCAL_FILE_SYSTEMS.has(type) || !isOnlyDescriptor(handle.fd)) return;
   // Truncate only at aligned offsets. Truncating inside a cached page zeroes the rest of the page,
   // which the kernel may still be sending for a completed sendfile(2) call.

@@ -10,7 +10,7 @@ import { errorCode } from "../failures/storage-error.ts";
  */
 export const CACHED_BYTES: number = 8 * 1024 * 1024;
 
-/** Size of one direct write. The log's syncs queue behind it. */
+/** Size of one direct write. An fsync of the Raft log may have to wait for such a write to finish. */
 export const BLOCK_BYTES: number = 512 * 1024;
 
 /** Memory alignment of a block for `O_DIRECT` (open(2)). No sector or page is larger. */

@@ -16,9 +16,10 @@ import { shrinkDeletedFile } from "./shrink-file.ts";
 const SHORTAGE_RETRY_MS = 500;
 
 /**
- * File operations and error handling for a snapshot folder. An operation waits and retries if a
- * resource is exhausted, except for a write that lacks space. Any other failure is fatal and
- * reported once. A failed sync is never retried, whatever the error.
+ * File operations and error handling for a snapshot folder. If a resource is exhausted, an
+ * operation waits and retries. There are two exceptions: a write that runs out of disk space fails
+ * at once, and a failed sync is never retried. A failure is fatal and reported once, unless
+ * {@link run} can just discard the file.
  */
 export class SnapshotDisk {
   readonly folder: string;
@@ -112,9 +113,9 @@ export class SnapshotDisk {
   }
 
   /**
-   * Runs `work`, then calls `onDone`. If `work` fails, the storage fails. Pass `onDiscarded` for
-   * work on an unfinished file that nothing relies on: if that file is missing or runs out of
-   * space, `onDiscarded` is called instead.
+   * Runs `work`, then calls `onDone`. An error in `work` is normally fatal for the storage. If
+   * `work` only touches an unfinished file that nothing relies on, pass `onDiscarded`. Then a
+   * missing file or a full disk is not fatal, and `onDiscarded` is called instead of `onDone`.
    */
   run<Result>(
     operation: string,
@@ -139,8 +140,9 @@ export class SnapshotDisk {
   }
 
   /**
-   * Creates an empty file, open for reading and writing. `waitsForFolder`: if the folder is a link
-   * whose target is gone, waits until an operator brings that back.
+   * Creates an empty file, open for reading and writing. The snapshot folder may be a symlink whose
+   * target is missing. With `waitsForFolder`, this waits until an operator restores the target,
+   * instead of failing.
    */
   async create(path: string, waitsForFolder = false): Promise<FileHandle> {
     // Free deleted snapshots first, or they would pile up under a heavy load.
@@ -222,12 +224,18 @@ export class SnapshotDisk {
     }
   }
 
-  /** Only the open is retried: a failed sync may have lost data. */
+  /**
+   * Opens a folder and syncs it. Opening may be retried, but the sync is not, because a failed sync
+   * may have lost data.
+   */
   async #syncFolder(folder: string): Promise<void> {
     await syncFolderAsync(await this.#runPathOperation(() => fs.open(folder, "r")));
   }
 
-  /** Runs an operation that names a path, which must still lead into the directory that was opened. */
+  /**
+   * Runs an operation that takes a path. Before each attempt, checks that the data directory has
+   * not been moved or replaced since the node opened it.
+   */
   #runPathOperation<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.#retryOnShortage(() => this.#guard.checkAsync().then(work));
   }

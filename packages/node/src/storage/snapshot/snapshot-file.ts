@@ -19,8 +19,9 @@ const ID_HEX_DIGITS = 32;
 
 const VERIFY_CHUNK_BYTES = 1024 * 1024;
 /**
- * The chunk size for verifying a file while the node serves requests. It is small, because all
- * chunks that were read ahead may be processed in one event loop iteration.
+ * The chunk size for verifying a file while the node serves requests. Several chunks are read
+ * ahead, and may all be processed in one event loop iteration. Small chunks keep that from delaying
+ * requests.
  */
 export const SERVING_CHUNK_BYTES: number = 128 * 1024;
 const READ_AHEAD_CHUNKS = 4;
@@ -53,9 +54,13 @@ export function snapshotFileName(lastIncludedIndex: number, lastIncludedTerm: nu
 }
 
 /**
- * 128 bytes: "QrteSnap"; version (u32, 1); CRC-32 of the bytes from 16 on; lastIncludedIndex,
- * lastIncludedTerm and totalBytes (u64 each); length (u8) and characters of the snapshot id; zeros.
- * Numbers are big-endian.
+ * Encodes a snapshot file's header of 128 bytes. Numbers are big-endian. The fields, by byte
+ * offset:
+ * - 0: "QrteSnap"
+ * - 8: the version, 1 (u32)
+ * - 12: the CRC-32 of the header from byte 16 on
+ * - 16, 24, 32: lastIncludedIndex, lastIncludedTerm, totalBytes (u64 each)
+ * - 40: the length of the snapshot id (u8), then its characters, then zeros
  */
 export function encodeHeader(header: SnapshotHeader): Uint8Array {
   const bytes = Buffer.alloc(HEADER_BYTES);

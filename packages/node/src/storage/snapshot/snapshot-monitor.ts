@@ -14,8 +14,8 @@ const REPAIR_CHECK_MS = 50;
 
 interface MonitorCallbacks {
   /**
-   * Called with a description when the snapshot file is lost and a new snapshot would repair that,
-   * and with null once it is repaired.
+   * Called when the snapshot file is found lost and taking a new snapshot would repair the loss.
+   * `loss` describes what happened. Called again with null after the repair.
    */
   readonly onChange: (loss: string | null) => void;
   readonly onUnrepairable: (loss: string) => void;
@@ -29,7 +29,10 @@ export class SnapshotMonitor {
   readonly #store: FileSnapshotStore;
   readonly #guard: DirectoryGuard;
   readonly #callbacks: MonitorCallbacks;
-  /** The device of the snapshots' folder at the previous check, or null if it was missing. */
+  /**
+   * The device id (`stat.dev`) of the snapshots' folder at the previous check, or null if the
+   * folder was missing.
+   */
   #device: Promise<number | null>;
   #isLost = false;
   /** Null once stopped. */
@@ -68,8 +71,8 @@ export class SnapshotMonitor {
   }
 
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {
-    // Do not repair if the device has changed. That means a mount or an unmount, and a new snapshot
-    // would vanish when it is undone.
+    // A changed device id means that a volume was mounted or unmounted there. Do not write a new
+    // snapshot: it would vanish as soon as somebody reverts the mount or unmount.
     const device = await this.#findDevice(SNAPSHOTS_FOLDER);
     if (device !== null && deviceBefore !== null && device !== deviceBefore) return false;
     // Do not repair if the database or the whole directory is gone too: a wiped directory must stay

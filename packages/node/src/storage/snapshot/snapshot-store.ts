@@ -38,8 +38,9 @@ export interface StoredSnapshot extends SnapshotHeader {
   /** The file's modification time when it was last known to be intact. */
   mtimeMs: number;
   /**
-   * Why the next start would not find this file, or null. Never cleared, even if the file comes
-   * back: only a newly written file is known to be durable.
+   * Why the file is lost (for example, deleted or overwritten), so that a restarted node could not
+   * load it. Null if it is not lost. Never cleared, even if the file comes back: only a newly
+   * written file is known to be durable.
    */
   loss: string | null;
 }
@@ -52,8 +53,8 @@ export interface FoundSnapshots {
 
 /**
  * Stores snapshots as files in a folder next to the database. `<index>-<term>.snap` is complete and
- * durable; `….part` is not. The storage creates this store, and notifies it of each snapshot
- * switch.
+ * durable; a file ending in `.part` is not. The database records which snapshot is current. When it
+ * switches to a new one, the node's storage, which owns this store, calls `switched`.
  */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #disk: SnapshotDisk;
@@ -141,7 +142,7 @@ export class FileSnapshotStore implements SnapshotStore {
     );
   }
 
-  /** Says why the next start would not find the current snapshot, or yields null. */
+  /** Checks that the current snapshot's file is still intact on disk. Returns the problem, or null. */
   async findLoss(): Promise<string | null> {
     const current = this.#current;
     if (current === null) return null;

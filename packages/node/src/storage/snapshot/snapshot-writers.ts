@@ -18,7 +18,10 @@ import {
   type SnapshotHeader,
 } from "./snapshot-file.ts";
 
-/** Bytes written between two syncs. The log's syncs queue behind each of them. */
+/**
+ * A snapshot file is synced each time this many bytes have been written. This keeps each sync
+ * short, which matters because the Raft log's syncs must wait for it.
+ */
 const SYNC_BYTES = 2 * 1024 * 1024;
 
 /** A partly received file. It is kept when its receiver aborts, so that the transfer can resume. */
@@ -184,8 +187,8 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
         this.#unsyncedBytes = 0;
         await handle.datasync();
       }
-      // Bytes written after an abort do not count: a resumed receiver starts at the offset before
-      // them.
+      // If this receiver was aborted during the write, do not count the chunk. A new receiver may
+      // already have resumed from the old `storedBytes`, and will write the chunk again.
       if (!this.#isAborted) partialFile.storedBytes += chunk.length;
       this.#disk.noteSize(handle, partialFile.storedBytes);
     };
@@ -244,7 +247,10 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   }
 }
 
-/** Whether the file matches its header. Gives up once the result is no longer wanted. */
+/**
+ * Reads the file back, passes its content to `check`, and returns whether the content matches the
+ * header. Stops early once `isWanted` returns false.
+ */
 function readBack(
   handle: FileHandle,
   header: SnapshotHeader,

@@ -18,13 +18,17 @@ import type {
 /** A write-ahead log of this size is checkpointed as soon as the thread is idle. */
 const CHECKPOINT_IDLE_BYTES = 1024 * 1024;
 /**
- * Under load, the write-ahead log is checkpointed at a random size in this range, which keeps it
- * within the prefilled file. The size is random because all members write the same bytes: otherwise
- * they would all pause for a checkpoint together, and commits would stall.
+ * Under load, SQLite's write-ahead log is checkpointed at a random size in this range, so that it
+ * does not outgrow the space preallocated for its file. The size is random because all members
+ * write the same bytes: otherwise they would all pause for a checkpoint together, and commits would
+ * stall.
  */
 const CHECKPOINT_MIN_BYTES = 3 * 1024 * 1024;
 const CHECKPOINT_MAX_BYTES = 5 * 1024 * 1024;
-/** Measuring the files costs as much as a small write, so it is done only after this many bytes. */
+/**
+ * Reading the files' sizes costs as much as a small write, so it is done only after this many bytes
+ * have been written.
+ */
 const UNMEASURED_MAX_BYTES = 256 * 1024;
 /**
  * The estimated bytes that a write adds to the write-ahead log besides its entries: up to four
@@ -76,8 +80,10 @@ export class StorageLoop {
   #hadRequest = false;
   #isFull = false;
   #retryTimer: Timer | null = null;
+  /** Whether a `shrink` request is in progress: the database file is then shrunk even under load. */
   #isShrinking = false;
   #fileCheckTimer: Timer | null = null;
+  /** Set once one of the database's files is found deleted, replaced or overwritten. */
   #loss: FileLoss | null = null;
 
   /** `openWal` replaces the default way of opening the write-ahead log. */
@@ -89,8 +95,8 @@ export class StorageLoop {
   }
 
   /**
-   * Reports the database's contents, or why it cannot be opened. In that case no request may
-   * follow.
+   * Opens the database and reports its contents. If it cannot be opened, reports why, and the
+   * caller must then send no requests.
    */
   open(): void {
     const host = this.#host;
@@ -214,7 +220,8 @@ export class StorageLoop {
   }
 
   #isCheckpointDue(database: LogDatabase, isIdle: boolean, compacted: boolean): boolean {
-    // Only a checkpoint truncates the file.
+    // Once compaction is done, shrinking still needs a checkpoint: nothing else truncates the
+    // database file.
     const needsTruncation = this.#isShrinking && !compacted && database.isFileOversized();
     if (!compacted) this.#isShrinking = false;
     const shouldMeasure = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
@@ -279,7 +286,10 @@ export class StorageLoop {
     }
   }
 
-  /** Drops writes that are still waiting for disk space. They were never acknowledged. */
+  /**
+   * Closes the database. Writes that are still waiting for disk space are dropped, which is safe
+   * because they were never acknowledged.
+   */
   #close(database: LogDatabase): void {
     this.#database = null;
     this.#idleTimer?.cancel();
@@ -291,7 +301,10 @@ export class StorageLoop {
     this.#host.report({ kind: "closed" });
   }
 
-  /** Leaves the database open, because closing it would write to a disk that has just failed. */
+  /**
+   * Reports a fatal error. The database is left open, because closing it would write to a disk that
+   * has just failed.
+   */
   #fail(error: unknown): void {
     if (this.#isExplainedByLoss()) return;
     this.#fileCheckTimer?.cancel();

@@ -22,7 +22,8 @@ export function serve(port: MessagePort, { options, memory }: ThreadData): void 
     {
       report: (report: StorageReport) => {
         const transfer = report.kind === "entries" ? [report.records.buffer as ArrayBuffer] : [];
-        // The most frequent report is sent as a bare number, which is faster to post than an object.
+        // "durable" is the most frequent report, so only its `ticket` (the write's sequence number)
+        // is sent. A number is faster to post than an object.
         port.postMessage(report.kind === "durable" ? report.ticket : report, transfer);
         if (report.kind === "closed") port.close();
       },

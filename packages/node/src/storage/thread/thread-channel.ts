@@ -23,10 +23,11 @@ const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
  * counts the requests sent, which are numbered from 1, modulo 2^32.
  */
 const SENT_COUNT = 0;
-/** The number of the request in shared memory, and the size of its records. */
+/** The sequence number of the request that is in shared memory. */
 const SHARED_REQUEST_NUMBER = 1;
+/** The size of that request's records (its encoded entries). */
 const SHARED_BYTES = 2;
-/** 1 while the thread will check for requests before it yields, and so needs no wake-up message. */
+/** 1 while the storage thread is polling for requests, and so needs no wake-up message. */
 const IS_RECEIVING = 3;
 const WORDS = 4;
 /** Where the shared batch's ticket is stored: the sequence number by which it is reported durable. */
@@ -121,7 +122,10 @@ export class RequestReceiver {
     this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
   }
 
-  /** Calls `onRequest` for each request that is not taken by {@link take}. */
+  /**
+   * Calls `onRequest` for each request, except those that the caller fetches itself with
+   * {@link take}.
+   */
   listen(onRequest: (request: StorageRequest) => void): void {
     const serve = (): void => {
       Atomics.store(this.#words, IS_RECEIVING, 1);

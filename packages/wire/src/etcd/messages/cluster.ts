@@ -1,4 +1,7 @@
-/* The Cluster service. */
+/*
+ * The protobuf messages of etcd's Cluster service. A field is `[number, type]`, followed by its
+ * JSON name if that is not the key in snake case.
+ */
 import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 
@@ -24,6 +27,7 @@ export const MemberAddResponse = messageOf("MemberAddResponse", {
 });
 export type MemberAddResponse = Decoded<typeof MemberAddResponse>;
 
+/** The request of MemberRemove and MemberPromote. */
 export const MemberRef = messageOf("MemberRef", {
   id: [1, "memberId", "ID"],
 });

@@ -1,4 +1,7 @@
-/* The Maintenance service. */
+/*
+ * The messages of etcd's Maintenance service. Each field is declared as `[protobuf field number,
+ * type, optional JSON name]`.
+ */
 import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 

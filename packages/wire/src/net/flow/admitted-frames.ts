@@ -8,12 +8,15 @@ import { FRAME_BODY_MAX_BYTES, FRAME_PREFIX_BYTES } from "../../protocol/limits.
 export const SMALL_BODY_BYTES: number = 8 * 1024;
 
 /**
- * How much of a large body is read before admission: enough for a request's id, or a Fragment's
- * header.
+ * How much of a large body is read before deciding whether to admit it. This is enough for a
+ * request's id, or for the header of a Fragment (one chunk of a larger frame).
  */
 const HEAD_BYTES = 32;
 
-/** A pacing sender interleaves at most one Ping and one Pong per this many bytes of data. */
+/**
+ * A client that uploads in Fragments sends Pings and Pongs between them. It sends at most one of
+ * each per this many bytes of data.
+ */
 const PACED_MIN_BYTES = 1024;
 const PING_MAX_BYTES = 24;
 
@@ -24,9 +27,9 @@ export interface FrameAdmission {
   /** Asked before each body is decoded. After false, reading stops until `Connection.resumeFrames`. */
   isReady(): boolean;
   /**
-   * Asked before a body above {@link SMALL_BODY_BYTES}. After `wait`, reading stops until
-   * `Connection.resumeFrames`, and it is asked again. After `skip`, the body is discarded as it arrives.
-   * `requestId` is null if the body is no request.
+   * Called before reading a body larger than {@link SMALL_BODY_BYTES}. If it returns `wait`,
+   * reading stops until `Connection.resumeFrames`, which calls it again. If it returns `skip`, the
+   * body is discarded as it arrives. `requestId` is null if the body is not a request.
    */
   admit(bodyBytes: number, requestId: number | null): "read" | "wait" | "skip";
   /** More of an admitted body has arrived. */
@@ -39,8 +42,9 @@ export interface FrameSink {
 }
 
 /**
- * Splits a client's byte stream into frame bodies, and can stop at any frame. The data of large
- * Fragments is not buffered twice: it passes straight to the reader of the frames that they carry.
+ * Splits a client's byte stream into frame bodies, and can pause before any frame. A nested reader
+ * reassembles frames that were sent as Fragments. The data of a large Fragment goes straight to
+ * that reader, so that it is not buffered twice.
  */
 export class AdmittedFrames {
   readonly #admission: FrameAdmission;
@@ -59,8 +63,9 @@ export class AdmittedFrames {
   /** A complete body that was not delivered yet. */
   #completeBody: Uint8Array | null = null;
   /**
-   * The number of Pings that may bypass admission, because stopping in the middle of an upload
-   * would buffer more of it.
+   * How many Pings or Pongs may still be delivered without asking `isReady`. They arrive between
+   * the Fragments of an upload. If reading paused at one of them, the Fragments behind it would
+   * pile up in the buffer.
    */
   #exemptPings = 0;
   #isStopped = false;
@@ -219,8 +224,8 @@ const PING_CODES: ReadonlySet<number | undefined> = new Set([CODECS.Ping.code, C
 const FALSE = 0xc2;
 const TRUE = 0xc3;
 /**
- * By MessagePack type byte: the size of a uint 8, 16 or 32, and of the length field of a bin 16 or
- * 32.
+ * These two tables map a MessagePack type byte to a size in bytes. The first gives the size of an
+ * unsigned integer, and the second the size of a binary value's length field.
  */
 const UINT_BYTES: Readonly<Record<number, number>> = { 0xcc: 1, 0xcd: 2, 0xce: 4 };
 const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };

@@ -15,14 +15,15 @@ const POLL_MS = 0.1;
  */
 const TURNS_MAX = 1000;
 /**
- * Misses (polls that end without a reply) tolerated before backoff, since the other side pauses for
- * timer ticks and garbage collection.
+ * The number of misses (polls that end without a reply) tolerated before backing off. Occasional
+ * misses are normal, because the other side pauses for timer ticks and garbage collection.
  */
 const MISSES_TOLERATED = 3;
 /** This many hits (polls that get a reply) cancel one miss. */
 const HITS_PER_MISS = 8;
 /**
- * Caps the backoff: one wait in about 2^MISSES_MAX still polls, to detect when polling pays again.
+ * Caps the backoff. After n misses, polling is skipped for the next 2^n sends. The cap ensures that
+ * a poll is still tried now and then, to notice when replies are fast again.
  */
 const MISSES_MAX = 10;
 

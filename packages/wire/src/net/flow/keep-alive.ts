@@ -8,7 +8,10 @@ export interface KeepAliveOptions {
   readonly silenceMs: number;
 }
 
-/** A round trip of more than twice the previous one, plus this margin, is measured again. */
+/**
+ * A round-trip time is an outlier if it exceeds twice the previous time plus this margin. An
+ * outlier is measured again.
+ */
 const JUMP_MARGIN_MS = 10;
 
 /** What a {@link KeepAlive} needs from its connection. */
@@ -22,9 +25,10 @@ export interface KeepAliveConnection {
 }
 
 /**
- * Sends Pings, measures round-trip times and detects silence. After a stall (a long garbage
- * collection, SIGSTOP), timers fire before the sockets are read. So only time in which this process
- * ran counts as silence, and the sockets are read once more before a timeout.
+ * Sends Pings, measures round-trip times and detects silence. After this process stalls (a long
+ * garbage collection, SIGSTOP), its timers fire before its sockets are read, so a healthy peer
+ * would look silent. To avoid that, stalls do not count as silence, and the sockets are read once
+ * more before a timeout is reported.
  */
 export class KeepAlive {
   roundTripMs: number | null = null;
@@ -68,7 +72,8 @@ export class KeepAlive {
   }
 
   /**
-   * The other side has read queued data, or has announced a pause. Both count as a sign of life.
+   * Call when the other side has read queued data, or has announced that it is pausing its reads.
+   * Either shows that it is alive.
    */
   drained(): void {
     this.#blockedSince = null;
@@ -117,8 +122,8 @@ export class KeepAlive {
     this.#lastTickAt = now;
     this.#blockedSince = this.#connection.isBlocked() ? (this.#blockedSince ?? now) : null;
     if (this.#isOverdue()) {
-      // Two turns: the first finishes the current poll phase, and the second polls every socket
-      // again.
+      // Data may be waiting unread, so check again after two event loop turns. The first finishes
+      // the current poll phase, and the second polls every socket again.
       this.#stack.soon(() => this.#stack.soon(() => this.#notifyIfOverdue()));
     } else {
       this.#ping();

@@ -1,18 +1,24 @@
 import { unclearedBytes } from "../../protocol/bytes.ts";
 
 /**
- * A frame below this size may be a view into the encoder's arena, and so keep a much larger buffer
- * alive.
+ * A frame below this size may be a view into the encoder's shared output buffer. Keeping such a
+ * frame keeps that whole buffer from being garbage collected.
  */
 const VIEW_BELOW_BYTES: number = 32 * 1024;
 
-/** The unit in which a queue allocates memory for copies. */
+/** The size of the blocks into which `addLongLived` copies small frames. */
 const BLOCK_BYTES: number = 8 * 1024;
 
-/** Frames below this size are concatenated: one small copy costs less than another iovec. */
+/**
+ * Frames below this size are concatenated: one small copy costs less than one more buffer in a
+ * `writev` call.
+ */
 const COPY_BELOW_BYTES = 1024;
 
-/** Number of consumed slots at the front of the list that triggers their removal. */
+/**
+ * Taken frames leave empty slots at the front of the array. These are removed once there are this
+ * many.
+ */
 const CONSUMED_SLOTS_MAX = 1024;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);

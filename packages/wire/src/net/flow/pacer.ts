@@ -23,7 +23,9 @@ export interface PacedConnection {
 export class Pacer {
   readonly #connection: PacedConnection;
   readonly #window: SendWindow;
+  /** Measures how long our event loop was blocked between incoming Pings. */
   readonly #pingStalls: LoopStalls;
+  /** Measures how long our event loop was blocked between incoming Pongs. */
   readonly #pongStalls: LoopStalls;
   readonly #backlog = new OutgoingFrames();
   /** Size of each frame in the backlog. */

@@ -26,12 +26,12 @@ const RECENT_MS = 100;
 /** After this long, a network queue that this process caused is assumed to have drained. */
 const DRAINED_MS = 500;
 
-/** How often, in bytes sent, the clock is read to notice an idle period. */
+/** To notice an idle period, the clock is read each time this many more bytes have been sent. */
 const IDLE_CHECK_BYTES: number = 4 * 1024;
 
 /**
- * If either event loop stalls for this long, round trips are so rare that the window may quadruple
- * in each, instead of doubling.
+ * If the sender's or receiver's event loop stalls for this long, few round trips complete, and the
+ * window would grow too slowly. It may then quadruple per round trip, instead of doubling.
  */
 const LONG_STALL_MS = 250;
 
@@ -68,7 +68,7 @@ export class SendWindow {
   #sentBytesAtLastPing = 0;
   #acknowledgedBytes = 0;
   #idleCheckAtBytes = 0;
-  /** Acknowledged bytes, decaying exponentially: what the path has lately been shown to carry. */
+  /** A measure of recent throughput: the acknowledged bytes, with exponential decay. */
   #recentlyAckedBytes = 0;
   #lastDecayAtMs = 0;
   /** The round trip without queueing. */
@@ -87,7 +87,7 @@ export class SendWindow {
     return this.#sentBytes - this.#acknowledgedBytes;
   }
 
-  /** The newest sample, without stalls of the two processes; 0 before the first. */
+  /** The latest round-trip time, minus event loop stalls on either side. 0 before the first Pong. */
   get roundTripMs(): number {
     return this.#roundTripMs - this.#stallMs;
   }
@@ -158,9 +158,10 @@ export class SendWindow {
   }
 
   /**
-   * Updates the round-trip times. The base round trip may also rise, if a route changes or other
-   * programs keep a queue full. But a delay that this process causes must not count as the base, or
-   * its connections would keep enlarging their windows against each other.
+   * Updates the round-trip times. The base round trip is normally the lowest sample, but it must be
+   * able to rise if a route changes or other programs keep a queue full. It rises only while this
+   * process causes no queueing itself. Otherwise each of its connections would accept the others'
+   * queueing as normal and enlarge its window, and the queue would keep growing.
    */
   #measure({ sentAtMs, inFlightBytes, stallMs }: PendingPing, nowMs: number): void {
     const roundTripMs = nowMs - sentAtMs;

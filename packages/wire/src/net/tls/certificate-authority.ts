@@ -10,10 +10,14 @@ const NETSCAPE_TYPE = "6086480186f8420101";
 const NETSCAPE_SSL_CA = 0x04;
 
 /**
- * Whether OpenSSL accepts this certificate as an issuer when it is configured as trusted. That
- * holds for a CA certificate, and for a self-signed root without basicConstraints that is version 1
- * or has a CA key usage or Netscape type. For a certificate that a peer presents, check only its
- * `ca` property instead.
+ * Whether OpenSSL accepts this certificate as an issuer when it is configured as trusted. OpenSSL
+ * accepts any certificate that basicConstraints marks as a CA. It also accepts a self-signed
+ * certificate without that extension, in three cases:
+ * - It is an X.509 version 1 certificate.
+ * - Its key usage allows signing certificates.
+ * - Its Netscape certificate type is "SSL CA".
+ * These exceptions do not apply to a certificate that a peer presents. There, check only
+ * `certificate.ca`.
  */
 export function isAuthority(certificate: X509Certificate): boolean {
   if (certificate.ca) return true;

@@ -22,7 +22,7 @@ export interface Authority {
  */
 export interface ClusterKey {
   readonly clusterId: string;
-  /** The certificates to trust: the signer's, then the previous CA's. */
+  /** The CA certificates to trust: that of `signer`, then that of `previous`, if any. */
   readonly ca: readonly string[];
   /** The admin's certificate, followed by `chain`. */
   readonly cert: string;
@@ -33,13 +33,17 @@ export interface ClusterKey {
   /** The CA that is still trusted between `key rotate` and `key retire`. Otherwise null. */
   readonly previous: Authority | null;
   /**
-   * During a rotation, the cross certificate (the signer, certified by the previous CA) to send
-   * after a leaf certificate. Otherwise empty.
+   * During a CA rotation, the cross certificate: the new CA's public key, signed by the previous
+   * CA. It is sent after a leaf certificate, so that peers that trust only the previous CA accept
+   * the leaf. Otherwise empty.
    */
   readonly chain: string;
 }
 
-/** The message completes a sentence that begins with the file's name. It never quotes the file. */
+/**
+ * A cluster key file is invalid. The message, such as "is cut short", is meant to follow the file's
+ * name. It never includes the file's contents, which are secret.
+ */
 export class ClusterKeyError extends Error {
   override readonly name = "ClusterKeyError";
   readonly code = "clusterKey";

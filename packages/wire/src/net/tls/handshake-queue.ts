@@ -8,8 +8,8 @@ import type { NetworkStack } from "../network-stack.ts";
 const STARTS_PER_TURN = 2;
 
 /**
- * Handshakes in progress are limited too, because clients could make their final handshake messages
- * all arrive at once.
+ * The most handshakes with non-members that may be in progress. Limiting the starts is not enough,
+ * because clients could make their final handshake messages all arrive in the same turn.
  */
 const RUNNING_MAX = 48;
 const RUNNING_PER_HOST_MAX = 16;

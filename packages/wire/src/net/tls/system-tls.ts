@@ -82,7 +82,8 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
     servername: isIP(dial.hostName) === 0 ? dial.hostName : "",
     secureContext,
     rejectUnauthorized: true,
-    // The node's identity is verified instead of its host name.
+    // Skip the host name check. `dial.verify` below checks the node identity in the certificate
+    // instead.
     checkServerIdentity: () => undefined,
   });
   socket.cork();
@@ -138,7 +139,7 @@ export class TlsAcceptor {
     this.#server.on("tlsClientError", onFailed);
   }
 
-  /** Starts the handshake, with the current material. */
+  /** Starts the handshake, with the current certificates and key, which may have been reloaded. */
   accept(socket: Socket): void {
     const material = this.#setup.material();
     if (material !== this.#material) {
@@ -202,7 +203,7 @@ function readChain(first: Partial<DetailedPeerCertificate>): Uint8Array[] {
   let link: Partial<DetailedPeerCertificate> | undefined = first;
   while (link?.raw !== undefined && chain.length < CHAIN_MAX) {
     chain.push(link.raw);
-    // A CA is its own issuer.
+    // The chain ends at the root CA, which is its own issuer.
     link = link.issuerCertificate === link ? undefined : link.issuerCertificate;
   }
   return chain;

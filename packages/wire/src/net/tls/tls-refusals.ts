@@ -42,13 +42,16 @@ const REMEDIES: Readonly<Record<CertificateFailure, string>> = {
     "quorate://CLUSTER/user/NAME",
 };
 
-/** A certificate that is not accepted. */
+/** Why a certificate is not accepted. */
 export interface Rejection {
   readonly failure: CertificateFailure;
   readonly detail: string;
 }
 
-/** Checks the certificate of an inbound connection. Without one, only a client's hello passes. */
+/**
+ * Checks the certificate of an inbound connection. A peer must present a certificate, but a client
+ * need not.
+ */
 export function checkCallerCertificate(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,

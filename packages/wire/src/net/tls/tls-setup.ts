@@ -10,8 +10,8 @@ export interface TlsMaterial {
   /** Certificate revocation lists. */
   readonly crl?: string | undefined;
   /**
-   * Whether the CA is the operator's own. If so, a certificate without a `quorate://` URI
-   * identifies a user by its common name.
+   * Whether the CA is the operator's own, and not one that Quorate generated. If so, a certificate
+   * that has no `quorate://` URI is a user's, and its common name is the user name.
    */
   readonly isExternal?: boolean | undefined;
 }
@@ -20,7 +20,7 @@ export interface TlsMaterial {
 export interface TlsSetup {
   /**
    * The cluster that the other side's certificate must name. Only outgoing connections may pass
-   * null, to use the cluster id in the hello.
+   * null. The cluster id in the handshake's hello message is then used.
    */
   readonly clusterId: string | null;
   /** Called for each new connection. Connections that get the same object share one TLS context. */

@@ -7,12 +7,12 @@ const LONG_ARRAY_HEADER_BYTES: ReadonlyMap<number, number> = new Map([
 ]);
 
 /**
- * Validates a body before msgpackr decodes it: one MessagePack value that ends where the body ends,
- * within the limits on depth and number of values, with text as map keys, and without extension
- * types. Extensions must be rejected here, because msgpackr reads extension 0x72 as a record
- * definition, even with `useRecords: false`.
- * @throws DecodeError saying what is wrong. Reads nothing outside `body`, and allocates nothing for
- * it.
+ * Validates a message body before msgpackr decodes it. The body must be exactly one MessagePack
+ * value, within the limits on depth and number of values, with text as map keys, and without
+ * extension types. Extensions must be rejected here, because msgpackr reads extension 0x72 as a
+ * record definition, even with `useRecords: false`.
+ * The check reads nothing outside `body`, and allocates no memory for the values.
+ * @throws DecodeError saying what is wrong.
  */
 export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUES_MAX): void {
   const end = new FormatScanner(body, valuesMax).skipValue(0, 0);

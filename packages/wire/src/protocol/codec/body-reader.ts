@@ -4,7 +4,10 @@ import { DecodeError } from "../errors.ts";
 import { checkBodyFormat, findHead } from "./body-format.ts";
 import type { Fields } from "./schema.ts";
 
-/** A 64-bit integer above 2^53 becomes an unsafe number, which the field checks refuse. */
+/**
+ * Decodes 64-bit integers as numbers. One above 2^53 loses precision, but the later validation of
+ * each field rejects such unsafe integers.
+ */
 const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
 /** Bounds the memory that {@link lastView} keeps alive. */
@@ -35,8 +38,10 @@ export function unpackHead(body: Uint8Array): Fields {
 }
 
 /**
- * Passes msgpackr a plain Uint8Array view, because it attaches a DataView property to its input and
- * returns binary fields of the input's class. Bodies in the same buffer share that view.
+ * Decodes a part of `body`. msgpackr gets a separate, plain Uint8Array over the same buffer, for
+ * two reasons. It adds a DataView property to its input. And if the input were a Buffer, the
+ * decoded binary fields would be Buffers too. The view is cached for the next body in the same
+ * buffer.
  */
 function unpack(body: Uint8Array, start: number, end: number): unknown {
   const { buffer, byteOffset } = body;

@@ -90,13 +90,17 @@ export function packFrameParts(
 }
 
 /**
- * Packs `value` without a prefix, into its own memory: a log entry must not keep an arena alive.
+ * Packs `value` without a length prefix, and copies the result out of the arena. A long-lived
+ * result, such as a log entry, would otherwise keep the whole arena from being garbage collected.
  */
 export function packValue(value: unknown): Uint8Array {
   return new Uint8Array(packView(value));
 }
 
-/** Like {@link packValue}, for a caller that copies the bytes: the view keeps an arena alive. */
+/**
+ * Like {@link packValue}, but returns a view into the arena instead of a copy. The caller should
+ * copy the bytes and drop the view, so that the arena can be garbage collected.
+ */
 export function packView(value: unknown): Uint8Array {
   const arena = pack(value);
   const start = arena.start + FRAME_PREFIX_BYTES;
@@ -104,8 +108,9 @@ export function packView(value: unknown): Uint8Array {
 }
 
 /**
- * Packs the length of `shared` as a placeholder, then patches it into a MessagePack bin header,
- * which differs from a uint only in its first byte.
+ * Packs a frame without copying its large binary field, `shared`. The field's length is packed in
+ * its place, as an integer. Changing that integer's first byte turns it into a MessagePack bin
+ * header. The field's own bytes are passed to `take` right after that header.
  */
 function packWithSharedBytes(
   fields: readonly unknown[],
@@ -115,8 +120,8 @@ function packWithSharedBytes(
 ): number {
   const { byteLength } = shared;
   const packed = fields.with(at, byteLength);
-  // Locate the placeholder by measuring the fields before it, because those after it may hold
-  // thousands of values.
+  // Find the end of that integer by measuring the fields up to it. Measuring from the frame's end
+  // could be slow, because the later fields may hold thousands of values.
   const headBytes = at === fields.length - 1 ? null : measureHead(packed, at + 1);
   const arena = pack(packed);
   const { start, end } = arena;
@@ -178,9 +183,10 @@ function measureFields(fields: readonly unknown[]): number {
  * `end` at once, because the next call overwrites them.
  */
 function pack(value: unknown): Arena {
-  // msgpackr aligns each value to 8 bytes, which would leave gaps between frames. Rewind to the
-  // last boundary and reserve the bytes already used after it. Frames then stay adjacent, so a
-  // connection can write many as one buffer.
+  // msgpackr starts each value at a multiple of 8 bytes, which would leave gaps between frames. So
+  // move its position back to the previous multiple, and tell it to skip the `used` bytes there,
+  // which belong to the previous frame. Frames then stay adjacent, so a connection can write many
+  // as one buffer.
   const used = packr.position % ALIGNMENT_BYTES;
   packr.position -= used;
   try {

@@ -2,9 +2,9 @@ import type { LogEntry } from "../log-entry.ts";
 import { encodeEntries } from "./entries.ts";
 
 /*
- * A leader sends the same entries to each follower in turn. The last encoding is cached, so further
- * followers cost a comparison of references instead of an encoding and a checksum. Entries are
- * immutable, so all nodes in a process can share the cache. It holds one AppendEntries at most.
+ * A leader sends the same entries to each follower in turn, so the most recently encoded batch is
+ * cached. For the other followers, comparing references replaces encoding and checksumming. Entries
+ * are immutable, so all nodes in a process can share the cache.
  */
 const NO_RECORDS = new Uint8Array(0);
 let lastEntries: readonly LogEntry[] = [];

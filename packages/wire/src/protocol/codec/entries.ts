@@ -28,7 +28,8 @@ const CHECKSUMMED_HEADER_BYTES = HEADER_BYTES - CHECKSUMMED_FROM;
 const KINDS: readonly EntryKind[] = ["noop", "command", "configuration"];
 
 /**
- * Loaded on first use: a client never decodes entries, and loading it would slow short commands.
+ * Loaded on first use, because loading zlib would slow down short CLI commands, and a client never
+ * decodes entries.
  */
 let zlib: typeof import("node:zlib") | null = null;
 
@@ -54,8 +55,8 @@ function cacheChecksum(entry: LogEntry, checksum: number): number {
 }
 
 /**
- * The CRC-32 of the bytes `end`. The entry is ignored, and the result is never null. Exported only
- * for compatibility with 0.1: use `crc32` from `node:zlib`.
+ * Returns the CRC-32 of the byte array `end`. This function exists only for compatibility with
+ * release 0.1: it ignores `_entry`, and never returns null. Use `crc32` from `node:zlib` instead.
  */
 export function checksumOfEnd(_entry: LogEntry, end: Uint8Array): number | null {
   return checksumOf(end);
@@ -208,9 +209,10 @@ export function decodeEntries(bytes: Uint8Array, isChecked = false): LogEntry[] 
 }
 
 /**
- * Like {@link decodeEntries}, for a log: the entries are immutable and outlive `bytes`. Small
- * entries share one copy. Each large one has its own memory, so that the store can keep it without
- * the others.
+ * Like {@link decodeEntries}, but the entries stay valid after `bytes` is reused, so a log can keep
+ * them. They must not be modified. If all entries are small, they share one copy of `bytes`.
+ * Otherwise each has its own memory, so that keeping a large entry does not keep the others in
+ * memory.
  */
 export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

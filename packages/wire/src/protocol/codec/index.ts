@@ -57,7 +57,11 @@ export function encodeFrame(message: WireMessage): Uint8Array {
   return packFrame(fieldsOf(message, 0), bodyMaxBytes);
 }
 
-/** Like {@link encodeFrame}, in the shortest encoding that a node with this `requestLevel` accepts. */
+/**
+ * Like {@link encodeFrame}, but uses the shortest encoding that the receiving node accepts.
+ * `requestLevel` comes from that node's Hello: it is the version of the set of requests that the
+ * node supports.
+ */
 export function encodeFrameFor(request: ClientRequest, requestLevel: number): Uint8Array {
   return packFrame(fieldsOf(request, requestLevel), FRAME_BODY_MAX_BYTES);
 }
@@ -75,14 +79,15 @@ export function encodeFrameParts(message: WireMessage, take: PartSink, requestLe
 
 /**
  * Decodes and validates a frame's body. Trailing fields that this version does not know are
- * ignored. Keys and values are views of `body`: copy them to keep them. The entries of an
- * AppendEntries outlive `body`.
- *
+ * ignored. Keys and values are views into `body`, so a caller that keeps them must copy them. The
+ * entries of an AppendEntries are already copies.
  * @throws DecodeError if the body is invalid; the connection must then be closed.
  */
 export function decodeBody(body: Uint8Array): WireMessage {
   try {
-    // Each value takes a byte, so the type of a small body does not matter.
+    // The limit on the number of MessagePack values depends on the message type. Each value takes
+    // at least a byte, so a small body cannot exceed the limit, and its type need not be read
+    // first.
     const code = body.length > BODY_VALUES_MAX ? unpackHead(body)[0] : null;
     const fields = unpackFields(body, valuesMaxOf(code));
     const codec = CODECS_BY_CODE.get(fields[0]);
@@ -94,7 +99,11 @@ export function decodeBody(body: Uint8Array): WireMessage {
   }
 }
 
-/** An unknown type counts as a request: requests of later versions also begin with their id. */
+/**
+ * Reads the request id from a body without decoding the rest, or returns null if there is none. An
+ * unknown message type is assumed to be a request from a newer release, which also begins with its
+ * id.
+ */
 export function requestIdIn(body: Uint8Array): number | null {
   const [code, id] = unpackHead(body);
   const codec = CODECS_BY_CODE.get(code);

@@ -1,4 +1,7 @@
-/** A top-level field that has been packed already, so that many frames share its bytes. */
+/**
+ * A top-level message field that is already encoded, so that it can be sent in many frames without
+ * being encoded again.
+ */
 export class PackedField {
   readonly value: unknown;
   /** The MessagePack of `value`. */

@@ -26,7 +26,8 @@ export function asPackedRecords(bytes: unknown, columns: unknown, field: string)
     if (column < 2) sizeBytes += asInteger(value, field);
     else if (column < LEASE_COLUMN) asInteger(value, field);
     else if (value !== null) asLeaseId(value, field);
-    // The decoded array is kept, so -0 must become 0 in place.
+    // Normalize -0 to 0 (`-0 === 0` is true). This is done in place, because the decoded array
+    // itself is returned.
     if (value === 0) packed.columns[at] = 0;
   }
   if (packed.columns.length % COLUMNS !== 0 || sizeBytes !== packed.bytes.length) {

@@ -70,8 +70,8 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
 }
 
 /**
- * The codec of a key-value record. It is hand-written for speed, because one message may have
- * thousands of records. So are the other codecs for transactions and watch events.
+ * The codec of a key-value record. Like the codecs for transactions and watch events, it is
+ * hand-written for speed, because one message may have thousands of records.
  */
 export const RECORD = t.custom("record", asRecord, recordFields);
 
@@ -157,6 +157,10 @@ export function selectionAt(fields: t.Fields, at: number, field: string): RangeS
   };
 }
 
+/**
+ * The error for an encoded transaction that ends too early: its list of steps (conditions and
+ * operations) is incomplete.
+ */
 export function tooFewSteps(field: string): DecodeError {
   return new DecodeError("badField", `${field} ends before its last step`, { field });
 }

@@ -16,8 +16,9 @@ export interface Field<T> {
   /** The structures that the label refers to. */
   readonly layouts?: readonly Layout[];
   /**
-   * Present if a sender may omit the field. Holds the wire value that is equivalent to omitting it,
-   * or undefined if there is none.
+   * The wire value that means the same as omitting the field, such as 0 or false. This property
+   * exists only if a sender may omit the field. It is set to undefined if no value has that
+   * meaning.
    */
   readonly absent?: unknown;
   encode(this: void, value: T): unknown;
@@ -46,8 +47,10 @@ export interface Codec<M> {
   readonly code: number;
   readonly schema: Schema;
   /**
-   * Returns a new array that begins with `code`; the caller may modify it. Put a large binary field
-   * at the top level, where the last one is sent without a copy.
+   * Returns a new array that begins with `code`; the caller may modify it. Do not nest a large
+   * binary field: only the last one at the array's top level is sent without a copy.
+   * @param requestLevel The receiver's protocol feature version, which may allow a shorter
+   * encoding.
    */
   toFields(message: M, code: number, requestLevel?: number): unknown[];
   /**
@@ -160,7 +163,10 @@ export function decodedBy<F extends Field<unknown>>(
   return { ...field, decode };
 }
 
-/** A field that a later release added. If it is missing, the decoder reads `absent` in its place. */
+/**
+ * A field that was added in a later release than its message, so older senders omit it. A missing
+ * field is decoded as the value `absent`.
+ */
 export function later<T>(field: Field<T>, absent: T): Field<T> {
   return {
     ...field,
@@ -208,8 +214,8 @@ export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]
 }
 
 /**
- * Builds the name under which errors report the field `key`, at the index `at` of the structure
- * named `parent`.
+ * Builds a field's name for error messages, from the name of its structure (`parent`), its `key`,
+ * and its index (`at`).
  */
 type FieldNamer = (parent: string, key: string, at: number) => string;
 const BY_KEY: FieldNamer = (parent, key) => `${parent}.${key}`;
@@ -300,7 +306,10 @@ export function message<const Type extends string, S extends Schema>(
   };
 }
 
-/** A message whose type differs from its fields on the wire, or that needs a last step of decoding. */
+/**
+ * Wraps a message's codec with conversions between its wire fields and the type that programs use.
+ * `from` runs after decoding, and `to` before encoding.
+ */
 export function converted<Wire, M>(
   codec: Codec<Wire>,
   from: (wire: Wire) => M,

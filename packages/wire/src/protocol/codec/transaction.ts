@@ -185,8 +185,12 @@ function readOperation(steps: StepReader, depth: number): Operation {
 }
 
 /**
- * The responses, flattened like the transaction. put: 0, prevKv|nil. range: 1, records, count,
- * more. deleteRange: 2, deleted, records. txn: 3, succeeded, the number of responses that follow.
+ * Encodes a transaction's responses as one flat array of steps, like the transaction itself. The
+ * steps are:
+ * - put: 0, prevKv|nil
+ * - range: 1, records, count, more
+ * - deleteRange: 2, deleted, records
+ * - txn: 3, succeeded, the number of responses that follow
  */
 export function answerFields(answer: TransactionAnswer): unknown[][] {
   const steps: unknown[][] = [];
@@ -257,7 +261,10 @@ function readResponse(steps: StepReader, depth: number): OperationAnswer {
   }
 }
 
-/** Encodes `transaction` as MessagePack, for a log entry. Copy the result to keep it. */
+/**
+ * Encodes `transaction` as MessagePack, for a log entry. The result is a view of a reused buffer,
+ * so copy it to keep it.
+ */
 export function encodeTransaction(transaction: Transaction): Uint8Array {
   return packView(transactionFields(transaction));
 }

@@ -27,8 +27,9 @@ export type ReadAccessRequest = RequestOf<typeof ReadAccess>;
 export type AccessReply = ReplyOf<typeof ReadAccess>;
 
 /**
- * Logs the connection in as `user`, in place of any earlier login or certificate. It needs TLS. Later
- * requests wait for the result, so they may be sent at once. After a failure the connection is
+ * Logs the connection in as `user`, replacing the identity from any earlier login or client
+ * certificate. It needs TLS. The node holds back later requests until the login is decided, so the
+ * client may send them without waiting for the reply. After a failed login the connection is
  * anonymous.
  */
 export const Authenticate = define(
@@ -39,7 +40,10 @@ export const Authenticate = define(
 export type AuthenticateRequest = RequestOf<typeof Authenticate>;
 export type AuthenticateReply = ReplyOf<typeof Authenticate>;
 
-/** Sent by a forwarding member: the connection's later requests are made on behalf of this caller. */
+/**
+ * Names the client on whose behalf the connection's later requests are made. A member sends it
+ * before it forwards that client's requests.
+ */
 export const ActAs = define(
   { ...RULES, answeredBy: "session", permission: "member" },
   message("ActAs", 0x73, {
@@ -48,8 +52,9 @@ export const ActAs = define(
     /** The `host:port` of the caller's connection, for audit events. */
     address: t.address,
     /**
-     * When the caller's certificate was issued. Present if the store has no record of the
-     * certificate, and accepts it only because it was issued between a backup and its restore.
+     * When the caller's certificate was issued. Present only if the store has no record of the
+     * certificate. A restore loses the records of certificates issued after the backup, so such a
+     * certificate is accepted if this time lies between the backup and the restore.
      */
     issuedAtMs: t.optional<number | undefined>(t.integer, null),
   }),

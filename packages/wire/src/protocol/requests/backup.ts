@@ -4,8 +4,9 @@ import { BACKUP_CAPABILITY, LARGE_REVISIONS_CAPABILITY } from "../hello.ts";
 import { STAMP_RANGE, type StampRange } from "../log-entry.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-// These requests count as reads, which are safe to retry: a retry arrives on a new connection,
-// where the old backup handle is rejected.
+// These requests are classed as reads, so clients may retry them. That is safe even though
+// ReadBackup advances through the backup: a retry arrives on a new connection, where the old handle
+// is rejected, so no chunk is silently skipped.
 const RULES = {
   answeredBy: "anyMember",
   permission: "backup",
@@ -49,7 +50,10 @@ export const CloseBackup = define(
   RULES,
   message("CloseBackup", 0x92, {
     handle: t.integer,
-    /** The client has verified and stored it, so the node reports it as its last backup. */
+    /**
+     * Whether the client has verified and stored the backup. If so, the node reports this backup as
+     * its latest.
+     */
     isSaved: t.boolean,
   }),
   message("CloseBackupReply", 0x9a, {}),
@@ -58,9 +62,10 @@ export type CloseBackupRequest = RequestOf<typeof CloseBackup>;
 export type CloseBackupReply = ReplyOf<typeof CloseBackup>;
 
 /**
- * A position in the log. A cluster whose disks were all rolled back reuses indexes and terms. To
- * detect that, the position also has a revision and an epoch (one leadership, with a random id)
- * that the reader has seen, at this entry or later.
+ * A position in the log. Index and term alone are not enough: if all disks of a cluster are rolled
+ * back, it reuses them for different entries. To detect that, the position also has a revision and
+ * an epoch that the reader has seen, at this entry or later. An epoch is one leader's period in
+ * office, identified by a number and a random id.
  */
 export interface LineagePosition extends t.Of<typeof POSITION> {}
 const POSITION = t.map("position", {

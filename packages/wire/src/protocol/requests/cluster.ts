@@ -147,8 +147,9 @@ export const Subscribe = define(
       /** Maximum state updates per second, an integer from 1 to 50. Events are not rate-limited. */
       stateRateMaxHz: t.where(t.integer, "an integer from 1 to 50", (hz) => hz >= 1 && hz <= 50),
       /**
-       * To resume a stream: the boot id of the node process that sent the last event, whose number
-       * is `resumeSequence`. Null starts from now.
+       * To resume a stream, identify the last event received: `resumeBootId` is the boot id of the
+       * node process that sent it, and `resumeSequence` is its number. A null boot id starts from
+       * now.
        */
       resumeBootId: t.nullable(t.identifier),
       resumeSequence: t.integer,

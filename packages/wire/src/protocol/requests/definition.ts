@@ -2,26 +2,29 @@ import * as t from "../codec/schema.ts";
 import type { Hello } from "../hello.ts";
 
 /**
- * What serves a request. `session`: the node's side of the connection handles it directly.
- * `anyNode`: the node that receives it. `anyMember`: the same, but a removed node rejects it.
- * `leader`: only the leader serves it, unless it is stopping.
+ * What serves a request.
+ * - `session`: the code that handles the client's connection, on any node.
+ * - `anyNode`: the node that receives the request.
+ * - `anyMember`: the same, but a removed node rejects the request.
+ * - `leader`: only the leader, and not while it is stopping.
  */
 export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
 
 /**
  * Who may send a request while authentication is enabled. The admin and the role `root` have every
- * permission but `member`.
- *
+ * permission except `member`.
  * - `open`: anyone. The request affects only the caller's own connection.
  * - `user`: any user.
  * - `keys`: a user whose roles cover the keys that the request reads or writes.
- * - `status`: any user, and any node of the cluster. Without `monitor` a user gets a reduced status.
+ * - `status`: any user, and any node of the cluster. Without `monitor` a user gets a reduced
+ * status.
  * - `monitor`: the roles `monitor`, `operator` and `faults`.
  * - `operate`: the role `operator`.
  * - `faults`, `application`, `backup`: the role of that name.
- * - `root`: nobody else.
+ * - `root`: only the admin and the role `root`.
  * - `node`: a node certificate of this cluster, whether or not its holder is a member.
- * - `member`: the certificate of a current member, even while authentication is disabled.
+ * - `member`: the certificate of a current member. This is required even while authentication is
+ * disabled.
  */
 export type Permission =
   | "open"
@@ -51,7 +54,10 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
    * delay other replies. A client that abandons either kind of request cancels it at the node.
    */
   readonly reply?: "stream" | "large";
-  /** For a request of 0.3.0 or earlier: the capability that the node's hello must list. */
+  /**
+   * For a request type added in release 0.3.0 or earlier: the capability that a node lists in its
+   * handshake (`Hello`) if it supports the request.
+   */
   readonly capability?: string;
   /**
    * For any later request: the lowest `requestLevel` (client protocol feature version) of a node

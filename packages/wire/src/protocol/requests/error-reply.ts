@@ -42,8 +42,9 @@ const REPLY = message("ErrorReply", 0x3f, {
 });
 
 /**
- * Older nodes omit `reason`, so it is then inferred from the message text. Newer nodes send an
- * explicit nil to prevent that.
+ * The codec of {@link ErrorReply}. Older nodes omit `reason`, so the decoder infers a missing
+ * reason from the message text. A newer node that has no reason to give sends an explicit nil, so
+ * that none is inferred.
  */
 export const ERROR_REPLY = t.converted(
   REPLY,

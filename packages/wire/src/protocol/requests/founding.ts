@@ -1,4 +1,7 @@
-/* The requests that bootstrap ("found"), join, restore and recover a cluster. */
+/*
+ * The requests that create, join, restore and recover a cluster. To found a cluster is to create
+ * it, and its founders are its initial members.
+ */
 import * as t from "../codec/schema.ts";
 import { FOUNDING_CAPABILITY, RESERVATION, RESTORE_CAPABILITY } from "../founding.ts";
 import { FOUNDERS } from "../log-entry.ts";
@@ -15,15 +18,17 @@ import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 const ADMIN_STEP_RULES = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
 
 /**
- * One of the two steps of `quorate init`, `reserve` or `create`, at a blank node (a node without
- * data). The node makes the step durable before it replies.
+ * Runs one of the two steps of `quorate init` at a blank node (a node without data). With
+ * `reserve`, the node promises to create a cluster only with the given founders. As in Paxos, only
+ * a higher ballot number overrides that promise. With `create`, it creates the cluster. The node
+ * makes each step durable before it replies.
  */
 export const Found = define(
   { ...ADMIN_STEP_RULES, capability: FOUNDING_CAPABILITY },
   message("Found", 0x80, {
     /**
-     * `create` may be sent only once every founder (initial member) has accepted `reserve` with
-     * this ballot and, in a restore, has prepared its initial state.
+     * `create` may be sent only once every founder has accepted `reserve` with this ballot. In a
+     * restore, every founder must also have prepared its initial state.
      */
     step: t.word(["reserve", "create"]),
     ...RESERVATION,
@@ -64,7 +69,10 @@ export const Upload = define(
 export type UploadRequest = RequestOf<typeof Upload>;
 export type UploadReply = ReplyOf<typeof Upload>;
 
-/** A node asks the leader for the next step towards membership. It repeats this until it is done. */
+/**
+ * Sent by a joining node to ask the leader for the next step towards membership. The node repeats
+ * the request until the join is complete.
+ */
 export const Join = define(
   // Only the leader serves Join. It is declared `anyMember` so that it is never forwarded, because
   // the leader must see the joining node's certificate.

@@ -15,12 +15,15 @@ export type ClientRequest = RequestOf<Registry[RequestType]>;
 /** Any reply or stream message from a node to a client. */
 export type ClientReply = ReplyTo<RequestType> | ErrorReply;
 
-/** The requests that have these rules. */
+/** The requests whose definitions match `Rules`, for example `RequestWith<{ permission: "root" }>`. */
 export type RequestWith<Rules extends Partial<RequestRules>> = RequestOf<
   Extract<Registry[RequestType], Rules>
 >;
 
-/** The requests that `By` serves. */
+/**
+ * The requests that are served by `By`. For example, `RequestAnsweredBy<"leader">` is those that
+ * only the leader serves.
+ */
 export type RequestAnsweredBy<By extends AnsweredBy> = RequestWith<{ answeredBy: By }>;
 
 /** The definitions by request type. A request registered under the wrong name does not compile. */
@@ -28,7 +31,10 @@ export const CLIENT_REQUESTS: {
   readonly [T in RequestType]: RequestOf<Registry[T]> extends { type: T } ? Registry[T] : never;
 } = REGISTRY;
 
-/** What a node of this release announces as `requestLevel` in its hello. */
+/**
+ * The version of the set of requests that this release supports. A node announces it as
+ * `requestLevel` in its Hello message, so that clients know which requests they may send.
+ */
 export const REQUEST_LEVEL = Math.max(
   GUARDED_WRITE_LEVEL,
   ...Object.values(REGISTRY).map(({ level = 0 }) => level),

@@ -33,8 +33,8 @@ export type SetFaultsRequest = RequestOf<typeof SetFaults>;
 export type SetFaultsReply = ReplyOf<typeof SetFaults>;
 
 /**
- * Injects a fault into the node, replacing any fault on the same link, disk or messages. The node
- * must have been started with `--allow-faults`.
+ * Injects a fault that targets one of the node's links, its disk, or certain messages. It replaces
+ * any earlier fault with the same target. The node must have been started with `--allow-faults`.
  */
 export const AimFault = define(
   { ...DIAGNOSTIC_RULES, permission: "faults" },
@@ -109,8 +109,8 @@ export const ReadTrace = define(
     /** Where the next page begins. */
     position: t.integer,
     /**
-     * This page does not continue the previous one: it is the first, or the records in between were
-     * evicted.
+     * True if this page does not continue a previous page. Either it is the first page, or the
+     * records in between were evicted.
      */
     isFresh: t.boolean,
     hasMore: t.boolean,

@@ -91,12 +91,13 @@ const LIST = message("LeasesReply", 0x68, {
   revision: t.integer,
   /** Sorted by expiry, soonest first. */
   leases: t.list(LEASE),
+  /** The same ids as one space-separated string. If it is present, `leases` is empty. */
   joined: t.optional(SPACE_SEPARATED_IDS, null),
 });
 export interface LeasesReply extends Omit<t.Of<typeof LIST>, "joined"> {
   /**
-   * The ids are sent as one string, because a list of all leases could exceed the limit on
-   * MessagePack values per message.
+   * Set if the ids travel as one space-separated string instead of a list. A list of all leases
+   * could exceed the limit on MessagePack values per message.
    */
   readonly isJoined?: true;
 }
@@ -106,8 +107,8 @@ export const Leases = define(
   RULES,
   message("Leases", 0x58, {
     /**
-     * The client supports {@link LeasesReply.isJoined}. Without it, a list that is too long is
-     * refused.
+     * Whether the client can decode the ids as one string (see {@link LeasesReply.isJoined}). If it
+     * cannot, the request fails when there are too many leases for a list.
      */
     acceptsJoined: t.flag,
   }),

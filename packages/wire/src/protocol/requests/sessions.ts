@@ -4,6 +4,10 @@ import { FORWARDING_CAPABILITY } from "../hello.ts";
 import { define, message, type RequestOf } from "./definition.ts";
 
 const RULES = { answeredBy: "leader", permission: "user", effect: "read" } as const;
+/**
+ * Here `session` means the node's handler of the connection, not a client session. `open` means
+ * that no login is needed.
+ */
 const CONNECTION_RULES = { answeredBy: "session", permission: "open", effect: "read" } as const;
 
 /** The reply to OpenSession, KeepSession and CloseSession. */

@@ -1,7 +1,10 @@
 /**
- * The encoding of a typed application's calls and replies. A call is a name, optionally followed by
- * either a space and JSON, or `MAGIC` and a packed value. A reply is `MAGIC`, a status and a packed
- * value. In the log, a command that the leader rejected is replaced by its reply.
+ * The encoding of calls and replies for a typed application (a user's state machine with named
+ * commands and queries).
+ * - A call is a name, optionally followed by its input: either a space and JSON, or `MAGIC` and a
+ * value encoded by `packData`.
+ * - A reply is `MAGIC`, a status byte, and a value encoded by `packData`.
+ * If the leader rejects a command, it appends the error reply to the log in place of the command.
  */
 import { inspect } from "node:util";
 import { unpackFields } from "../codec/body-reader.ts";
@@ -20,20 +23,20 @@ const CELLS_PER_FRAME = 1024;
 const DESCRIBED_MAX_BYTES = 4096;
 
 /**
- * Symbol of a method that only typed applications have. The method validates a command, and returns
- * the bytes to append to the log.
+ * The key of a typed application's method that screens (validates) a command before it is proposed.
+ * The method returns the bytes to append to the log. Other applications do not have it.
  */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 
 /**
- * With `refused`, the reply's value is the refusal's name and message. With `invalid` or `failed`,
- * it is a message.
+ * The status of a typed application's reply. With `refused`, the reply's value is the refusal's
+ * name and message. With `invalid` or `failed`, the value is an error message.
  */
 export type TypedStatus = (typeof STATUSES)[number];
 
 /**
- * Encodes a value deterministically: flattens it to a list of cells, and packs those into
- * MessagePack frames.
+ * Encodes a value deterministically: flattens it to a list of cells (primitives and tagged pairs),
+ * and packs those into MessagePack frames.
  * @throws TypeError if it is not plain data.
  */
 export function packData(value: unknown, options?: FlattenOptions): Uint8Array {

@@ -1,9 +1,9 @@
 /**
  * Converts a value to a flat list of cells, and back. A cell is a primitive or a [tag, content]
  * pair, which MessagePack encodes without loss.
- * msgpackr alone turns -0 into 0, a class instance into a plain object and `__proto__` into
- * `__proto_`, and it damages some strings. It also recurses, so a long linked list would overflow
- * the stack.
+ * Passing the value straight to msgpackr would lose information: it turns -0 into 0, a class
+ * instance into a plain object and `__proto__` into `__proto_`, and it damages some strings. It
+ * also recurses, so a long linked list would overflow the stack.
  * The first cell is the root value. An object's cell holds its kind and size, and its contents
  * follow in breadth-first order. Logs and snapshots contain these cells, so their meaning must
  * never change.
@@ -32,8 +32,8 @@ export interface FlattenOptions {
   /** Maps wrappers, such as proxies, to their underlying objects. */
   readonly originals?: ReadonlyMap<unknown, object>;
   /**
-   * Selects underlying objects to keep by reference instead of copying. The resulting cells cannot
-   * be serialized.
+   * Called for each underlying object found in `originals`. If it returns true, the cell refers to
+   * that object instead of copying it. Such cells can be unflattened, but not serialized.
    */
   readonly keepsOriginal?: (original: object) => boolean;
   /** Skips the check for getters and hidden properties, for a value that has already passed it. */
@@ -41,8 +41,9 @@ export interface FlattenOptions {
 }
 
 /**
- * Null for anything but plain data. It compares constructor names, because a test runner's sandbox
- * has its own classes.
+ * The kind of a plain data object, or null for any other object. It compares constructor names
+ * instead of using `instanceof`, because a test runner's sandbox has its own copies of the built-in
+ * classes.
  */
 export function dataKind(value: object): DataKind | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
@@ -86,7 +87,10 @@ export function setOwn(object: object, key: string, value: unknown): void {
   } else (object as Record<string, unknown>)[key] = value;
 }
 
-/** @throws TypeError unless a Map or Set may have this key. */
+/**
+ * Checks a Map key or Set member, and returns it.
+ * @throws TypeError if it is an object, a function or a symbol.
+ */
 export function checkDataKey<Key>(key: Key): Key {
   if (isScalar(key)) return key;
   throw new TypeError("the keys of a Map and the members of a Set must be primitives, such as ids");
@@ -164,7 +168,10 @@ function checkProperties(value: object, kind: DataKind, parentKey: unknown): voi
   }
 }
 
-/** The value shares no memory with the cells. @throws Error if they are malformed. */
+/**
+ * Rebuilds a value from its cells. The value shares no memory with them.
+ * @throws Error if the cells are malformed.
+ */
 export function unflatten(cells: readonly unknown[]): unknown {
   const objects: object[] = [];
   const sizes: number[] = [];

@@ -18,8 +18,8 @@ export function narrateElections(context: LiveContext): Narration[] {
   );
   const isRunning = ({ nodeId }: LiveEvent): boolean =>
     runningNodes.some((one) => one.nodeId === nodeId);
-  // Narrate only each node's latest campaign, and skip it if the node has left that term or follows
-  // the winner.
+  // Narrate only each node's latest campaign. Skip the campaign if it is over: the node's term has
+  // changed, a node has since won the election, or the candidate now follows a leader.
   const campaigns = runningNodes.flatMap(({ nodeId, after, detail }) => {
     const campaign = context.events.findLast(
       (one) =>
@@ -68,8 +68,9 @@ function narrateTermChange({ nodeId, fact, before, after, atMs }: LiveEvent): Na
 
 function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration {
   const { nodeId, term, atMs, configuration } = win;
-  // Use only events up to the win, and only from current voters: after a quorum recovery, former
-  // voters may have used the same term number.
+  // Ignore events after the win, and events of nodes that are no longer voters. After a forced
+  // recovery from quorum loss, the removed voters may have held a separate election with the same
+  // term number.
   const relevantEvents = events.filter(
     (one) => one.atMs <= atMs && (one.nodeId === nodeId || isVoter(configuration, one.nodeId)),
   );

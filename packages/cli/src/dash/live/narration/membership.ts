@@ -4,6 +4,10 @@ import { appendedBy, entriesBetween, committedBy } from "../entries.ts";
 import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
+/**
+ * Describes recent membership changes in sentences for the dashboard. An entry's `kind` is `joint`
+ * for C_old,new, `new` for the C_new after it, and `members` for any other configuration.
+ */
 export function narrateMembership(context: LiveContext): Narration[] {
   return context.recentEvents.flatMap((event) => {
     const { nodeId, atMs, configuration, detail } = event;

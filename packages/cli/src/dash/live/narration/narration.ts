@@ -15,13 +15,14 @@ export interface Narration {
   readonly text: string;
   readonly atMs: number;
   /**
-   * Makes the sentence count as more recent, or as older if negative: sentences are ranked by `atMs
-   * + recencyBonus * messageDelayMs`. Default: 0.
+   * Makes the sentence count as more recent, or as older if negative. The unit is `messageDelayMs`,
+   * the time that a message takes between two nodes: a bonus of 2 adds two such delays to `atMs`.
+   * Default: 0.
    */
   readonly recencyBonus?: number;
 }
 
-/** The first wording that fits, or else the last. */
+/** The first wording of at most `SENTENCE_MAX` characters, or else the last. */
 export function firstThatFits(...wordings: readonly string[]): string {
   return wordings.find(({ length }) => length <= SENTENCE_MAX) ?? wordings.at(-1) ?? "";
 }
@@ -31,7 +32,10 @@ export function subjectAndVerb(ids: readonly NodeId[], singular: string, plural:
   return `${formatList(ids)} ${ids.length === 1 ? singular : plural}`;
 }
 
-/** "2 of the 3 copies that it needs", with both majorities in a joint configuration. */
+/**
+ * Describes progress towards a quorum, such as "2 of the 3 copies that it needs". In a joint
+ * configuration, it gives the counts for both C_old and C_new.
+ */
 export function describeQuorumCount(
   configuration: Configuration,
   ids: readonly NodeId[],

@@ -183,8 +183,8 @@ function namesIn(entries: readonly LoggedEntry[], context: LiveContext): string 
 }
 
 /**
- * Whether the follower receives entries that were committed without it, or that are from before the
- * leader's term.
+ * Whether this AppendEntries helps a lagging follower catch up: its first new entry is already
+ * committed, or is from before the leader's term.
  */
 function catchesUp(event: MessageTraceEvent): boolean {
   const {

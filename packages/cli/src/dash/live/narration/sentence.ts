@@ -23,7 +23,11 @@ const NARRATORS = [
   narrateSnapshots,
 ];
 
-/** One sentence that says what is happening, and why. */
+/**
+ * One sentence that says what is happening in the cluster, and why. Each narrator proposes
+ * sentences about its own topic, and the most recent one wins, after adjusting by its
+ * `recencyBonus`.
+ */
 export function chooseSentence(context: LiveContext, scene: Scene): string {
   const rankOf = ({ atMs, recencyBonus = 0 }: Narration): number =>
     atMs + recencyBonus * context.messageDelayMs;

@@ -2,6 +2,11 @@ import type { LiveEvent } from "../activity.ts";
 import { idsOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
 
+/**
+ * The live view's sentences about snapshots that were recently taken, sent or installed. Sentences
+ * are ranked by how recent they are, and `recencyBonus` makes a sentence count as newer by that
+ * many message delays.
+ */
 export function narrateSnapshots(context: LiveContext): Narration[] {
   const { recentEvents } = context;
   const localSnapshots = recentEvents.filter(

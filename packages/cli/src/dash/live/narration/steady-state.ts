@@ -8,7 +8,10 @@ import { membershipChangeText } from "./membership.ts";
 import { confirmationText } from "./reads.ts";
 import { orphanedWriteText, pendingWriteText } from "./writes.ts";
 
-/** Describes the cluster's state, for when there is no recent event to narrate. */
+/**
+ * Describes the cluster's state, for when there is no recent event to narrate. `scene` is what the
+ * dashboard's diagram currently shows.
+ */
 export function describeSteadyState(context: LiveContext, scene: Scene): string {
   const { nodes, configuration, leaders } = context;
   const runningIds = nodes.filter(({ absence }) => absence === null).map(({ id }) => id);

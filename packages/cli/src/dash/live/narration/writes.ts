@@ -1,4 +1,8 @@
-/* Narrates an entry from its append until it is committed or lost, through any number of terms. */
+/*
+ * Narrates an entry from its append until it is committed or lost, through any number of terms.
+ * Each `LiveEvent` carries its node's state after the event, so a node such as `leader` is
+ * represented by its latest event.
+ */
 import { hasQuorum } from "@quorate/node/playback";
 import { formatList } from "../../../output/format-list.ts";
 import { isTransition } from "../../../playback/trace-event.ts";

@@ -6,6 +6,11 @@ import { SessionPool } from "./session-pool.ts";
 
 export type CallerContext = RequestContext & { caller: Caller };
 
+/**
+ * Creates the context in which the node handles an etcd client's requests. Its writes may be
+ * batched with others into one log entry. `onLineage` does nothing, because only native clients use
+ * those updates, to detect a restored cluster.
+ */
 export function contextFor(caller: Caller): CallerContext {
   return {
     caller,
@@ -19,9 +24,10 @@ export function contextFor(caller: Caller): CallerContext {
 }
 
 /**
- * Resources shared by all connections of one principal (user): write sessions, and a follower's
- * forwarding connections to the leader. Sharing matters because Kubernetes alone has over 60
- * connections, and a client of the JSON gateway may open one for each request.
+ * Resources shared by all etcd connections of one principal (user): the sessions that deduplicate
+ * writes and, on a follower, the connections that forward requests to the leader. Sharing matters
+ * because Kubernetes alone opens over 60 connections, and a client of the JSON gateway may open one
+ * for each request.
  */
 export class PrincipalChannel {
   readonly sessions: SessionPool;
@@ -55,7 +61,10 @@ export class PrincipalChannel {
     this.#parts.service.handle(request, context, reply);
   }
 
-  /** Adds a reference for a connection, or for a request, which may outlive its connection. */
+  /**
+   * Adds a reference to the channel. Each connection holds one. So does each request, because it
+   * may outlive its connection.
+   */
   retain(): void {
     this.#refCount += 1;
   }

@@ -13,7 +13,10 @@ export interface CallDeadline extends Pick<
   Call,
   "deadlineMs" | "isEnded" | "halfClosedRequestAtMs" | "onEnd"
 > {
-  /** A write that may have been applied is retried even after the call has ended. */
+  /**
+   * If true, a write that may have been applied is retried even after the call has ended, to learn
+   * its outcome.
+   */
   readonly needsOutcome?: boolean;
 }
 
@@ -56,8 +59,8 @@ export class Retries {
   async awaitRetry(reply: ErrorReply): Promise<void> {
     const { clock } = this.#parts;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
-    // `unauthenticated` does not put a write in doubt: its outcome is `unknown` only because an
-    // earlier attempt may have been applied, and `#mayHaveApplied` already covers earlier attempts.
+    // An `unauthenticated` attempt was never applied. Its reply says `unknown` only because an
+    // earlier attempt might have been, and `#mayHaveApplied` already tracks earlier attempts.
     if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
       this.#mayHaveApplied = true;
     }
@@ -75,16 +78,16 @@ export class Retries {
   #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
     if (request.type === "Status" || this.#parts.service.isStopping) return false;
-    // Do not retry a request for the local store if this member has stopped applying entries: it
-    // will not succeed soon. Requests that are forwarded to the leader still can.
+    // A request that is served from this member's own store will not succeed soon if the member has
+    // stopped applying entries. A request that is forwarded to the leader is still worth retrying.
     const isLocal = !traitsOf(request.type).usesLeadersStore;
     if (isLocal && this.#parts.service.progress.isStuck) return false;
-    // Only the expired session knew whether an in-doubt write was applied. A retry in a new session
-    // could apply it twice.
+    // The session deduplicates retries. Once it has expired, retrying an in-doubt write in a new
+    // session could apply the write twice.
     if (code === "sessionExpired") return !this.#mayHaveApplied;
     if (this.#mayHaveApplied && !("session" in request)) return false;
-    // Retry an in-doubt write to learn its outcome: its own earlier attempt may have filled the
-    // store.
+    // The store may be full precisely because an earlier attempt of this write was applied. So
+    // retry an in-doubt write, to learn its outcome.
     if (code === "storageFull") return this.#mayHaveApplied;
     // Unlike other overloads, the limit of leases does not clear when the load has passed.
     return refusalKind(code) === "transient" && reason !== "tooManyLeases";
@@ -92,7 +95,8 @@ export class Retries {
 
   /**
    * Reports an in-doubt write as a timeout, because clients take any other error to mean that
-   * nothing was written.
+   * nothing was written. A `recorded` error ends the doubt: it is the result that the session
+   * stored for this write, so it holds for every attempt.
    */
   #toEtcdError(reply: ErrorReply): EtcdError {
     const isDefinitelyRejected =

@@ -12,9 +12,10 @@ import { traitsOf } from "../../../service/request-traits.ts";
 import { checkPermission } from "../../../service/access/permission-check.ts";
 
 /**
- * How long a write from a half-closed connection may wait to be sent. Some clients half-close right
- * after their request, which may still have to wait for a session. An older write is dropped,
- * because its client may have timed out.
+ * How long a write may still wait to be submitted if its client has closed the sending side of the
+ * connection. Such a half-close is ambiguous. Some clients half-close right after each request and
+ * still expect a reply, so the write gets a short time, for example to wait for a session. But the
+ * client may also have timed out, so after this time the write is dropped.
  */
 const HALF_CLOSED_WAIT_MS = 500;
 
@@ -31,16 +32,23 @@ export interface SenderOptions {
   readonly caller: Caller;
   readonly connection: Pick<ClientConnection, "whenWritable" | "noteRead">;
   readonly channel: PrincipalChannel;
-  /** The leader has replied at this revision, which this node may not have applied yet. */
+  /**
+   * Called with the revision of a reply from the leader. This node may not have applied that
+   * revision yet.
+   */
   readonly onRevision: (revision: number) => void;
 }
 
 /**
- * Sends the native Quorate requests of one etcd caller. etcd's clients do not retry writes, so the
- * sender retries them, within a session that makes each write take effect only once.
+ * Sends the native Quorate requests into which one etcd client's calls are translated. etcd's
+ * clients do not retry writes, so this class retries for them. Writes go through a client session,
+ * which makes each take effect only once.
  */
 export class Sender {
-  /** For streams, and for requests whose state belongs to one connection. */
+  /**
+   * Represents this caller in direct calls to the node's service, such as for a watch. The service
+   * ties per-connection state to this object.
+   */
   readonly context: RequestContext;
   readonly #options: SenderOptions;
 
@@ -52,7 +60,11 @@ export class Sender {
     };
   }
 
-  /** The request's `requestId` and `session` are not used. @throws EtcdError */
+  /**
+   * Sends `request`, retries it if necessary, and resolves with the reply. The `requestId` and
+   * `session` that the caller put in `request` are ignored.
+   * @throws EtcdError
+   */
   async send<Request extends UnaryRequest>(
     request: Request,
     call: CallDeadline,
@@ -63,7 +75,8 @@ export class Sender {
     channel.retain();
     try {
       for (;;) {
-        // Awaited even if the call ends, so that cancelled calls cannot pile up writes in the log.
+        // Wait for the attempt even if the client cancels the call. Otherwise a client that keeps
+        // cancelling could pile up any number of pending writes in the log.
         const reply = await this.#attempt(pending);
         if (reply.type !== "ErrorReply") {
           this.#releaseSlot(pending, true);

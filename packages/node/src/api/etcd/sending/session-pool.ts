@@ -3,7 +3,7 @@ import { LIMITS } from "@quorate/wire";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Call } from "../rpc.ts";
 
-/** Allows 1,024 writes in flight. Further writes wait for a slot, in order. */
+/** Together, this many sessions allow 1,024 writes in flight. Further writes wait, in order. */
 const SESSIONS_MAX = 16;
 
 /**
@@ -21,8 +21,9 @@ type OpenSession = (reply: (reply: ClientReply) => void) => void;
 type Waiter = (result: Slot | ErrorReply | null) => void;
 
 /**
- * The sessions in which this node sends one principal's writes. They are opened on demand, and never
- * closed or kept alive: the store expires those that are no longer used.
+ * The sessions that this node opens on behalf of one etcd user, so that it can retry the user's
+ * writes without applying them twice. Sessions are opened on demand. They are never closed or kept
+ * alive: the store expires those that are no longer used.
  */
 export class SessionPool {
   readonly #clock: Pick<Clock, "nowMs">;
@@ -52,7 +53,10 @@ export class SessionPool {
     return null;
   }
 
-  /** Call after {@link take} has failed. Resolves to an error if no session can be opened, and to null if the call ends. */
+  /**
+   * Waits for a free slot, after {@link take} has returned null. Resolves to an error if no session
+   * can be opened, and to null if the etcd request `call` ends first.
+   */
   wait(call: Pick<Call, "onEnd">): Promise<Slot | ErrorReply | null> {
     const { promise, resolve } = Promise.withResolvers<Slot | ErrorReply | null>();
     this.#waiters.add(resolve);
@@ -63,7 +67,10 @@ export class SessionPool {
     return promise.finally(stopListening);
   }
 
-  /** Call once the write will not be sent again. `isAnswered`: the store has replied within the session. */
+  /**
+   * Frees the slot of a write that will not be sent again. `isAnswered` means that the store
+   * processed the write in this session, which also renewed the session.
+   */
   release({ session, serial }: Slot, isAnswered: boolean): void {
     session.end(serial);
     if (isAnswered) session.renewedAtMs = this.#clock.nowMs();

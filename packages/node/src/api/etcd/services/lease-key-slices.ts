@@ -4,9 +4,10 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { Call } from "../rpc.ts";
 import { toJson } from "../transport/encoding/json-codec.ts";
 
+/** The fields of the response other than its keys. */
 type Head = Init<LeaseTimeToLiveResponse>;
 
-/** The number of keys sent in one write (slice). They take at most 128 KiB. */
+/** The response is written in slices of this many keys. That many keys take at most 128 KiB. */
 const SLICE_KEYS = 32;
 /** The prefix of a gRPC message: a compression flag and the message's length. */
 const PREFIX_BYTES = 5;
@@ -29,8 +30,9 @@ export async function sendKeysInSlices(
 }
 
 /**
- * Encodes each slice as a separate protobuf message. That works because concatenated messages
- * decode as one, with their repeated fields merged.
+ * Encodes the slice that starts at key number `from` as a protobuf message of its own. The client
+ * still sees one response, because concatenated messages decode as one, with their repeated fields
+ * merged. Only the first slice has a gRPC prefix, which gives the length of all slices together.
  */
 function grpcSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
   const frame = LeaseTimeToLiveResponse.frame({ keys: keys.slice(from, from + SLICE_KEYS) });

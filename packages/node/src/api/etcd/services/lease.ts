@@ -10,16 +10,22 @@ import type { Call, Handlers, RequestMemory, RequestStream, ResponseStream } fro
 import type { Sender } from "../sending/sender.ts";
 import { sendKeysInSlices } from "./lease-key-slices.ts";
 
-/** A stream is not read while this many of its keep-alives have no response. */
+/**
+ * Reading from a keep-alive stream is paused once this many of its requests are waiting for a
+ * response.
+ */
 const KEEP_ALIVES_MAX = 1024;
 
 /**
- * The memory for one lease id or key in a reply's list, both as an object and encoded, excluding
- * the key's bytes.
+ * The estimated memory for each lease id or key that a reply lists. It covers both the JavaScript
+ * object and its encoding, but not the key's own bytes.
  */
 const ITEM_BYTES = 128;
 
-/** A list of keys that takes more memory than this is encoded in slices. */
+/**
+ * A list of keys that takes more memory than this is encoded and sent in slices, one per event loop
+ * iteration.
+ */
 const UNSLICED_MAX_BYTES: number = 4 * 1024 * 1024;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
@@ -53,8 +59,8 @@ export function leaseHandlers(
         const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
         const { revision, leases } = await backend.send(request, call);
         if (!fitsBudget(leases.length * ITEM_BYTES)) return null;
-        // Yield to the event loop: sorting a long list has already used up this iteration, and
-        // encoding it takes just as long.
+        // Yield to the event loop between two slow steps: the request above has sorted all leases,
+        // and encoding the reply takes just as long.
         await new Promise<void>((resolve) => backend.parts.clock.soon(resolve));
         return { header: backend.header(revision), leases: leases.map((id) => ({ id })) };
       }),
@@ -75,7 +81,10 @@ export function grant(
   return backend.send({ type: "LeaseGrant", requestId: 1, session: null, leaseId, ttlMs }, call);
 }
 
-/** Positive as a signed 64-bit number. */
+/**
+ * A random lease id. Its top bit is 0, so that etcd clients, which read it as a signed 64-bit
+ * number, see a positive id.
+ */
 function randomLeaseId({ parts: { random } }: Backend): LeaseId {
   const words = { leaseHigh: random.below(2 ** 31), leaseLow: random.below(2 ** 32) };
   return leaseIdOf(words) ?? "1";
@@ -86,8 +95,9 @@ function toSeconds(durationMs: number): number {
 }
 
 /**
- * Checks only that the caller is a valid user. Used for requests with lease id 0: that lease never
- * exists, and no native request can carry its id.
+ * Checks only that the caller is a valid user. Used for etcd requests with lease id 0, which is
+ * decoded as null. That lease never exists, and Quorate's own protocol cannot express id 0, so a
+ * request for lease 1 is authorized in its place, but not run.
  */
 function requireValidUser(sender: Sender): Promise<void> {
   return sender.authorize({ type: "LeaseTimeToLive", requestId: 1, leaseId: "1", keys: false });
@@ -124,8 +134,9 @@ async function timeToLive(
 }
 
 /**
- * One stream of keep-alives. They are sent concurrently, because each waits for the log, and
- * answered in order, because some clients match responses by position.
+ * Serves one stream of keep-alive requests. They are processed concurrently, because each has to
+ * wait for the Raft log. They are answered in order, because some clients match responses to
+ * requests by position.
  */
 class KeepAlives implements RequestStream<etcd.LeaseRef> {
   readonly #backend: Backend;

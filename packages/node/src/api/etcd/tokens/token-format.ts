@@ -23,7 +23,7 @@ const CHAIN_MAX = 5;
 
 export interface Claims {
   readonly user: string;
-  /** The revision of the users and roles at which the password was set. */
+  /** The password's version: the auth revision at which it was set. */
   readonly version: number;
   /**
    * Identifies the cluster's latest restore or recovery. It is needed because, after a restore or
@@ -76,7 +76,7 @@ function signedPayload(claims: Buffer): Buffer {
   return Buffer.concat([Buffer.from(SIGNED_PREFIX), claims]);
 }
 
-/** EdDSA has its digest built in. */
+/** The digest algorithm to sign with. Null for EdDSA, which has one built in. */
 function digestFor({ asymmetricKeyType: type }: KeyObject): string | null {
   return type === "ec" || type === "rsa" || type === "rsa-pss" ? "sha256" : null;
 }

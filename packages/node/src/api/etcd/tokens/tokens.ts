@@ -7,11 +7,14 @@ import { TrustCheck } from "../../../security/trust-check.ts";
 import type { Claims } from "./token-format.ts";
 import { parseToken, signToken } from "./token-format.ts";
 
-/** Two hours, because the members' clocks may differ by one hour. */
+/**
+ * A token lasts two hours, so that it is still usable on a member whose clock is an hour ahead of
+ * the issuer's.
+ */
 export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
 /**
  * An expired token stays valid on a node as long as it is used there at least this often, as in
- * etcd. Some clients never log in again.
+ * etcd. This is needed because some clients never log in again.
  */
 export const TOKEN_IDLE_MS = 300_000;
 /** Tokens are cached by digest, so the cache takes about 2 MiB however long they are. */
@@ -21,6 +24,7 @@ export interface TokensOptions {
   readonly clusterId: string;
   readonly tls: Pick<NodeTls, "current">;
   readonly members: () => readonly NodeId[];
+  /** The unique id that the cluster got at its creation. A restore or recovery changes it. */
   readonly origin: () => OriginId | null;
   /** In ms since 1970. */
   readonly wallMs: () => number;
@@ -43,8 +47,9 @@ interface VerifiedToken extends Claims {
 }
 
 /**
- * Issues and verifies tokens. A token proves only that its holder once knew a password. Whether that is
- * still the user's password is for the policy to decide, at every request.
+ * Issues and verifies the auth tokens of etcd's API. A token proves only that its holder once knew
+ * the user's password. The access policy checks at every request that the password has not changed
+ * since.
  */
 export class Tokens {
   readonly #options: TokensOptions;
@@ -155,7 +160,10 @@ export class Tokens {
   }
 }
 
-/** As in a handshake, a certificate needs exactly one `quorate://` name. */
+/**
+ * The name of the node that a certificate identifies, or null if it is not a node of this cluster.
+ * As in a TLS handshake, the certificate must have exactly one `quorate://` name.
+ */
 function nodeNamedBy({ subjectAltName = "" }: X509Certificate, clusterId: string): string | null {
   const uris = subjectAltName.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
   const identity = uris.length === 1 ? parseIdentityUri(uris[0]?.slice(4) ?? "") : null;

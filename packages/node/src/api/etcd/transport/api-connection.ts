@@ -26,14 +26,14 @@ import { Semaphore } from "./semaphore.ts";
 import type { SessionLimits } from "./session-limits.ts";
 import type { Job, JobQueue, JobScheduler } from "./job-scheduler.ts";
 
-/** What all connections of the port share. */
+/** The memory budget, schedulers and timers that all connections of the etcd API port share. */
 export interface SharedBudgets {
   readonly budget: MemoryBudget;
   readonly clock: Clock;
   readonly scheduler: ReplyScheduler;
   /**
-   * Unauthenticated clients ("strangers") are scheduled separately, so that any number of them
-   * takes little time from users.
+   * Unauthenticated clients ("strangers") have their own scheduler, so that even a flood of them
+   * barely delays authenticated users.
    */
   readonly jobSchedulers: { readonly users: JobScheduler; readonly strangers: JobScheduler };
   readonly loginDeadlines: LoginDeadlines;
@@ -62,6 +62,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly isEncrypted: boolean;
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
+  /**
+   * Counts the bytes that the client sends beyond what its calls need. `overheadPolls` checks this
+   * count periodically.
+   */
   readonly overhead: Overhead;
   /** If the connection was refused, the error with which all of its calls fail. */
   refusal: EtcdError | null;
@@ -70,7 +74,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly calls: Set<ConnectionCall> = new Set();
   /** Tells the client to open no more calls here, and closes once the open ones have ended. */
   drain: () => void = () => this.disconnect();
-  /** Like {@link drain}, but closes nothing that the client may be about to use. */
+  /**
+   * Asks the client to move to a new connection. Unlike {@link drain}, it leaves an idle HTTP/1.1
+   * connection open, because the client may be about to send a request on it.
+   */
   requestReconnect: () => void = () => this.drain();
   /** Before a disconnect: tells the client which calls were not started, so that it retries them. */
   sendGoaway: (() => void) | null = null;
@@ -127,6 +134,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#unsentBytes.stream >= CONGESTED_BYTES;
   }
 
+  /** Whether the connection is charged to the memory budget. */
   get isAdmitted(): boolean {
     return this.socket.isAdmitted;
   }

@@ -22,8 +22,10 @@ const BUFFERED_MAX_BYTES = 128 * 1024;
 const ACK_WAIT_MS = 1000;
 
 /**
- * Calls `ready`, now or later, with the stream to give to node:http2, unless `socket` closes first. That
- * is `socket` itself or a relay. The socket must be paused. The returned function stops waiting.
+ * Prepares the paused `socket` for node:http2, repairing an invalid `:authority`. Calls `ready`,
+ * now or later, with the stream that node:http2 should use: `socket` itself or a relay. Does not
+ * call it if the socket closes first. Returns a function that ends the wait and calls `ready` at
+ * once.
  */
 export function repairAuthority(
   socket: Socket,
@@ -59,7 +61,8 @@ export function repairAuthority(
       if (filter.dropsNextSettingsAck) deadline ??= systemStack.after(ackWaitMs, handOver);
       else handOver();
     } else if (filter.hasSettings && !hasSentSettings) {
-      // Go sends no request before it has the server's settings.
+      // A Go client sends no request until it has the server's settings, so send them here. The
+      // client's acknowledgement must not reach node:http2, which did not send these settings.
       hasSentSettings = true;
       filter.dropsNextSettingsAck = true;
       socket.write(settingsFrame(callsMax));
@@ -74,7 +77,7 @@ export function repairAuthority(
 
 /**
  * A SETTINGS frame that allows `callsMax` concurrent streams. It does not enlarge the flow-control
- * window, because the client would use that before node:http2 knows of it.
+ * window: node:http2 never sees this frame, so the client would send more than node:http2 allows.
  */
 function settingsFrame(callsMax: number): Buffer {
   const frame = Buffer.of(0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0);

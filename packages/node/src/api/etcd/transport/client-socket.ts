@@ -16,13 +16,19 @@ export class ClientSocket implements TrackedConnection {
   /** Whether the connection has a valid user. */
   isAuthenticated = false;
   /**
-   * Whether the connection is charged to the memory budget. Until it is, the listener limits the
-   * number of such sockets.
+   * Whether the connection has been charged to the memory budget. Until then, it counts towards the
+   * listener's limit on unauthenticated sockets.
    */
   isAdmitted = false;
-  /** The user that the connection counts against. Set by its `ApiConnection`. */
+  /**
+   * Returns the user whose memory budget pays for this connection; `stranger` means an
+   * unauthenticated client. Set by the connection's `ApiConnection`.
+   */
   owner: () => Owner = () => ({ kind: "stranger", name: "" });
-  /** Whether one of its calls waits for the node, as a login does. */
+  /**
+   * Whether the node is working on one of the connection's calls. For an unauthenticated client
+   * that is typically a login, during which the listener does not count the socket as idle.
+   */
   isLoggingIn: () => boolean = () => false;
 
   constructor(stream: ByteStream) {

@@ -16,9 +16,9 @@ export interface ConnectionAccountsOptions {
 }
 
 /**
- * The memory budget accounts of one connection: one for each caller, because a proxy's connection
- * has many, and one for the connection itself. The connection's own account counts against its
- * first valid user, if there is one.
+ * The memory budget accounts of one connection. Each caller has an account, because a proxy may
+ * send the calls of many users over one connection. A further account covers the memory of the
+ * connection itself. That memory is charged to the first authenticated user, if there is one.
  */
 export class ConnectionAccounts {
   readonly connectionAccount: Account;
@@ -45,8 +45,8 @@ export class ConnectionAccounts {
   }
 
   /**
-   * Reassigns each caller's account under the current access policy. Returns the first valid user,
-   * if there is one.
+   * Reassigns each caller's account under the current access policy. Returns the first
+   * authenticated user, or null if all callers are unauthenticated ("strangers").
    */
   updateOwners(): Owner | null {
     let firstUser: Owner | null = null;
@@ -58,8 +58,8 @@ export class ConnectionAccounts {
   }
 
   /**
-   * Returns false if the budget for unauthenticated clients cannot hold the connection. Nobody is
-   * charged then.
+   * Charges the connection's own memory to the client's host. Returns false, and charges nobody, if
+   * the budget for unauthenticated clients has no room.
    */
   chargeToHost(): boolean {
     const { connectionAccount } = this;
@@ -85,9 +85,10 @@ export class ConnectionAccounts {
     connectionAccount.assign(owner);
     const { bytes } = this.#options;
     const { connections, watches, waiters } = connectionAccount.user.usage;
-    // If the user's long-lived memory is within the per-user limit, the connection may use the
-    // budget's emergency reserve. Requests in progress finish soon, so their memory must not keep
-    // the user from connecting.
+    // A user's requests in progress may have filled the budget. They finish soon, so they must not
+    // keep the user from connecting. The connection may therefore use the budget's emergency
+    // reserve, as long as the user's long-lived memory stays within the per-user limit
+    // (`largestBytes`).
     const isWithinShare = connections + watches + waiters + bytes <= connectionAccount.largestBytes;
     return this.#memory.trySet(connectionAccount, "connections", bytes, isWithinShare);
   }

@@ -14,7 +14,7 @@ import type { PortSecurity } from "../../../security/port-security.ts";
 import { CONNECTION_BYTES } from "./calls/call-costs.ts";
 import { addressOf, ClientSocket } from "./client-socket.ts";
 
-/** HTTP/2 begins with this, and no method of HTTP/1.1 does. */
+/** The first bytes of an HTTP/2 connection. No HTTP/1.1 method name starts with them. */
 const HTTP2_START = "PRI";
 
 /**
@@ -71,9 +71,9 @@ export class EtcdListener implements Listener {
     this.#options = options;
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
-    // Sockets that are not yet charged to the memory budget are limited by number. Together they
-    // may take as much memory as the budget's pool for unauthenticated clients, with the same share
-    // per host.
+    // New sockets are not charged to the memory budget yet, so limit their number instead. Allow as
+    // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. With
+    // TLS, one host may take 5/8 of them, which is also its share of that pool.
     const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
     this.#unauthenticated = new UnauthenticatedSockets({
@@ -196,8 +196,9 @@ export class EtcdListener implements Listener {
         stream.destroy();
         return;
       }
-      // Defer the handover: after a full buffer, Node.js stops reading when this event returns. A
-      // `read()` called within the event would then stay pending, and nothing would start reading
+      // Hand the socket to the HTTP server on the next tick. If this chunk filled the stream's
+      // buffer, Node.js stops reading from the socket once this `data` handler returns. A `read()`
+      // that the server called before then would stay pending, and nothing would start reading
       // again.
       process.nextTick(done, firstBytes.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
     };

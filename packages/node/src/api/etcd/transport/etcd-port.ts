@@ -32,8 +32,9 @@ import { JobScheduler } from "./job-scheduler.ts";
 
 const GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
 
-/** How long a stopping node waits for calls in progress, and then for clients to read their replies. */
+/** How long a stopping node waits for calls in progress. */
 const DRAIN_MS = 2000;
+/** How long a stopping node waits for clients to read their last replies. */
 const FLUSH_MS = 500;
 
 export interface EtcdPortOptions {
@@ -62,13 +63,18 @@ interface ServingState {
  * node is serving.
  */
 export class EtcdPort {
-  /** The node's lifecycle phase. The port's owner keeps it up to date. */
+  /** The node's lifecycle phase. The code that created this port keeps it up to date. */
   phase: NodePhase = { kind: "loading" };
-  /** The port's owner calls its `listen`. */
+  /** The code that created this port must call `listener.listen`. */
   readonly listener: EtcdListener;
   readonly #options: EtcdPortOptions;
   readonly #servers: HttpServers;
   readonly #pages: StatusPages;
+  /**
+   * The limits and schedulers that all connections share. Unauthenticated clients (`strangers`) are
+   * limited separately from users. An `OverheadPoll` limits the received bytes that are not request
+   * bodies.
+   */
   readonly #budgets: SharedBudgets;
   readonly #connections = new Set<ApiConnection>();
   #security: PortSecurity;
@@ -108,7 +114,8 @@ export class EtcdPort {
     this.listener = new EtcdListener({
       ...options,
       security: () => this.#security,
-      // A health probe that supports both protocols gets the one that works in this phase.
+      // HTTP/2 is refused until the node serves. Prefer HTTP/1.1 until then, so that a health probe
+      // that offers both gets an answer.
       protocols: () => (this.#serving === null ? ["http/1.1", "h2"] : ["h2", "http/1.1"]),
       onClient: (...client) => this.#accept(...client),
     });
@@ -136,7 +143,10 @@ export class EtcdPort {
     });
   }
 
-  /** Sends clients elsewhere, and lets the calls in progress finish: clients do not retry writes. */
+  /**
+   * Tells clients to use another node, but lets the calls in progress finish. Failing those calls
+   * would reach the application, because etcd's clients do not retry writes.
+   */
   async drain(): Promise<void> {
     void this.listener.stopListening();
     for (const connection of this.#connections) connection.drain();
@@ -176,7 +186,8 @@ export class EtcdPort {
   }
 
   #serveHttp(exchange: Exchange, connection: ApiConnection): void {
-    // HAProxy checks with this method by default. etcd replies 200 on any path, whatever its health.
+    // HAProxy's health checks use OPTIONS by default. etcd replies 200 to that on any path, even if
+    // it is unhealthy. Do the same once the node is serving.
     if (exchange.method === "OPTIONS" && connection.refusal === null) {
       return reply(exchange, this.#serving === null ? 503 : 200, "", {});
     }

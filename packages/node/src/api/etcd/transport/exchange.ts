@@ -23,6 +23,6 @@ export function reply(
 ): void {
   exchange.input.resume();
   exchange.respond(status, { ...headers, "content-length": Buffer.byteLength(text) });
-  // HTTP/2 has already ended the response to a HEAD.
+  // For a HEAD request over HTTP/2, Node.js ends the response as soon as the headers are sent.
   if (!exchange.output.writableEnded) exchange.output.end(text);
 }

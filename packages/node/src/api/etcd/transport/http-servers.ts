@@ -14,8 +14,9 @@ import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
 
 /**
- * The extra memory of a connection whose bytes are relayed through JavaScript (see
- * `repairAuthority`): the size of one socket read.
+ * The extra memory of a relayed connection: the size of one socket read. Some of etcd's Go clients
+ * send an invalid `:authority` header, so `repairAuthority` relays their bytes through JavaScript
+ * to fix it.
  */
 const RELAY_BYTES = 64 * 1024;
 
@@ -31,14 +32,15 @@ const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
  * ends a session with 1,000 unsent replies to pings and settings.
  */
 function http2Options(budgetBytes: number): ServerOptions {
-  // Only the budget limits the streams of a connection.
+  // The most streams that one connection can have: as many calls as fit in the memory budget.
   const streamsMax = Math.ceil(budgetBytes / CALL_BYTES);
   return {
     // Node.js refuses new calls above this limit (in MB), so set it high enough that our memory
     // budget is reached first.
     maxSessionMemory: Math.ceil(budgetBytes / 1e6),
-    // Node.js rejects a stream while cancelled ones still fill the stream limit. By default, 100
-    // such rejections end the session.
+    // Cancelled streams still count against the stream limit for a while, so Node.js may reject the
+    // new streams of a well-behaved client. By default, 100 such rejections end the session, so
+    // allow more.
     maxSessionRejectedStreams: streamsMax,
     // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
     streamResetBurst: 16 * CALLS_MAX + streamsMax,
@@ -46,7 +48,7 @@ function http2Options(budgetBytes: number): ServerOptions {
   };
 }
 
-/** The calls of the gateway that wait for other clients. */
+/** The methods of the HTTP/JSON gateway that can block indefinitely, until another client acts. */
 const WAITING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Lock", "Campaign", "Observe"]);
 
 export interface HttpHandlers {
@@ -80,7 +82,8 @@ export class HttpServers {
     };
     connection.requestReconnect = () => void (client.isDraining = true);
     // A client may half-close after its request and still read the reply. But a client that has
-    // gone looks the same, and must not keep its watch or its place in a lock's queue.
+    // exited looks the same, and must not keep its watch or its place in a lock's queue. So allow
+    // half-closing, unless such a call is open.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
       connection.isHalfClosed = true;
@@ -104,7 +107,8 @@ export class HttpServers {
     const stopWaiting = repairAuthority(stream, connection.callsMax, (transport) => {
       if (transport !== stream) connection.account.charge("connections", RELAY_BYTES);
       this.#openSession(connection, transport);
-      // A request that has already arrived is read in the next tick, and must not be refused.
+      // Delay the drain: the session reads an already received request only in the next tick, and
+      // draining now would refuse it.
       if (isDraining) setImmediate(() => connection.drain());
     });
   }
@@ -113,8 +117,8 @@ export class HttpServers {
     const { callsMax } = connection;
     const settings = { maxConcurrentStreams: callsMax, maxHeaderListSize: HEADERS_MAX_BYTES };
     const options = { ...this.#http2Options, settings };
-    // Load node:http2 lazily. The embedding library is bundled into one file, so an `import` would
-    // load it for every embedded node.
+    // Load node:http2 lazily. The library for embedded nodes is bundled into one file, so a static
+    // `import` would load node:http2 even for nodes that do not serve the etcd API.
     const session = process
       .getBuiltinModule("node:http2")
       .performServerHandshake(transport, options);

@@ -2,12 +2,15 @@ import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../../ports/clock.ts";
 
 /**
- * The maximum number of job steps in each phase of an event loop iteration. The scheduler's time
- * limit alone is not enough, because it misses the promise callbacks that a step schedules.
+ * The maximum number of job steps in each phase of an event loop iteration. The time limit alone is
+ * not enough: the promise callbacks that a step schedules run later, so their time is not measured.
  */
 const STEPS_MAX = 512;
 
-/** Work that was put off, and is called again. */
+/**
+ * Work on a request, done in small steps. If a step has to wait, the scheduler calls `resume` when
+ * it is the job's turn.
+ */
 export interface Job {
   resume(): void;
 }
@@ -16,8 +19,10 @@ export interface Job {
 export type JobQueue = Set<Job>;
 
 /**
- * Bounds the time spent on requests in each of the two phases of an event loop iteration: while sockets
- * are read, and afterwards. One step may exceed it. Connections with a backlog are served round-robin.
+ * Bounds the time that each event loop iteration spends on requests. An iteration has two phases,
+ * and each may take `phaseMs`. In the first, jobs run directly as sockets are read. In the second,
+ * the jobs that had to wait are resumed, round-robin by connection. A step is never interrupted, so
+ * the last one may overrun the limit.
  */
 export class JobScheduler {
   /** Counts the iterations in which there was work. */

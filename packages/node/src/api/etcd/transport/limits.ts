@@ -7,8 +7,9 @@ import { LIMITS } from "@quorate/wire";
 const MIB = 1024 * 1024;
 
 /**
- * etcd's limit on a gRPC message: a request of 1.5 MiB, plus a margin so that a slightly larger one
- * gets a specific error.
+ * etcd's size limit for a gRPC message: the 1.5 MiB allowed for a request, plus a margin. The
+ * margin lets a slightly oversized request get etcd's "request is too large" error instead of a
+ * generic gRPC error.
  */
 export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The size limit for a message in JSON, where bytes are base64. */
@@ -31,11 +32,14 @@ export const ANONYMOUS_CALLS_MAX: number = LIMITS.anonymousCalls.value;
 /** HTTP/1.1 requests that a client may send ahead of their replies. */
 export const PIPELINED_MAX = 32;
 
-/** A request up to this size never waits for others. */
+/**
+ * A request up to this size is exempt from {@link LARGE_REQUESTS_MAX_BYTES}, so it never waits for
+ * other requests.
+ */
 export const SMALL_REQUEST_BYTES: number = 4 * 1024;
 /**
- * The total size of one connection's larger requests in progress. The Raft log is ordered, so they
- * delay other clients' writes.
+ * The maximum total size of the large requests that one connection has in progress. It is limited
+ * because they delay the writes of other clients that follow them in the Raft log.
  */
 export const LARGE_REQUESTS_MAX_BYTES: number = 4 * 1024 * 1024;
 
@@ -44,8 +48,8 @@ export const WINDOWS = {
   /** Each stream's normal window, which is the protocol's default. A paused call buffers this much. */
   narrowBytes: 65_535,
   /**
-   * The connection's window, and each stream's while the client sends large requests. During that
-   * time it is charged to the memory budget.
+   * The connection's window. Each stream's window also grows to this size while the client sends
+   * large requests. Only during that time is the window charged to the memory budget.
    */
   wideBytes: (2 * MIB) as number,
   /** The windows narrow again after this long without a large request. */
@@ -66,20 +70,21 @@ export const CONGESTED_BYTES: number = 4 * 1024 * 1024;
 export const SATURATED_BYTES: number = 32 * 1024 * 1024;
 
 /**
- * How long each phase of an event loop iteration may work on requests of users, and of
- * unauthenticated clients (`strangers`).
+ * The maximum time spent on requests in each phase of an event loop iteration. Authenticated
+ * clients (`users`) and unauthenticated ones (`strangers`) have separate limits.
  */
 export const TURN_MS = { users: 10, strangers: 2 } as const;
 
 /**
- * Limits on the request body frames that may arrive in one event loop iteration. A new call counts
- * as `call` frames.
+ * Limits on how many request body frames may arrive in one event loop iteration. A connection that
+ * exceeds its limit is closed.
  */
 export const FRAMES = {
+  /** Opening a call counts as this many frames. */
   call: 4,
   /**
-   * The limit on an authenticated connection, per stream that it may have. It allows opening all
-   * streams at once.
+   * An authenticated connection's limit is this number times its maximum number of streams. That is
+   * enough to open all of them at once.
    */
   perStream: 6,
   /**
@@ -90,29 +95,35 @@ export const FRAMES = {
   perConnectionWhenOverloaded: 24,
 } as const;
 
-/** Limits on the bytes of a connection that are not request bodies. */
+/**
+ * Limits on overhead: the bytes that a client sends besides request bodies, such as headers and
+ * pings. A connection earns credit for the overhead that normal use needs, with each call and as
+ * time passes.
+ */
 export const OVERHEAD = {
   /**
-   * `maxBytes` limits one connection, beyond the allowance (credit) that its calls have earned.
-   * `sharedMaxBytes` limits the total of a user's connections, excluding the busiest.
+   * For authenticated clients, checked every `pollMs`:
+   * - `maxBytes`: how far one connection's overhead may exceed its credit.
+   * - `sharedMaxBytes`: the limit on the recent overhead of all of a user's connections, not
+   * counting the busiest one.
    */
   users: { maxBytes: (8 * MIB) as number, sharedMaxBytes: (64 * MIB) as number, pollMs: 200 },
   /** All unauthenticated clients count as one user. */
   strangers: { maxBytes: (128 * 1024) as number, sharedMaxBytes: (2 * MIB) as number, pollMs: 20 },
-  /** The half-life of the byte count that is compared with `sharedMaxBytes`. */
+  /** The recent overhead, which `sharedMaxBytes` limits, decays with this half-life. */
   halfLifeMs: 500,
   /**
    * The credit that each call earns. It covers the call's headers, and one flow-control window of
    * body data, which may still be in flight if the call is refused.
    */
   callBytes: (HEADERS_MAX_BYTES + 64 * 1024) as number,
-  /** The framing of one part of a body. */
+  /** The framing bytes allowed for each chunk of a request body. */
   partBytes: 64,
   /** The credit earned per millisecond, which covers the pings of an idle client. */
   bytesPerMs: 4,
   /**
-   * The cap on accumulated credit. It covers an unauthenticated client whose calls are all refused
-   * before their bodies arrive.
+   * The most credit that a connection can save up. It is enough for an unauthenticated client that
+   * opens as many calls as it may, and has them all refused while their bodies are in flight.
    */
   creditMaxBytes: (ANONYMOUS_CALLS_MAX * (HEADERS_MAX_BYTES + 64 * 1024)) as number,
 } as const;

@@ -17,7 +17,12 @@ const LOGIN_IN_PROGRESS_MAX_MS = 60_000;
 export interface UnauthenticatedConnection {
   /** The name of its host. */
   readonly hostName: string;
-  /** `served` if a call waits for the node, as a login does. `open` if its calls only wait for the client. */
+  /**
+   * What the connection's calls are doing:
+   * - `idle`: there are none.
+   * - `open`: all of them are waiting for the client.
+   * - `served`: the node is working on a call, such as a login.
+   */
   readonly activity: "idle" | "open" | "served";
   /**
    * Whether the connection is charged to the memory budget. The listener bounds the number of
@@ -76,9 +81,9 @@ export class LoginDeadlines {
   }
 
   /**
-   * Admits `connection`, and evicts others if necessary. Call this only for a connection that is in
-   * use: an evicted client reconnects at once, so unused connections would evict each other
-   * endlessly.
+   * Admits `connection` to the memory budget, and evicts others if necessary. Call this only once
+   * the client has started to use the connection. An evicted client reconnects at once, so if
+   * merely connecting could evict others, idle clients would evict each other endlessly.
    */
   admitOrEvictOthers(connection: UnauthenticatedConnection): boolean {
     while (!connection.tryAdmit()) if (!this.#evictIdlest(connection.hostName)) return false;

@@ -1,12 +1,17 @@
 /*
- * Node.js parses some input without telling JavaScript: frames such as WINDOW_UPDATE, and blank lines in
- * HTTP/1.1. A flood of it shows only in the socket's counters, so those are polled.
+ * Detects clients that flood a connection with protocol overhead. Node.js consumes some input
+ * without emitting any event: HTTP/2 frames such as WINDOW_UPDATE, and blank lines in HTTP/1.1.
+ * Such input shows only in the socket's byte counters, so those are polled.
  */
 import type { Socket } from "node:net";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 import { OVERHEAD } from "./limits.ts";
 
-/** The bytes that one connection has sent beyond what its calls and our responses account for. */
+/**
+ * Measures one connection's overhead: the bytes that the client sends besides request bodies. Some
+ * overhead is normal, so the client earns an allowance, called credit, with each call, with each
+ * response byte, and over time.
+ */
 export class Overhead {
   /**
    * The bytes that the connection recently sent besides request bodies, with exponential decay.
@@ -31,8 +36,8 @@ export class Overhead {
   }
 
   /**
-   * Grants credit: an allowance for bytes that Node.js may consume without reporting them. Nothing
-   * checks what the client uses it for.
+   * Allows the client `bytes` more of overhead, for example for a call's headers. The client can
+   * spend the credit on any kind of overhead.
    */
   credit(bytes: number): void {
     this.#allowedBytes += bytes;
@@ -67,8 +72,10 @@ interface PolledConnection {
 type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", number>>;
 
 /**
- * Checks a set of connections with one timer. A client can easily earn credit, and more with each
- * connection, so the connections of one user also share a limit that ignores credit.
+ * Polls connections with one timer, and disconnects those with too much overhead. Each may exceed
+ * its credit by `maxBytes`. A client could multiply its credit by making more calls or opening more
+ * connections, so the connections of one user also share the limit `sharedMaxBytes`, which ignores
+ * credit.
  */
 export class OverheadPoll {
   readonly #clock: Clock;
@@ -107,14 +114,16 @@ export class OverheadPoll {
       (one, other) => one.overhead.recentBytes - other.overhead.recentBytes,
     );
     for (const group of Map.groupBy(quietestFirst, ({ userName }) => userName).values()) {
-      // Exclude the busiest connection: one may use all its credit, as happens when many large
-      // calls are refused.
+      // Leave the user's busiest connection out of the sum. A single connection can have a
+      // legitimate reason to use all its credit, for example when many of its large calls are
+      // refused.
       const bytesExceptBusiest = group
         .slice(0, -1)
         .reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
       if (bytesExceptBusiest <= sharedMaxBytes) continue;
-      // Disconnect down to an eighth of the limit. Stopping just below it would let the remaining
-      // connections exceed it again at every poll.
+      // Keep the quietest connections, up to an eighth of the limit in total, and disconnect the
+      // rest. If the total were left just below the limit, it could exceed the limit again at every
+      // poll.
       let keptBytes = 0;
       for (const connection of group) {
         keptBytes += connection.overhead.recentBytes;

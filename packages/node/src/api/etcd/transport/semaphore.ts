@@ -23,7 +23,10 @@ export class Semaphore {
     this.#capacity = capacity;
   }
 
-  /** `onGranted` is called only if the permit is not granted on return. */
+  /**
+   * Requests a permit. If it is granted at once, `isGranted` is true and `onGranted` is never
+   * called. Otherwise `onGranted` is called when it is granted.
+   */
   acquire(weight: number, onGranted: () => void): Permit {
     const claim: Claim = {
       isGranted: this.#waiting.size === 0 && this.#fits(weight),

@@ -9,11 +9,15 @@ import type { User } from "../../../budget/pool.ts";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 import { WINDOWS } from "./limits.ts";
 
-/** Node.js ends a session that has more than 10 unacknowledged settings. */
+/**
+ * Routine updates wait while this many SETTINGS frames are unacknowledged. That leaves a margin,
+ * because Node.js ends a session with more than 10.
+ */
 const UNACKNOWLEDGED_MAX = 4;
 /**
- * The stream limit is updated only when the number of open-ended calls (streams and lock waits) has
- * changed by this fraction of the call limit.
+ * An open-ended call is a streaming call or a wait for a lock. It can occupy its HTTP/2 stream
+ * indefinitely, so such calls get extra streams on top of `callsMax`. The extra streams are
+ * adjusted only once the number of these calls has changed by this fraction of `callsMax`.
  */
 const UPDATE_THRESHOLD_FRACTION = 1 / 8;
 /**
@@ -22,7 +26,10 @@ const UPDATE_THRESHOLD_FRACTION = 1 / 8;
  */
 const LOWER_AFTER_MS = 10_000;
 
-/** How many connections of each user have enlarged (wide) flow-control windows. */
+/**
+ * For each user, how many connections have wide windows. Flow-control windows are normally narrow,
+ * to save memory, and are widened temporarily to speed up large requests.
+ */
 const wideCounts = new WeakMap<User, number>();
 
 interface WideWindows {
@@ -45,7 +52,10 @@ export class SessionLimits {
   #hasUnsentSettings = false;
   #unacknowledgedSettings = 0;
 
-  /** The session has begun with `callsMax` streams and narrow windows. */
+  /**
+   * `session` must already be configured with a limit of `callsMax` streams and with narrow
+   * windows.
+   */
   constructor(
     session: Pick<Http2Session, "settings" | "destroyed">,
     callsMax: number,
@@ -67,17 +77,18 @@ export class SessionLimits {
   }
 
   /**
-   * Raises the stream limit to cover `count` open-ended calls. Otherwise they could occupy all
-   * streams, and the client would queue its other calls forever. The memory budget bounds the
-   * open-ended calls, and `ceiling` bounds the stream limit.
+   * Adjusts the stream limit to make room for `count` open-ended calls. Otherwise those calls could
+   * occupy all streams, and the client would queue its other calls forever. The stream limit is
+   * never raised above `ceiling`. The number of open-ended calls is limited separately, by the
+   * memory budget.
    */
   setOpenEndedCallCount(count: number, ceiling: number): void {
     const step = UPDATE_THRESHOLD_FRACTION * this.#callsMax;
     if (Math.abs(count - this.#openEndedCallCount) < step) return;
     this.#openEndedCallCount = count;
     this.#lowerTimer?.cancel();
-    // Node.js counts a cancelled stream until the next event loop iteration, so leave enough spare
-    // streams to replace all open-ended calls at once.
+    // A client may cancel all its open-ended calls and reopen them at once. Node.js still counts
+    // the cancelled streams until the next event loop iteration, so leave room for both sets.
     const wanted = count + Math.max(0, count - this.#callsMax / 2);
     const extraStreams = Math.max(0, Math.min(wanted, ceiling - this.#callsMax));
     const apply = (): void => {
@@ -120,8 +131,9 @@ export class SessionLimits {
   }
 
   /**
-   * Restores the default stream windows. Until the client sees the change, it can still send a
-   * whole connection window of data; the memory released here covers that.
+   * Restores the narrow stream windows, and returns the borrowed memory to the budget. Until the
+   * client sees the change, it can still send a whole connection window of data. The returned
+   * memory leaves room for that data.
    */
   narrowWindows(): void {
     if (this.#wideWindows === null) return;

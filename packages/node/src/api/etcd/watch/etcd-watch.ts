@@ -18,12 +18,15 @@ const FRAGMENT_MAX_BYTES: number = 1536 * 1024;
  * node holds in memory.
  */
 const MESSAGE_MAX_BYTES: number = 64 * 1024 * 1024;
-/** About what an event takes besides its keys and values. */
+/** The approximate encoded size of an event, excluding its keys and values. */
 const EVENT_OVERHEAD_BYTES = 64;
 
 /** The memory of a buffered event, excluding its keys and values, which are shared with the store. */
 const HELD_EVENT_BYTES = 256;
-/** The store hands out events in batches of this size. Their real size is charged when they are read. */
+/**
+ * The nominal size of one batch of events from the store. This much memory must be available before
+ * a batch is read. The memory budget is then charged for the batch's actual size.
+ */
 const BATCH_BYTES: number = 256 * 1024;
 
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
@@ -42,8 +45,8 @@ export interface Delivery {
 }
 
 /**
- * The native request for an etcd watch. The caller must reject a negative start revision; here it
- * becomes 0.
+ * Converts an etcd watch request to a request of Quorate's own protocol. The caller must reject a
+ * negative start revision; here it becomes 0.
  */
 export function toNativeWatch(
   { key, rangeEnd, startRevision, prevKv, filters }: WatchCreateRequest,
@@ -77,7 +80,10 @@ export class EtcdWatch {
   readonly id: WatchId;
   readonly source: GuardedWatch;
   readonly wantsProgress: boolean;
-  /** Whether this watch has sent nothing since its stream last set this flag. */
+  /**
+   * Whether this watch has sent nothing in the current progress interval. The stream sets the flag
+   * when an interval begins, and sending a response clears it.
+   */
   wasIdleThisInterval = true;
   /** What the last {@link pull} has read from the store. */
   pulledBytes = 0;
@@ -117,14 +123,14 @@ export class EtcdWatch {
   }
 
   /**
-   * Whether the stream must serve this watch next, because the memory that it holds or awaits is
-   * for this watch's response.
+   * Whether the stream must serve this watch before its other watches. That is so while the stream
+   * holds memory for this watch's unfinished response, or is waiting for that memory.
    */
   get mustBeServedNext(): boolean {
     return this.isMidRevision || this.#droppedRevision !== null;
   }
 
-  /** The memory of the response that it is collecting. */
+  /** The memory used by the response that this watch is building. */
   get memoryBytes(): number {
     if (this.#isOnlyMeasuring) return 0;
     return Math.max(this.#responseBytes, this.#droppedRevision?.bytes ?? 0);

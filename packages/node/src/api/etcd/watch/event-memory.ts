@@ -4,7 +4,10 @@ import { MemoryCharge } from "../memory-charge.ts";
 
 /** The assumed ratio of encoded size to data size. It allows for base64 in JSON. */
 const ENCODED_RATIO = 1.5;
-/** After this long without memory, the client is told to resume, maybe at another node. */
+/**
+ * A watch stream that has waited this long for memory gives up. Its client is told to resume the
+ * watch, possibly on another node.
+ */
 const WAIT_MAX_MS = 30_000;
 
 /** The memory of a response with `dataBytes` of keys and values. */
@@ -15,7 +18,10 @@ export function estimateEncodedBytes(dataBytes: number): number {
 /** Why a stream gave up waiting for memory. */
 export interface MemoryWaitFailure {
   readonly shortfall: Shortfall;
-  /** The memory is held by connections and watches, so waiting will not free it. */
+  /**
+   * True if waiting cannot help, because too much of the budget is held by long-lived connections
+   * and watches.
+   */
   readonly isPermanent: boolean;
 }
 
@@ -38,7 +44,7 @@ export class EventMemory {
     this.#wake = wake;
   }
 
-  /** The most that one response can ever get. */
+  /** The most memory that the budget can ever grant for one response. */
   get largestBytes(): number {
     return this.#account.largestBytes;
   }
@@ -61,8 +67,9 @@ export class EventMemory {
   }
 
   /**
-   * Call if `bytes` do not fit. Wakes the stream once they are granted or refused. Returns null
-   * unless the caller should give up waiting.
+   * Starts or continues waiting for `bytes` of memory. Call it when {@link canHold} returns false.
+   * The stream is woken once the budget grants or refuses the memory. Returns null while the stream
+   * should keep waiting, or else the reason to give up.
    */
   wait(bytes: number): MemoryWaitFailure | null {
     const account = this.#account;

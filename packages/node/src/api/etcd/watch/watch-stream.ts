@@ -26,11 +26,11 @@ import { PermissionCheck } from "../../../service/access/permission-check.ts";
 /** The id in a response that is for no watch, or for all of them. */
 const NO_WATCH = -1;
 /**
- * The fixed cost of each `sendNext` call in the reply scheduler's byte budget. The size of its
- * events is added to this.
+ * The reply scheduler limits the bytes sent per event loop turn, so other work is also counted in
+ * bytes. Each `sendNext` call counts as this many, plus the size of the events that it reads.
  */
 const STEP_BYTES = 4096;
-/** The charge to the scheduler's budget for checking one watch during a progress request. */
+/** Checking one watch for a progress request counts as this many bytes. */
 const CHECK_BYTES = 16;
 /** With this many requests waiting, no more are read. */
 const WAITING_MAX = 16;
@@ -58,7 +58,7 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
 export interface WatchStreamOptions {
   readonly service: Pick<NodeService, "watch" | "access">;
   readonly store: Pick<KvStateMachine, "revision" | "compactRevision">;
-  /** Its `revision` is the newest that this node has applied or replied with. */
+  /** `revision` is the newest revision that this node has applied, or has reported in any reply. */
   readonly backend: { readonly revision: number; header(revision?: number): ResponseHeader };
   readonly context: RequestContext;
   readonly watchCount: WatchCount;
@@ -69,9 +69,10 @@ export interface WatchStreamOptions {
 }
 
 /**
- * One call of Watch. Backpressure: requests are served and events are read from the store one at a
- * time, when the client has read the previous responses and the memory budget has room. Until then a
- * watch holds only its position.
+ * Serves one gRPC stream of etcd's Watch method, which may carry many watches. For backpressure, it
+ * works in steps: each serves one request or reads one watch's events from the store. A step runs
+ * only once the client has read the previous responses and the memory budget has room. A watch that
+ * waits for its step keeps only its position, and buffers no events.
  */
 export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #options: WatchStreamOptions;
@@ -79,8 +80,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #requests: { request: WatchRequest; memory: RequestMemory | undefined }[] = [];
   readonly #memory: EventMemory;
   /**
-   * The watch to continue with before any other, because it is in the middle of a revision or waits
-   * for memory.
+   * The watch that must be served before any other. Either only part of one revision's events has
+   * been sent to it, or it is waiting for memory.
    */
   #current: EtcdWatch | null = null;
   /** The permission check of the first queued request. */
@@ -118,7 +119,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    */
   onHalfClose(): void {}
 
-  /** Call when the call has ended. */
+  /** Releases the watches, timers and memory, once the gRPC stream has ended. */
   close(): void {
     this.#isClosed = true;
     for (const { id } of this.#table.all()) this.#table.close(id);
@@ -245,7 +246,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#cancel(watch.id, { compactRevision: compactRevision ?? 0, cancelReason });
   }
 
-  /** Returns false if it has to wait for memory. */
+  /**
+   * Reads the watch's next events and sends them. Returns false if the watch has to wait for
+   * memory.
+   */
   #pull(watch: EtcdWatch): boolean {
     const { backend, responses } = this.#options;
     const { encoding } = responses;
@@ -259,8 +263,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (!watch.mustBeServedNext) this.#current = null;
     this.#memory.hold(watch.memoryBytes);
     if (next !== null) {
-      // The header carries the last delivered revision, whereas etcd's carries the store's. Some
-      // clients resume after the header's revision.
+      // etcd puts the store's revision in the header. We put the last delivered revision there,
+      // because some clients resume after the header's revision and would otherwise skip events.
       const { revision, fragment, events, parts } = next;
       const response = { header: backend.header(revision), watchId: watch.id, fragment, events };
       if (parts === undefined) responses.send(response);
@@ -286,9 +290,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   /**
-   * Answers the pending progress request if that is safe. Clients resume every watch of the stream
-   * from the answer's revision, so each watch must have all events up to it, and must not start
-   * later. Returns the cost of the check in scheduler bytes.
+   * Answers the pending progress request with the store's revision, if that is safe. After a
+   * reconnect, clients resume every watch of the stream from that revision. So the answer waits
+   * while any watch has unsent events, or is to start at a future revision. Returns the cost of the
+   * check (see `CHECK_BYTES`).
    */
   #answerProgress(): number {
     const { store, clock } = this.#options;
@@ -327,8 +332,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     for (const watch of this.#table.all()) {
       const refusal = watch.source.recheck();
       if (refusal === null) continue;
-      // The client is notified when the watch is next served, because no response may come between
-      // another watch's fragments.
+      // Do not send the cancellation now: another watch may be partway through a fragmented
+      // response, which must not be interrupted. It is sent when this watch is next served.
       watch.revoke(refusal);
       this.#table.ready(watch.source);
     }

@@ -22,29 +22,35 @@ export interface WatchTableOptions {
   readonly service: Pick<NodeService, "watch">;
   readonly context: RequestContext;
   readonly watchCount: WatchCount;
+  /** Tracks and limits the memory that the connection uses. */
   readonly account: Account;
-  /** A watch may have something to send. */
+  /** Called when a watch may have something to send. */
   readonly onReady: () => void;
 }
 
-/** A watch that was not opened: etcd's own text for the reason, or the node's refusal. */
+/** Why a watch was not opened: either the error text that etcd uses, or this node's own error. */
 export type Rejection = string | Refusal;
 
 /** The watches of one stream, by etcd watch id, and the round-robin order in which they are served. */
 export class WatchTable implements WatchSink {
+  /** These watches skip automatically compacted revisions that had no events for them. */
   readonly skipsCompacted = true;
+  /** Each watch gets its events in a message of its own, as in etcd. */
   readonly isSentPerWatch = true;
   readonly #options: WatchTableOptions;
   readonly #watches = new Map<WatchId, EtcdWatch>();
   /**
-   * The same watches by native request id. The ids differ because a request id cannot represent
-   * every etcd watch id.
+   * The same watches, by their request id in Quorate's native protocol. The etcd watch id cannot
+   * serve as the request id, because not every watch id fits in one.
    */
   readonly #byRequest = new Map<number, EtcdWatch>();
   #nextRequestId = 0;
   /** The request ids of the watches that may have events, in round-robin order. */
   readonly #ready = new Set<number>();
-  /** Reused between calls: a new iterator would scan all deleted entries again. */
+  /**
+   * The position in `#ready`. It is kept between calls of `takeReady`, because a new Set iterator
+   * would have to skip all deleted entries again.
+   */
   #cursor = this.#ready.values();
   #nextId = 0;
 
@@ -71,12 +77,18 @@ export class WatchTable implements WatchSink {
     return this.#nextId;
   }
 
-  /** Uses up the id of a watch that is created, even if it is cancelled at once. */
+  /**
+   * Marks the id that `idFor` generated as used. Call it for every watch that is created, even one
+   * that is cancelled at once.
+   */
   useId({ watchId }: WatchCreateRequest): void {
     if (watchId === 0) this.#nextId += 1;
   }
 
-  /** Without a start revision, the watch begins after `minRevision` at the earliest. */
+  /**
+   * Opens a watch. If `request` has no start revision, the watch gets no events at or before
+   * `minRevision`.
+   */
   open(request: WatchCreateRequest, id: WatchId, minRevision: number): EtcdWatch | Rejection {
     const { service, context, watchCount, account } = this.#options;
     const uncheckedRequest = toNativeWatch(request, this.#nextRequestId++, minRevision);

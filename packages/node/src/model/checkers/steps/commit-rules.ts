@@ -4,10 +4,10 @@ import type { Step, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
- * log[N].term == currentTerm: set commitIndex = N" (Raft Figure 2). A joint configuration needs
- * both majorities (§6). The leader must commit immediately, or a client could wait indefinitely.
- * `matchIndexOf` returns what each follower has stored.
+ * Checks the commit rule of Raft Figure 2: "If there exists an N such that N > commitIndex, a
+ * majority of matchIndex[i] >= N, and log[N].term == currentTerm: set commitIndex = N". A joint
+ * configuration needs both majorities (§6). The leader must commit in the same step, or a client
+ * could wait indefinitely. `matchIndexOf` returns the last index that a follower has stored.
  */
 export function checkLeaderCommits(
   { node, before, after }: Step,

@@ -54,9 +54,9 @@ const REPLY_TYPES: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedReply["typ
 ]);
 
 /**
- * The replies that one process must send. Every reply sent must be expected, and no required reply
- * may be omitted. The Raft core outputs a reply that must wait for the disk together with the write
- * batch that it depends on.
+ * Checks the Raft replies of one node's process. Every reply sent must be expected, and no required
+ * reply may be omitted. Some replies must wait for a disk write. The Raft core outputs such a reply
+ * together with the batch to be written, so missing replies are looked for at each batch.
  */
 export class ExpectedReplies {
   readonly #node: NodeId;
@@ -142,8 +142,9 @@ export class ExpectedReplies {
 }
 
 /**
- * A reply that waits for the disk may be dropped if another message to the same server is also
- * waiting, and that message has a later term or repeats the same rejection.
+ * Whether `message` makes the expected `reply` unnecessary. Both are waiting for a disk write. The
+ * core may drop `reply` if `message` goes to the same server, and either has a later term or
+ * repeats the same rejection.
  */
 function isSupersededBy(reply: ExpectedReply, { to, message }: Envelope): boolean {
   if (reply.to !== to) return false;

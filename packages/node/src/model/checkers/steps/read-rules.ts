@@ -71,6 +71,10 @@ export class ReadRules {
     this.#ackedRounds.clear();
   }
 
+  /**
+   * Call after the Raft core has handled one input. Marks the reads that a quorum has now
+   * confirmed.
+   */
   stepped({ input, before, after }: Step): void {
     if (after.role !== "leader" || before.currentTerm !== after.currentTerm) return;
     if (input.kind === "message" && input.message.type === "AppendEntriesReply") {
@@ -78,7 +82,8 @@ export class ReadRules {
     }
     for (const read of this.#leaderReads) {
       if (read.isConfirmed || read.period !== this.#period) continue;
-      // If this read is unconfirmed, so are the later ones.
+      // Stop at the first read that lacks a quorum. Later reads need the same round or a newer one,
+      // so they lack it too.
       const isAckedByQuorum = hasQuorum(
         after.configuration,
         (id) => id === this.#node || (this.#ackedRounds.get(id) ?? 0) >= read.round,

@@ -38,8 +38,9 @@ export function expectedReply(
   const baseReply = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
   const refusal = { ...baseReply, success: false, matchIndex: 0, isRequired: true };
   if (request.term < before.currentTerm) {
-    // The reply tells the sender the newer term. The sender may itself lead that term by now, so
-    // the reply omits the conflict hint to show that it answers a stale request.
+    // The request is stale, and the reply carries the newer term. The sender may have become the
+    // leader of that term meanwhile, and could mistake the reply for a current rejection. Omitting
+    // the conflict hint marks it as the reply to a stale request.
     return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
   }
   if (!followsSender(step, from, request)) return null;
@@ -185,9 +186,9 @@ export function checkPeerDown({ node, config, before, after }: Step, id: NodeId)
 }
 
 /**
- * The highest valid conflict hint: just past the end of a log that is too short, or else the first
- * uncommitted entry of the conflicting term (Raft §5.3). Scans only the entries that the hint
- * skips.
+ * The highest valid conflict hint, which is the index from which a follower asks the leader to
+ * retry (Raft §5.3). If the follower's log is too short, that is just past its end. Otherwise it is
+ * the first uncommitted entry of the conflicting term. Only that term's entries are scanned.
  */
 function highestValidHint(
   { before, referencedTerm }: PendingStep,
@@ -238,8 +239,9 @@ function hasUsableHint(view: RaftView, peer: PeerView, reply: AppendEntriesReply
 }
 
 /**
- * A rejection skips a whole term, not one entry (Raft §5.3). The next probe is at the hint, or just
- * after an entry of the follower's conflicting term.
+ * After a rejection, the leader must move `nextIndex` back by a whole term, not by one entry (Raft
+ * §5.3). The next probe is at the follower's conflict hint, or just after an entry of the
+ * follower's conflicting term.
  */
 function checkNextIndex(
   node: NodeId,

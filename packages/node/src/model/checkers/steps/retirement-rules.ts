@@ -5,8 +5,9 @@ import type { Step } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * A leader steps down once its own removal is committed, and transfers leadership to a remaining
- * voter, so that the cluster need not wait for an election timeout (Diss. §4.2.2).
+ * Checks that a leader hands over when it steps down because its own removal is committed. It must
+ * send TimeoutNow to a remaining voter, so that the cluster need not wait for an election timeout
+ * (Diss. §4.2.2).
  */
 export class RetirementRules {
   readonly #node: NodeId;
@@ -37,8 +38,8 @@ export class RetirementRules {
 
   outputTaken({ messages }: Output): void {
     if (this.#successors.length === 0) return;
-    // Accept any matching TimeoutNow, because an operator's transfer to another node may have sent
-    // one too.
+    // One TimeoutNow to a possible successor is enough. The output may also contain one to another
+    // node, from a leadership transfer that an operator requested.
     const sentTimeoutNow = messages.some(
       ({ to, message }) => message.type === "TimeoutNow" && this.#successors.includes(to),
     );

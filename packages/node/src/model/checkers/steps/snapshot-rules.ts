@@ -7,7 +7,7 @@ import { requireRule } from "./step.ts";
 
 /**
  * Whether the log contains the snapshot's entries. By Log Matching, it is enough to compare the
- * last one.
+ * last entry's term with `referencedTerm`, the term that the log has at that index.
  */
 export function logCoversSnapshot(
   { before, referencedTerm }: PendingStep,
@@ -37,8 +37,8 @@ export function expectedChunkReply(
 }
 
 /**
- * The reply once a chunk is stored (steps 3 to 5 and 8), or null if the leader has changed.
- * `nextOffset` is the offset of the next chunk; null after the last.
+ * The reply once a chunk is stored (Raft Figure 13, steps 3 to 5 and 8), or null if the leader has
+ * changed. `nextOffset` is the offset of the next chunk, or null after the last chunk.
  */
 export function expectedStoredReply(
   { before }: PendingStep,
@@ -67,7 +67,10 @@ function baseReply(
 
 type ChunkReply = Extract<ExpectedReply, { type: "InstallSnapshotReply" }>;
 
-/** Chunks are stored only if the log lacks the snapshot's entries (Raft Figure 13). */
+/**
+ * Checks that a node stores snapshot chunks only if its log lacks the snapshot's entries (Raft
+ * Figure 13).
+ */
 export class ExpectedChunks {
   readonly #node: string;
   #expected: InstallSnapshot[] = [];
@@ -93,7 +96,10 @@ export class ExpectedChunks {
   }
 }
 
-/** "Retain log entries following it" (Raft Figure 13, step 6). */
+/**
+ * Checks that a node keeps its log when it receives a snapshot that the log already covers (Raft
+ * Figure 13, step 6).
+ */
 export function checkSnapshotReceivedStep(step: Step, message: InstallSnapshot): void {
   const { node, before, after } = step;
   if (before.role === "leader" || !logCoversSnapshot(step, message)) return;

@@ -58,9 +58,9 @@ export interface StepMonitorOptions {
 
 /**
  * Observes one Raft core from outside, and checks each step (the handling of one input) against an
- * independent implementation of Raft Figures 2 and 13 and §§5-9. The check needs a view of the
- * resulting state. To avoid building extra views, it waits until the next step begins or the caller
- * supplies one.
+ * independent implementation of Raft Figures 2 and 13 and §§5-9. The check needs a `RaftView` of
+ * the state after the step. To avoid building an extra view, the check is deferred until the next
+ * step begins, or until the caller passes a view to `observed`.
  */
 export class StepMonitor {
   world: StepWorld;
@@ -73,7 +73,7 @@ export class StepMonitor {
   readonly #retirement: RetirementRules;
   readonly #transfer = new TransferRules();
   #view: RaftView;
-  /** `#view` may be stale, because the core's output was taken since. */
+  /** Whether `takeOutput`, which changes the core's state, has been called since `#view` was built. */
   #isViewStale = false;
   #pendingStep: PendingStep | null = null;
   /** The expected reply to the current step. */
@@ -97,8 +97,9 @@ export class StepMonitor {
   }
 
   /**
-   * Whether this server must still withhold its vote from other candidates. Valid only with lease
-   * reads: without them, the obligation ends when the leader is lost (Diss. §4.2.3, §6.4.1).
+   * Whether this server must still refuse to vote, because less than an election timeout has passed
+   * since it started or heard from a leader. Meaningful only with lease reads. Without them, a
+   * server may vote as soon as it no longer knows of a leader (Diss. §4.2.3, §6.4.1).
    */
   get withholdsVote(): boolean {
     return this.#leaderSilenceTicks < this.#config.electionTicks;

@@ -9,7 +9,7 @@ import type {
 import type { RaftConfig, RaftView } from "../../../raft/index.ts";
 import { requireInvariant } from "../invariant-violation.ts";
 
-/** An input to a core. Nothing else changes its state. */
+/** An input to a node's Raft core. Nothing else changes the core's state. */
 export type StepInput =
   | { readonly kind: "message"; readonly from: NodeId; readonly message: RaftMessage }
   | { readonly kind: "tick" }
@@ -17,16 +17,22 @@ export type StepInput =
   | { readonly kind: "peerDown"; readonly peer: NodeId }
   | { readonly kind: "snapshotTaken"; readonly index: LogIndex }
   | { readonly kind: "snapshotReceived"; readonly message: InstallSnapshot }
-  /** An input from the disk, a client or an operator that has no rule of its own. */
+  /**
+   * Any other input from the disk, a client or an operator. The checker has no specific rule for
+   * these.
+   */
   | { readonly kind: "other" };
 
-/** An input to a core whose effect has not been observed yet. */
+/** An input to a Raft core, recorded before the resulting state is known. */
 export interface PendingStep {
   readonly node: NodeId;
   readonly config: RaftConfig;
   readonly input: StepInput;
   readonly before: RaftView;
-  /** The term that the log had, before the step, at the index that the input refers to; or null. */
+  /**
+   * If the input refers to a log index: the term of the node's entry at that index, before the
+   * step. Otherwise, or if there is no such entry, null.
+   */
   readonly referencedTerm: Term | null;
 }
 
@@ -48,7 +54,7 @@ export interface StepWorld {
   voteOf(term: Term, voter: NodeId): NodeId | null;
 }
 
-/** Ends the run unless a step did what the paper prescribes. */
+/** Fails the run unless `condition`, a rule of the Raft paper, holds for a step. */
 export function requireRule(condition: boolean, message: () => string): asserts condition {
   requireInvariant(condition, "Rules Of A Step", message);
 }

@@ -58,9 +58,9 @@ export function expectedPreVote(
 }
 
 /**
- * A voter restarts its election timer only for a candidate that it votes for (Raft §5.2, Figure 2:
- * "If election timeout elapses without receiving AppendEntries RPC from current leader or granting
- * vote to candidate"). `expectedReply` is the expected reply.
+ * Checks that a voter restarts its election timer only for a candidate that it votes for (Raft
+ * §5.2, Figure 2: "If election timeout elapses without receiving AppendEntries RPC from current
+ * leader or granting vote to candidate"). `expectedReply` is the result of {@link expectedVote}.
  */
 export function checkVoteStep(
   { node, config, before, after }: Step,
@@ -161,8 +161,9 @@ export function checkTick(
 }
 
 /**
- * Whether a voter has heard from a leader recently (Diss. §4.2.3). With lease reads it withholds
- * its vote for the full period, whatever it learns meanwhile, and also just after a start (§6.4.1).
+ * Whether a voter has heard from a leader within the last election timeout (Diss. §4.2.3). With
+ * lease reads, this holds even if the voter no longer knows who leads, for example after a term
+ * change or a restart: the old leader's lease may still be running (§6.4.1).
  */
 function hasRecentLeader(
   { role, leaderId }: RaftView,

@@ -24,7 +24,10 @@ export function requireRoot(backend: Backend, call: Call): Promise<void> {
   return backend.senderOf(call).authorize({ type: "ChangeAccess", requestId: 0, changes: [] });
 }
 
-/** Resolves once this node has applied the changes too, so that they govern its next call. */
+/**
+ * Makes changes to users and roles. Resolves only once this node has applied them too, so that they
+ * are in force for the client's next call to this node.
+ */
 export async function changeAccess(
   backend: Backend,
   call: Call,
@@ -46,8 +49,9 @@ export async function changeAccess(
 }
 
 /**
- * A user or role with an invalid name cannot exist, so it is reported as not found. An attempt to
- * add one goes to the store, whose error explains the naming rule.
+ * Returns etcd's error for an invalid user or role name, or null. No user or role can have such a
+ * name, so it is reported as not found. When adding one, only an empty name is rejected here. Other
+ * invalid names are left to the store, whose error explains the naming rule.
  */
 function checkNames(change: AccessChange): EtcdError | null {
   if (change.kind === "addUser" || change.kind === "addRole") {
@@ -62,7 +66,10 @@ export function notFound(kind: "user" | "role"): EtcdError {
   return etcdError(Code.failedPrecondition, `${kind} name not found`);
 }
 
-/** etcd's error for a change that the store calls invalid. Null if only Quorate has that rule. */
+/**
+ * etcd's error for a change that the store rejected as `invalid`. Null if etcd has no matching
+ * error, because the change breaks a rule that only Quorate has.
+ */
 function translateInvalidChange(change: AccessChange, { parts }: Backend): EtcdError | null {
   const { isAuthEnabled } = parts.service.access.policy;
   switch (change.kind) {

@@ -61,7 +61,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
       throw new RefusedError(service.refuse(0, access.deny(request.type, anonymous, refusal)));
     }
     if (!access.policy.isAuthEnabled) await catchUp(backend);
-    // On this exact message, clients continue without a token.
+    // Keep this exact message: etcd clients recognize it, and then continue without a token.
     if (!access.policy.isAuthEnabled) {
       throw etcdError(Code.failedPrecondition, "authentication is not enabled");
     }

@@ -123,8 +123,8 @@ function requirePlainPassword(request: {
 }
 
 /**
- * Older clients begin the range of all keys at the empty key. No key is empty, so this substitutes
- * the smallest key, a zero byte.
+ * Replaces an empty start key with the smallest valid key, a single zero byte. Older clients use an
+ * empty start key for the range of all keys.
  */
 function normalizeRange({ key, rangeEnd }: KeyRange): KeyRange {
   const first = key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;

@@ -27,8 +27,8 @@ export function hashKeys(
     if (refusal !== null) throw new RefusedError(service.refuse(1, refusal));
     const [header, { compactRevision }] = [backend.header(view.revision), store];
     const hash = createHash("sha256");
-    // A separate function, so that a part's records can be garbage-collected while the loop waits
-    // to read the next part.
+    // The keys are read in parts. Each part is hashed in a function call of its own, so that its
+    // records can be garbage-collected while the loop waits to read the next part.
     const hashPart = (range: KeyRange): RangeReply["rest"] => {
       const part = view.readPart({ ...selection, ...range });
       for (const { key, value, createRevision, modRevision, version, lease } of part.kvs) {

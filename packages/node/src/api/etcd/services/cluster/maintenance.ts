@@ -15,7 +15,10 @@ import type { StepQueue } from "../kv/step-queue.ts";
 import { memberWithId, readStatus } from "./members.ts";
 import { hashKeys } from "./hash-kv.ts";
 
-/** Sample requests, used only to check for the permissions of the roles `operator` and `monitor`. */
+/**
+ * Permissions are checked per native request. So to require the role `operator` or `monitor`, a
+ * handler asks whether the caller may send one of these two requests.
+ */
 const OPERATOR_REQUEST = { type: "MoveLeader", requestId: 0, target: null } as const;
 const MONITOR_REQUEST = { type: "Measure", requestId: 0, durationMs: 0 } as const;
 const READ_ALL = {
@@ -69,8 +72,8 @@ export function maintenanceHandlers(
       return {};
     },
     Downgrade: downgrade(backend),
-    // Hashes only the keys. The whole state is unsuitable, because it includes the cluster's clock
-    // and the sessions.
+    // Hashes only the key-value data. The rest of the state includes the cluster's clock and the
+    // client sessions, which change even when no key does.
     Hash: async (_request, call) => {
       await backend.senderOf(call).authorize(MONITOR_REQUEST);
       if (backend.parts.store.revision < backend.revision) await catchUp(backend);
@@ -78,7 +81,8 @@ export function maintenanceHandlers(
       return { header, hash };
     },
     HashKV: async ({ revision }, call) => {
-      // Checks the permission, and waits for the writes that this node has acknowledged.
+      // This read's result is unused. The read checks that the caller may read all keys, and waits
+      // until the store has the writes that this node has acknowledged.
       await backend.send(
         { ...READ_ALL, limit: 1, keysOnly: true, minRevision: backend.revision },
         call,
@@ -102,8 +106,8 @@ export function maintenanceHandlers(
 }
 
 /**
- * The etcd version that Quorate reports names only an API, not a data format, so there is never a
- * downgrade to begin or cancel.
+ * Refuses every downgrade, and treats a cancellation as a no-op. The etcd version that Quorate
+ * reports describes only its API. No data format depends on it, so there is nothing to downgrade.
  */
 function downgrade(backend: Backend): Handler<"Downgrade"> {
   return async ({ action, version }, call) => {
@@ -155,7 +159,10 @@ function alarmText({ memberId, alarm: type }: AlarmMember): string {
   return `memberID:${BigInt(`0x${memberId ?? "0"}`)} alarm:${name} `;
 }
 
-/** Streams a backup in Quorate's format, padded so that `etcdctl snapshot save` keeps it. */
+/**
+ * Streams a backup in Quorate's format. It is padded, because `etcdctl snapshot save` accepts only
+ * files of certain sizes.
+ */
 function snapshot(backend: Backend): Handler<"Snapshot"> {
   const { service, clock } = backend.parts;
   return async (_request, call, responses) => {

@@ -29,7 +29,8 @@ export function clusterHandlers(
 ): Handlers<`Member${"List" | "Add" | "Remove" | "Update" | "Promote"}`> {
   return {
     MemberList: async ({ linearizable }, call) => {
-      // `ReadAccess` serves as a read barrier here, because every user is allowed to send it.
+      // Any linearizable read brings this node up to date. Use `ReadAccess` (list users and roles),
+      // because every user may send it, and ignore its result.
       if (linearizable) await backend.send({ type: "ReadAccess", requestId: 0 }, call);
       return {
         header: headerWithoutRevision(backend),
@@ -102,7 +103,11 @@ function requireMember(status: NodeStatus, etcdId: HexId): NodeId {
   return member.id;
 }
 
-/** Checks the caller's permission first. The status is current unless there is no leader. */
+/**
+ * Checks that the caller may change the membership, and then returns this node's status. It first
+ * waits for the node to apply all committed entries, so the status is current unless there is no
+ * leader.
+ */
 async function statusBeforeChange(backend: Backend, call: Call): Promise<NodeStatus> {
   await backend.senderOf(call).authorize(requestFor({ kind: "remove", id: backend.parts.nodeId }));
   await catchUp(backend);

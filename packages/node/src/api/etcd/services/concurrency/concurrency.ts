@@ -17,8 +17,8 @@ import { deleteOperation, putOperation, LockQueue } from "./lock-queue.ts";
 const EMPTY = new Uint8Array(0);
 
 /**
- * The fixed cost of one Observe response in the reply scheduler's byte budget. The size of its
- * record is added to this.
+ * `ReplyScheduler` limits the sending work per event loop turn, which it measures in bytes. Each
+ * Observe response counts as this many bytes, plus the size of its key and value.
  */
 const RESPONSE_OVERHEAD_BYTES = 4096;
 
@@ -74,9 +74,9 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
 }
 
 /**
- * Reports `NotFound` and `InvalidArgument` as `Unknown`, because etcd runs these methods through an
- * internal client that drops status codes. Availability and access codes are kept, because clients
- * act on them.
+ * Wraps a handler so that it reports `NotFound` and `InvalidArgument` as `Unknown`. etcd does the
+ * same, because it runs these methods through an internal client that drops status codes. Other
+ * codes, such as `Unavailable` and `PermissionDenied`, are kept, because clients act on them.
  */
 function withEtcdErrorCodes<Request, Response>(
   handler: (request: Request, call: Call) => Promise<Response>,
@@ -146,7 +146,10 @@ function createSender(
     });
 }
 
-/** Sends the leader, each value that it proclaims, and then its successor, until the call ends. */
+/**
+ * Streams an election's leader to an observer until the call ends. Sends the current leader's
+ * record, and another whenever the leader calls Proclaim or a new leader is elected.
+ */
 async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<void> {
   let lastSent: KeyRecord | null = null;
   const send: Send = async (kv, revision) => {
@@ -169,7 +172,11 @@ async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<
   }
 }
 
-/** Follows `leaderKey`, or else the next key that is put, until it is deleted or its changes are compacted. */
+/**
+ * Sends each new value of the leader's key. If there is no leader yet (`leaderKey` is undefined),
+ * the next key that is put becomes the leader's. Returns when that key is deleted, or when the
+ * watch falls behind a compaction.
+ */
 async function followLeader(
   changes: KeyChanges,
   leaderKey: Uint8Array | undefined,

@@ -15,7 +15,10 @@ export interface KeyChangesOptions {
   readonly onlyDeletes: boolean;
 }
 
-/** Lets a call watch key ranges and wait for their next changes with `next()`. */
+/**
+ * Watches key ranges on behalf of an etcd lock or election call, which awaits their changes with
+ * `next()`.
+ */
 export class KeyChanges {
   readonly #options: KeyChangesOptions;
   readonly #watches: GuardedWatch[] = [];
@@ -51,7 +54,8 @@ export class KeyChanges {
       if (!this.#wasNotified && this.#refusal === null) {
         await new Promise<void>((resolve) => void (this.#wake = resolve));
       }
-      // A watch that is behind scans the history in steps, and other work must run between them.
+      // Yield to the event loop. A watch that is behind scans the history in small steps, one per
+      // iteration of this loop, and other work must be able to run in between.
       await new Promise<void>((resolve) => parts.clock.soon(resolve));
       this.#wasNotified = false;
       if (call.isEnded) throw timedOut();

@@ -27,7 +27,7 @@ const DEFAULT_TTL_S = 60;
 const ONE_KEY = new Uint8Array(0);
 const SLASH = 0x2f;
 
-/** A contender's key. */
+/** A contender's place in the lock's queue: the key that it wrote, and that key's revisions. */
 export interface Ticket {
   readonly key: Uint8Array;
   readonly lease: LeaseId;
@@ -38,8 +38,8 @@ export interface Ticket {
 }
 
 /**
- * The keys under the name of a lock or an election, as one call sees them. The oldest key holds the
- * lock.
+ * The wait queue of a lock or an election, accessed on behalf of one gRPC call. Each contender
+ * writes a key `NAME/LEASE_ID`, and the oldest key holds the lock.
  */
 export class LockQueue {
   readonly range: KeyRange;
@@ -47,7 +47,10 @@ export class LockQueue {
   readonly #backend: Backend;
   readonly #reads: RangeReads;
   readonly #call: Call;
-  /** Resolved once, because the call's token may expire while it waits for the lock. */
+  /**
+   * Sends requests as the caller. The caller's identity is looked up only once, because its auth
+   * token may expire while it waits for the lock.
+   */
   readonly #sender: Sender;
 
   constructor(backend: Backend, reads: RangeReads, name: Uint8Array, call: Call) {
@@ -73,9 +76,9 @@ export class LockQueue {
     // client holds.
     let deletesKeyOnFailure = ticket.isNew;
     try {
-      // Once the key has to wait, we know that it holds no lock, so it may be deleted on failure.
-      // But not if this call has already ended: the client may have retried, and the retry needs
-      // the same key.
+      // The callback runs if an older key is ahead of ours. Our key then does not hold the lock, so
+      // it is safe to delete on failure even if it existed before. The exception is a call that has
+      // already ended: the client may have retried, and the retry uses the same key.
       const revision = await this.#awaitTurn(
         ticket,
         () => void (deletesKeyOnFailure ||= !call.isEnded),
@@ -128,9 +131,10 @@ export class LockQueue {
     const put = { ...putOperation(key, value, lease), prevKv: true };
     const call = this.#call;
     const createRevisionCompare = { key, rangeEnd: ONE_KEY, target: "create", operand: 0 } as const;
-    // The first write is retried until its outcome is known, even after the call ends, so that the
-    // key can be withdrawn. It may therefore be applied late. It only creates the key, so it cannot
-    // overwrite a value that the client has proclaimed since.
+    // The transaction that creates the key is retried until its outcome is known, even after the
+    // call ends. Otherwise we could not tell whether there is a key to withdraw. A retry may be
+    // applied late, but only if the key does not exist, so it cannot overwrite a value that the
+    // client has since set with Proclaim.
     const untilOutcomeKnown: CallDeadline = {
       ...DETACHED,
       needsOutcome: true,

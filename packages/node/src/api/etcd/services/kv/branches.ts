@@ -13,16 +13,17 @@ export interface Branch {
 }
 
 /**
- * A margin added to the limit on how much a transaction's compares may scan. It is well above the
- * scan limit for writes, because the read view's work counter (`effort`) also counts deleted keys
- * and seeks.
+ * A transaction that writes has a limit on the keys that its compares may scan: `FREE_SCANS` full
+ * scans of the store, plus `LIMITS.rescannedKeys`. This file measures scanning with `view.effort`,
+ * which also counts deleted keys and seeks. So it allows this larger margin in place of
+ * `rescannedKeys`, to avoid giving up on a transaction that is within the limit.
  */
 const SCAN_WORK_MARGIN = 4 * LIMITS.rescannedKeys.value;
 
 /**
  * Evaluates the compares, and appends the chosen branch's ranges to `ranges`. Returns null if that
- * branch writes. Also returns null if the transaction contains writes and its compares far exceed
- * the scan limit for writes: it will be rejected anyway.
+ * branch writes. Also returns null once the compares have scanned more than `maxScanWork`. Only a
+ * transaction that contains writes has such a limit, and the write path would reject it anyway.
  */
 export function* chooseBranch(
   view: RangeView,

@@ -10,8 +10,9 @@ const SEND_GRACE_MS = 3000;
 const NO_LISTENER = { onRetained: (): void => undefined, onLost: (): void => undefined };
 
 /**
- * Runs `use` with a read view that keeps the current revision readable, unless the store
- * invalidates the view. `use` must not pin records in it.
+ * Runs `use` with a read view, which keeps the current revision readable even if it is compacted
+ * meanwhile. The store may still invalidate the view, for example if it needs the space. `use` must
+ * not pin records (mark them individually to be kept in memory).
  */
 export async function withHeldView<Result>(
   { parts }: Backend,
@@ -28,9 +29,9 @@ export async function withHeldView<Result>(
 }
 
 /**
- * Runs `send`, which proceeds only as fast as the client reads. After a fixed grace period, the
- * store may invalidate `view` to make space for writes. From then on, the records that the reply
- * has pinned count against the memory budget.
+ * Runs `send`, and limits how long a slow client can keep the store from freeing records. After
+ * `SEND_GRACE_MS`, the store may invalidate `view` to make space for writes. From then on, the
+ * records that the reply has pinned count against the memory budget.
  */
 export async function whileSending<Result>(
   { parts }: Backend,

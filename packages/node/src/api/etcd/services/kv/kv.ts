@@ -125,8 +125,9 @@ export async function deleteRange(
 }
 
 /**
- * A delete that returns the deleted records. If they do not fit in a write's reply, it deletes
- * without them, and then reads them at the previous revision.
+ * A delete that returns the deleted records. If the records are too large for a write's reply, the
+ * delete is repeated without `prevKv`. The records are then read at the revision before the delete,
+ * which `heldView` keeps readable.
  */
 async function deleteWithRecords(
   backend: Backend,
@@ -193,8 +194,9 @@ async function txn(
 }
 
 /**
- * Sends a transaction through the log. If it is too large for that, nothing was written, and it is tried
- * as a read. That succeeds if its compares choose a branch that does not write.
+ * Sends a transaction through the Raft log. If it is refused as `tooLarge`, nothing was written, so
+ * the transaction is tried again as a read. The read succeeds if the compares choose a branch that
+ * does not write.
  */
 async function writeOrRead(
   backend: Backend,
@@ -216,7 +218,9 @@ async function writeOrRead(
       const context = { sender: backend.senderOf(call), call, isSerializable: false };
       const response = await reads.txn(transaction, context);
       if (response !== null) return response;
-      // Either the branch that writes is too large, or the compares have changed their result meanwhile.
+      // The compares now choose a branch that writes. If the store has not changed, that is the
+      // branch that was too large, so give up. Otherwise the refused attempt may have taken another
+      // branch, so retry.
       if (backend.revision === revisionBefore || attempt === TXN_ATTEMPTS_MAX) throw error;
     }
   }
@@ -229,8 +233,8 @@ async function compact(
 ): Promise<etcd.Init<etcd.HeaderResponse>> {
   const compactRevision = Math.max(0, request.revision);
   const { store, service } = backend.parts;
-  // Report success if automatic compaction already removed the revision: on etcd, which does not
-  // compact by itself, it would still exist.
+  // Report success if Quorate's automatic compaction has already removed the revision. etcd does
+  // not compact by default, so the same request would succeed there.
   const wasAutoCompacted =
     compactRevision > store.requestedCompaction && compactRevision <= store.compactRevision;
   let revision: number | undefined;
@@ -243,8 +247,9 @@ async function compact(
     const isInitialZero = error.refusal.compactRevision === 0 && request.revision === 0;
     if (!isInitialZero && !wasAutoCompacted) throw error;
   }
-  // Wait until this node has applied the compaction, so that later reads here see it. Reads wait
-  // only for revisions, and a compaction creates none.
+  // Wait until this node has applied the compaction, so that later reads here see it. A read would
+  // not wait by itself: it waits only for the store to reach a revision, and a compaction creates
+  // no new revision.
   await new Promise((resolve) => service.access.catchUp(resolve));
   return { header: backend.header(revision) };
 }

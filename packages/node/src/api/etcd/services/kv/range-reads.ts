@@ -76,8 +76,9 @@ export class RangeReads {
   }
 
   /**
-   * Like {@link range}, for the compares and ranges of a transaction, which see one state of the store.
-   * Returns null if it must go through the log: it takes a branch that writes, or reads nothing at all.
+   * Serves a transaction as a read, without a log entry, and replies like {@link range}. Its
+   * compares and ranges all see the same state of the store. Returns null if the transaction must
+   * go through the log after all, because it takes a branch that writes, or reads nothing.
    */
   async txn(
     transaction: Transaction,
@@ -95,7 +96,10 @@ export class RangeReads {
     return await this.#replyNow("txn", request, context);
   }
 
-  /** Like {@link range}, but it replies to a delete of `range` with the deleted records. */
+  /**
+   * Builds the reply to a delete of `range` that has already been applied. The deleted records are
+   * read from the revision before the delete. As in {@link range}, a large reply is sent directly.
+   */
   async readDeletedRecords(
     { key, rangeEnd }: KeyRange,
     deletion: Deletion,
@@ -107,7 +111,10 @@ export class RangeReads {
     return (await this.#replyNow("range", readBeforeDelete, context, deletion)) ?? {};
   }
 
-  /** For the node's own use. `selection` must have a small limit. */
+  /**
+   * Reads records for the node's own use, without replying to the client. They are all returned at
+   * once, so `selection` must have a small limit.
+   */
   async read(selection: RangeSelection, context: ReadContext): Promise<RangeResult> {
     const { header, kvs } = await this.#range("records", selection, context);
     return { revision: header?.revision ?? 0, kvs: kvs as readonly KeyRecord[] };

@@ -17,7 +17,10 @@ import type { StepQueue } from "./step-queue.ts";
 const SMALL_REPLY_MAX_BYTES = 64 * 1024;
 /** The memory that a record takes as an object, besides its key and value. */
 const RECORD_BYTES = 256;
-/** Scanning a key takes as long as sending this many bytes. */
+/**
+ * Converts scanning work to bytes, the unit in which a connection's reads are accounted. Scanning
+ * one key takes about as long as sending this many bytes.
+ */
 const BYTES_PER_SCANNED_KEY = 64;
 /**
  * How often a read may restart because a compaction removed versions that its scan still needed. A
@@ -43,8 +46,9 @@ export type ReplyKind = "range" | "stream" | "txn" | "records";
 export interface Deletion {
   readonly revision: number;
   /**
-   * A read view opened before the delete. It keeps the deleted records charged to the store's
-   * quota, which may be far larger than the memory budget.
+   * A read view opened before the delete, which keeps the deleted records available for the reply.
+   * While it is open, they count against the store's quota. They may be far too large to count
+   * against the memory budget for replies.
    */
   readonly heldView: RangeView;
 }
@@ -80,9 +84,10 @@ export function canSendInOnePiece(call: Call, bytes: number): boolean {
 }
 
 /**
- * The reply to one or more range reads. It selects the record versions, pins them in the store, and
- * encodes them slice by slice as the client reads. So it holds only one slice, and four bytes per
- * record. It waits for that memory up front, never while holding resources.
+ * Builds and sends the reply to one or more range reads. It selects the record versions, pins them
+ * in the store, and encodes them one buffer (a "slice") at a time, as fast as the client reads. So
+ * it needs memory for only one slice, plus four bytes per record. If that memory is unavailable, it
+ * closes its read view, waits, and starts again.
  */
 export class RangeReply {
   readonly #options: ReplyOptions;
@@ -135,8 +140,8 @@ export class RangeReply {
         await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
         if (view.loss !== null) return null;
-        // Report progress, so that the client is not treated as stalled: it is the node's scan that
-        // holds the memory.
+        // A client that holds reply memory without making progress counts as stalled. Here the
+        // delay comes from the node's own scan, so report progress on the client's behalf.
         call.account.noteProgress();
         step = planning.next();
       }
@@ -150,7 +155,10 @@ export class RangeReply {
     }
   }
 
-  /** Opens a view and takes the first step, which is all that a small range needs. */
+  /**
+   * Opens a read view and runs the `#plan` generator up to its first yield. For a small range, that
+   * already completes the plan.
+   */
   #begin(): Promise<{ view: RangeView; planning: Steps<Plan>; first: IteratorResult<void, Plan> }> {
     const { connection } = this.#options.call;
     return new Promise((resolve, reject) => {

@@ -12,7 +12,10 @@ import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
  * last byte written.
  */
 export interface ReplyFormat {
-  /** Returns a function that gives a record's encoded size. For JSON it is an estimate. */
+  /**
+   * Returns a function that gives a record's encoded size, which for JSON is an estimate. Its
+   * `version` parameter identifies the record in `records`.
+   */
   sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
   /** Writes all that precedes the bytes of the value. */
   writeHead(slice: Buffer, at: number, record: RecordHead): number;
@@ -97,8 +100,8 @@ function varintSize(value: number): number {
 }
 
 /**
- * Writes a protobuf tag and a varint. Uses division instead of shifts, because revisions exceed 32
- * bits after a restore.
+ * Writes a protobuf tag and a varint. Uses division, because JavaScript's shifts work on 32 bits,
+ * and a restore raises the revisions beyond that.
  */
 function writeField(slice: Buffer, start: number, tag: number, value: number): number {
   let at = start;

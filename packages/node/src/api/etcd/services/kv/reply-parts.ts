@@ -1,4 +1,8 @@
-/* Splits a large reply into runs of records and the encoded framing between them. */
+/*
+ * Splits a large reply into parts, so that it can be encoded and sent gradually. Each part has some
+ * framing (the already encoded bytes around the records) followed by a run of records. `versions`
+ * holds the store's numeric ids of those records.
+ */
 import * as etcd from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Call } from "../../rpc.ts";
@@ -10,7 +14,10 @@ import { type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices
 /** A reply without its records. */
 export interface ReplyOutline {
   readonly header: etcd.ResponseHeader;
-  /** Null unless it is the reply to a transaction. */
+  /**
+   * For a transaction, the branch that ran. Each of its steps is an index into `ranges`, or a
+   * nested branch. Null for other replies.
+   */
   readonly branch: Branch | null;
   readonly ranges: readonly Pick<etcd.RangeResponse, "more" | "count">[];
   /** Whether this is the reply to `DeleteRange`, whose only range holds the deleted records. */
@@ -24,8 +31,9 @@ export type ReadResponse = etcd.Init<
 /** The length in gRPC's prefix has 32 bits. */
 const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
 /**
- * A `RangeStream` message holds at most this many bytes of records, or a single record. It then
- * fits into one write (slice), so an error never interrupts a message.
+ * A `RangeStream` message holds at most this many bytes of records, unless a single record is
+ * larger. Replies are written in slices, and a message of this size fits into one slice. An error
+ * between two slices therefore does not cut it in half.
  */
 const CHUNK_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
 const NO_VERSIONS = new Uint32Array(0);

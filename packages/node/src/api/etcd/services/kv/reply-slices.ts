@@ -9,9 +9,13 @@ import type { ReplyFormat } from "./reply-formats.ts";
 export const SLICE_MIN_BYTES: number = 2 * KEY_MAX_BYTES;
 /** A slice of this size takes one to five milliseconds to encode. */
 export const SLICE_MAX_BYTES: number = 256 * 1024;
+/** Space kept free for the bytes that follow a record's value. */
 const TAIL_MAX_BYTES = 64;
 
-/** Bytes that are already encoded, and the records that follow them. */
+/**
+ * One part of a reply: `framing`, which is already encoded, followed by the store's records whose
+ * ids are in `versions`.
+ */
 export interface ReplyPart {
   readonly framing: Uint8Array;
   readonly versions: Uint32Array;
@@ -21,8 +25,10 @@ export interface ReplyPart {
 }
 
 /**
- * Encodes the records that `view` has pinned, refilling the buffer `slice` repeatedly. Yields the
- * length of each slice, and returns the length of the last. A value may span slices.
+ * Encodes a large reply piece by piece into the reused buffer `slice`. The records come from
+ * `view`, which keeps the store from freeing them. Whenever the buffer is ready to send, this
+ * yields the number of bytes in it. The length of the last slice is returned instead of yielded. A
+ * value may span slices.
  */
 export function* fillSlices(
   view: RangeView,

@@ -17,8 +17,8 @@ import { etcdError } from "../../errors.ts";
 /** Above every revision and version. */
 const MAX_REVISION: number = Number.MAX_SAFE_INTEGER;
 /**
- * A native frame may hold a limited number of encoded values. This many are reserved for fields
- * outside the transaction.
+ * A frame of Quorate's own protocol may hold only a limited number of MessagePack values. This many
+ * of them are reserved for the request's fields around the transaction.
  */
 const ENVELOPE_VALUES = LIMITS.frameValues.value - LIMITS.etcdTransactionValues.value;
 
@@ -36,8 +36,9 @@ function checkKey(key: Uint8Array): void {
 }
 
 /**
- * Replaces a negative minimum with 1. Neither excludes any key, but unlike 0 both count as a
- * filter, which makes etcd sort before it applies the limit.
+ * Replaces a negative minimum revision with 1, which also excludes no key. 0 would not be
+ * equivalent: etcd treats any nonzero minimum as a filter, and with a filter it sorts before it
+ * applies the limit.
  */
 function normalizeMinRevision(revision: number): number {
   return revision < 0 ? 1 : revision;
@@ -101,8 +102,8 @@ export function translateDelete(request: etcd.DeleteRangeRequest): DeleteOperati
 }
 
 /**
- * Does not check for keys that are changed twice. The store does that later, and etcd also makes
- * that check last.
+ * Validates and translates a transaction. It does not check for keys that are changed twice: the
+ * store does that later, which matches the order of etcd's checks.
  */
 export function translateTxn(request: etcd.TxnRequest, maxTxnOps: number): Transaction {
   const transaction = translateBranches(request, maxTxnOps);
@@ -138,8 +139,9 @@ export function isSerializable({ success, failure }: etcd.TxnRequest): boolean {
 }
 
 /**
- * Whether any step reads at a negative revision. If such a step runs, the store reports
- * `futureRevision`.
+ * Whether any step reads at a negative revision. Such a step is translated to a read at
+ * `MAX_REVISION`, which the store refuses with `futureRevision`. The caller uses this function to
+ * report etcd's "compacted" error instead.
  */
 export function readsNegativeRevision({ success, failure }: etcd.TxnRequest): boolean {
   return [...success, ...failure].some(

@@ -21,7 +21,10 @@ export class StepQueue {
     this.#turns = new TurnQueue(clock);
   }
 
-  /** Resolves in a later iteration, when the caller may take one step. */
+  /**
+   * Resolves in a later event loop iteration, when the caller may run one step. Each step is
+   * charged an equal share of `TURN_WORK`, the work budget of one iteration.
+   */
   awaitTurn(connection: object): Promise<void> {
     return new Promise((resolve) => {
       this.#turns.add(connection, () => {

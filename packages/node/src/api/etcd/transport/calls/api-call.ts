@@ -51,8 +51,8 @@ export interface CallWire {
   /** Sends one response of a stream, or a slice of a reply. */
   write(bytes: Buffer, onSent: () => void): void;
   /**
-   * Sends the status, after the reply of a unary call if there is one. Does not keep a buffer alive
-   * that is much larger than `reply`.
+   * Sends the reply of a unary call, if there is one, and then the status. `reply` may be a view
+   * into a much larger buffer, which this method must not keep in memory.
    */
   finish(error: EtcdError | undefined, reply?: Buffer): void;
 }
@@ -128,8 +128,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
    * is being served.
    */
   get isBeingProcessed(): boolean {
-    // A health watch never counts. Anybody can open one, and a call that is being processed
-    // protects an unauthenticated connection from eviction.
+    // A health watch never counts as being processed. Otherwise anybody could open one to protect
+    // an unauthenticated connection from eviction.
     if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
@@ -139,8 +139,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /**
-   * The memory budget category of a delivered request. Only calls that may be writes count as
-   * `pending`, because a write stays in memory after its client disconnects.
+   * The memory budget category that a request is charged to once it has been read. `pending` is
+   * only for calls that may be writes, which stay in memory after their client disconnects. Other
+   * calls use `requests` if they are bidirectional streams, and otherwise `waiters`.
    */
   get requestMemoryUse(): MemoryUse {
     if (this.isBidirectional) return "requests";
@@ -173,8 +174,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     const { use, essential } = this.#cost;
     this.account = account;
     this.#isAdmitted = true;
-    // Above a quarter of the user's memory limit, keep-alive streams may not use the memory
-    // reserved for essential calls. They stay open, so thousands of them could exhaust it.
+    // Some memory is reserved for essential calls, such as lease renewals. Keep-alive streams stay
+    // open, so thousands of them could exhaust that reserve. They may not use it once the user's
+    // `connections` category exceeds a quarter of the user's memory limit.
     const isOverShare = use === "connections" && account.usage[use] > account.largestBytes / 4;
     const isEssential = essential !== "no" && !isOverShare;
     const shortfall = this.#memory.trySet(account, use, this.#overheadBytes(), isEssential);
@@ -254,8 +256,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   onRequest(request: unknown, heldRequest: HeldRequest): void {
-    // A stream may never end, so release its large-request permit now. Otherwise it would block the
-    // connection's other large requests.
+    // A large request holds a permit, which the connection's other large requests wait for. A
+    // stream may never end, so release its permit now.
     if (this.#route.method.kind !== "unary") heldRequest.permit?.release();
     if (this.#requests === null) {
       this.#permit = heldRequest.permit;
@@ -341,8 +343,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /**
-   * Records the call in the metrics, once. A stream is recorded when it opens. Streams and lock
-   * waits get no duration, because theirs does not reflect the node's latency.
+   * Records the call in the metrics, once. A stream is recorded when it opens. No duration is
+   * recorded for streams and lock waits, because how long they last says nothing about the node's
+   * latency.
    */
   #recordMetrics(error: EtcdError | undefined): void {
     const { meter, clock } = this.#context;

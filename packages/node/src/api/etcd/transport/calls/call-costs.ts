@@ -1,18 +1,21 @@
-/* The memory budget's charges for clients of the etcd port. The sizes were measured on Node.js 26. */
+/*
+ * How many bytes the connections and calls of etcd clients count against the node's memory budget.
+ * The sizes were measured on Node.js 26.
+ */
 import type { MethodName, RequestOp, TxnRequest } from "@quorate/wire/etcd";
 import { METHODS } from "@quorate/wire/etcd";
 import type { MemoryUse } from "../../../../budget/shares.ts";
 
-/** A socket with its HTTP session, and with the buffers of TLS. */
+/** The memory for a socket and its HTTP session. `encrypted` includes the TLS buffers. */
 export const CONNECTION_BYTES: { readonly plain: number; readonly encrypted: number } = {
   plain: 40 * 1024,
   encrypted: 96 * 1024,
 };
-/** The charge for each user on a connection. */
+/** The memory for each user who makes calls on a connection. */
 export const CALLER_BYTES = 2048;
-/** A stream of HTTP/2 and its call, apart from the headers. */
+/** The memory for one call and its HTTP/2 stream, excluding the headers. */
 export const CALL_BYTES = 3584;
-/** A response that waits to be written, apart from its bytes. */
+/** The overhead of a response that waits to be written, excluding its payload. */
 export const RESPONSE_BYTES = 384;
 
 const REQUEST_BYTES = 1024;
@@ -59,10 +62,12 @@ const COSTS: { readonly [Name in MethodName]?: CallCost } = {
 };
 
 /**
- * The highest limit on concurrent streams that a connection may be offered. It is high enough that
- * a caller's long-lived calls hit the memory budget first, so a stream is always free for the next
- * call. It is low enough that a burst of this many calls fits the budget; exceeding the budget
- * would close the connection.
+ * The highest HTTP/2 limit on concurrent streams that a connection may be offered. `largestBytes`
+ * is the most memory that the budget grants to one request. The divisor balances two needs:
+ * - Long-lived calls, such as watches, must run out of memory before they use up the streams, so
+ * that a stream is always free for the next call.
+ * - A burst of ordinary calls on all streams must fit the budget, because exceeding it would close
+ * the connection.
  */
 export function maxStreamsFor(largestBytes: number): number {
   return Math.floor(largestBytes / 6000);
@@ -72,7 +77,11 @@ export function costOf(name: MethodName): CallCost {
   return COSTS[name] ?? ORDINARY;
 }
 
-/** Whether a small request keeps a lease alive, or frees something. @throws Error if it is malformed. */
+/**
+ * Whether a request may use the reserved memory, because it renews a lease or frees resources. This
+ * may decode `message`, so call it only for small requests.
+ * @throws Error if `message` is malformed.
+ */
 export function isEssential(name: MethodName, message: Buffer): boolean {
   if (name === "Watch") return METHODS.Watch.request.decode(message).createRequest === null;
   if (name !== "Txn") return costOf(name).essential === "yes";

@@ -12,15 +12,15 @@ import type { ApiConnection } from "../api-connection.ts";
 import { checkPermission } from "../../../../service/access/permission-check.ts";
 
 /**
- * Methods that ignore the call's token. Clients still send their expired token when they log in
- * again.
+ * Methods that ignore the call's auth token. `Authenticate` must, because a client that logs in
+ * again still sends its expired token.
  */
 const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck", "HealthWatch"]);
 
 /**
- * Methods that an unauthenticated caller may start, with small requests. `Watch` and
- * `LeaseKeepAlive` then refuse each request inside the stream, as etcd does, because that is where
- * clients look for a reason to log in again.
+ * Methods that an unauthenticated caller may start, with small requests. For `Watch` and
+ * `LeaseKeepAlive` the stream opens, and each request on it is then refused, as in etcd. Clients
+ * look at those refusals to decide whether to log in again.
  */
 const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
   ...TOKENLESS,
@@ -29,7 +29,10 @@ const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
   "LeaseKeepAlive",
 ]);
 
-/** Every valid user may send this. It is used only for the permission check, and never sent. */
+/**
+ * A dummy request that every valid user is allowed to make. Checking permission for it tests
+ * whether the caller is a valid user. It is never sent.
+ */
 const ANY_USER = { type: "ReadAccess", requestId: 0 } as const;
 
 const NATIVE_TYPES: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
@@ -62,14 +65,17 @@ export class CallGate {
   }
 
   /**
-   * The limit on a transaction's operations, which also bounds how many fields its request may
-   * decode to.
+   * The most operations that a transaction may have. The decoder also uses it to limit the number
+   * of fields in a request.
    */
   get maxTxnOps(): number {
     return this.#parts.service.maxTxnOps;
   }
 
-  /** Admits or refuses `call`, now or later. `hasTriedCatchUp`: this node has just tried to catch up. */
+  /**
+   * Admits or refuses `call`, now or later. `hasTriedCatchUp` is true for the second check, made
+   * after this node has tried to catch up with the leader.
+   */
   check(call: GatedCall, hasTriedCatchUp = false): void {
     if (call.isEnded) return;
     const { connection, name } = call;
@@ -100,8 +106,8 @@ export class CallGate {
   }
 
   /**
-   * Rechecks a caller that appears unauthenticated. Resolves if it is a valid user that this node
-   * did not know yet.
+   * Rechecks a caller that appears to have no valid credentials (a `stranger`), after catching up
+   * with the leader. Resolves if the caller is a valid user that this node did not know yet.
    * @throws EtcdError
    */
   async #confirmUser(call: GatedCall, caller: Caller): Promise<void> {

@@ -9,8 +9,8 @@ import { ShortfallError } from "../../memory-charge.ts";
 import { STOPPED } from "./open-calls.ts";
 
 /**
- * Maps gRPC codes to the closest native error codes, which the alert rules use. All others count as
- * `invalid`.
+ * Maps gRPC codes to the closest error codes of Quorate's native protocol, because metrics and
+ * alert rules use the native codes. Any other gRPC code counts as `invalid`.
  */
 const METERED_CODES: Readonly<Record<number, MeteredCode>> = {
   [Code.canceled]: "cancelled",
@@ -34,8 +34,8 @@ export function toMeteredCode(error: EtcdError | undefined): MeteredCode {
 export function toEtcdError(error: unknown, { log, clock }: { log: Log; clock: Clock }): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof InvariantError) {
-    // Rethrow outside the call to stop the node, whose state may be corrupt. A request on the
-    // native port has the same effect.
+    // The node's state may be corrupt, so stop the node: rethrow where the call cannot catch the
+    // error. A violated invariant in a native-protocol request stops the node too.
     clock.soon(() => {
       throw error;
     });

@@ -19,7 +19,7 @@ const FROM_BROWSER = new EtcdError(
   "quorate: requests from web pages are refused (this one has an Origin header)",
 );
 
-/** Finds the method of a request, and starts its call. */
+/** Routes each etcd request, from gRPC or the JSON gateway, to the handler of its RPC method. */
 export class CallRouter {
   readonly #context: CallContext;
   readonly #byGrpcPath = new Map<unknown, Route>();

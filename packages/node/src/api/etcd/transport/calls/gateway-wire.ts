@@ -32,7 +32,10 @@ const HTTP_STATUSES: Readonly<Record<number, HttpStatus>> = {
   [Code.unauthenticated]: [401, "Unauthorized"],
 };
 
-/** A call of the JSON gateway. Each response of a stream is a line. */
+/**
+ * The HTTP input and output of one call to etcd's JSON gateway. A streaming call sends each
+ * response as one line of JSON.
+ */
 export class GatewayWire implements CallWire {
   readonly encoding = "json";
   readonly input: Readable;
@@ -97,7 +100,10 @@ export class GatewayWire implements CallWire {
   }
 }
 
-/** Older clients read the field `error`, and newer ones `message`. */
+/**
+ * Replies with an error in JSON. Its text appears twice: in `error` for older clients, and in
+ * `message` for newer ones.
+ */
 export function refuseJson(exchange: Exchange, { code, message }: EtcdError): void {
   const [status] = HTTP_STATUSES[code] ?? SERVER_ERROR;
   reply(exchange, status, JSON.stringify({ error: message, code, message }), JSON_HEADERS);

@@ -16,10 +16,13 @@ const STATUS_MAX_CHARACTERS = 800;
 
 const STRING_MAX_BYTES = 4096;
 
-/** The body of a refused call is discarded for this long, before its stream is reset. */
+/**
+ * After a call is refused, the rest of its request is read and discarded for this long. Then its
+ * stream is reset.
+ */
 export const DISCARD_MS = 1000;
 
-/** A call as gRPC, on a stream of HTTP/2. */
+/** The gRPC transport of one call, on one HTTP/2 stream. */
 export class GrpcWire implements CallWire {
   readonly encoding = "grpc";
   readonly input: ServerHttp2Stream;
@@ -59,8 +62,8 @@ export class GrpcWire implements CallWire {
       stream.sendTrailers(statusTrailers(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
-    // Send a small reply as a string: Node.js copies that, which is cheaper than allocating an
-    // unpooled buffer.
+    // Send a small reply as a Latin-1 string, which has the same bytes. Node.js copies a string
+    // itself. That is cheaper than `copyIfView`, which may allocate an unpooled buffer.
     if (reply === undefined) stream.end();
     else if (reply.length < STRING_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
     else stream.end(copyIfView(reply));
@@ -72,15 +75,16 @@ export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefin
   if (isStreamClosed(stream)) return;
   stream.respond({ ...HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
   stream.resume();
-  // Delay the reset: Node.js does not report data that arrives after it, so the flood detection
-  // would count a body still in flight as unexplained traffic.
+  // The client may still be sending its request, so delay the reset. Data that arrives after a
+  // reset is read from the socket, but Node.js never passes it to the stream. The flood detection
+  // would see bytes that belong to no call, and count them against the client.
   const timer = setTimeout(() => isStreamClosed(stream) || stream.close(), DISCARD_MS).unref();
   stream.once("close", () => clearTimeout(timer));
 }
 
 /**
- * Whether the stream is closed. The client may have reset it within the current socket read, before
- * any event reports that.
+ * Whether the stream is closed. Check this instead of relying on the `close` event: a request and
+ * the client's reset can arrive in the same socket read, and the event fires only later.
  */
 export function isStreamClosed(stream: ServerHttp2Stream): boolean {
   return stream.destroyed || stream.closed;

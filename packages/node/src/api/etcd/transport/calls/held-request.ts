@@ -26,7 +26,10 @@ export class HeldRequest extends MemoryCharge {
   messageBytes = 0;
   #upload: Upload | null = null;
 
-  /** Counts the request's current memory towards the uploads of `user`. Null stops counting it. */
+  /**
+   * Counts this request as an upload of `user`, by adding its current memory to `user.uploadBytes`.
+   * Any amount added earlier is subtracted first, so passing null ends the upload.
+   */
   setUploader(user: User | null): void {
     const previousUpload = this.#upload;
     if (previousUpload !== null) {
@@ -39,8 +42,8 @@ export class HeldRequest extends MemoryCharge {
   }
 
   /**
-   * Call while waiting for the client's data. Unless {@link setUploader} is called soon, the upload
-   * counts as slow.
+   * Starts the timer that marks the current upload as slow after `SLOW_MS`. Call it while waiting
+   * for the client's data. The next call of {@link setUploader} cancels the timer.
    */
   startSlowTimer(clock: Clock): void {
     const upload = this.#upload;

@@ -4,8 +4,8 @@ import type { Clock, Timer } from "../../../../ports/clock.ts";
 import { etcdError } from "../../errors.ts";
 
 /**
- * How often deadlines are checked. Clients enforce their own deadlines, so ours may be this late. A
- * timer per call would cost more.
+ * How often deadlines are checked. One periodic sweep is cheaper than a timer per call. It may end
+ * a call this much too late, which is harmless because clients enforce their own deadlines.
  */
 const SWEEP_MS = 100;
 
@@ -23,7 +23,7 @@ const LEADERLESS_TIMEOUTS = 6;
  */
 const REOPENED_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
 
-/** These wait for changes of this member's own store. */
+/** Calls that wait for this member's own store to change. */
 const WATCHING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Observe", "Lock", "Campaign"]);
 
 export interface OpenCall {
@@ -44,8 +44,9 @@ export interface OpenCallsOptions {
 const NO_LEADER = etcdError(Code.unavailable, "no leader");
 export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
 /**
- * Deliberately not `no leader`: clients pass that error on to the application, but resume a watch
- * by themselves after any other text.
+ * The error for a member whose store is not keeping up. It deliberately does not say `no leader`,
+ * because etcd clients pass that error on to the application. After any other message, they resume
+ * a watch by themselves.
  */
 const STUCK = new EtcdError(
   Code.unavailable,

@@ -3,9 +3,11 @@ import { Readable } from "node:stream";
 const EMPTY = Buffer.alloc(0);
 
 /**
- * The body of a request, with backpressure but without Node's buffer. The chunks of a paused stream
- * would not be charged to the memory budget, and each keeps a whole socket read alive. So this
- * replaces the stream's `push`, whose result pauses the source until `_read` resumes it.
+ * Reads the body of a request with backpressure, bypassing the stream's internal buffer. Chunks in
+ * that buffer would not be charged to the memory budget, and each would keep the buffer of a whole
+ * socket read alive.
+ * So this class overrides the stream's `push`, and hands each chunk straight to `onChunk`. When
+ * `push` returns false, Node.js stops reading until the stream next calls `_read`.
  */
 export class RequestBody {
   readonly #input: Readable;
@@ -45,7 +47,8 @@ export class RequestBody {
     this.#isFlowing = isFlowing;
     if (!isFlowing || this.#hasEnded) return;
     if (!this.#hasStarted) this.#input.resume();
-    // An empty chunk ends the current read, so the stream starts another.
+    // Pushing an empty chunk tells the stream that its pending read is over. The stream then calls
+    // `_read` again, which resumes the source.
     if (this.#isSourcePaused) Readable.prototype.push.call(this.#input, EMPTY);
     this.#hasStarted = true;
     this.#isSourcePaused = false;

@@ -17,8 +17,9 @@ import type { Job } from "../job-scheduler.ts";
 export type { Framing };
 
 /**
- * How many chunks of large requests each user has sent. While that grows, the user's other requests
- * keep waiting for memory.
+ * A counter per user that grows as chunks of its large requests (uploads) arrive. A request that is
+ * waiting for memory does not give up while its user's counter grows, because those uploads will
+ * finish and free their memory.
  */
 const uploadProgress = new WeakMap<User, number>();
 
@@ -31,9 +32,15 @@ export interface RequestReceiver {
   readonly maxTxnOps: number;
   /** Whether the call carries a stream of requests instead of exactly one. */
   readonly isBidirectional: boolean;
-  /** The memory budget category of a request once it has been delivered. */
+  /**
+   * The category of the memory budget that a request is charged to once it has been delivered:
+   * `waiters` for a call that waits for a lock, `pending` for an ordinary call.
+   */
   readonly requestMemoryUse: MemoryUse;
-  /** The receiver releases `held` when it is done with the request. */
+  /**
+   * `held` holds the request's share of the memory budget. The receiver releases it when it is done
+   * with the request.
+   */
   onRequest(request: unknown, held: HeldRequest): void;
   onInputEnd(): void;
   fail(error: unknown): void;
@@ -50,7 +57,10 @@ export class RequestReader implements Job {
   readonly #receiver: RequestReceiver;
   /** The charge for buffered input that {@link #held} does not already cover. */
   readonly #bufferedInputCharge = new MemoryCharge();
-  /** The memory and the permit of the request that is being read. */
+  /**
+   * What the request being read holds: its share of the memory budget and, if it is large, a permit
+   * under the connection's limit on large requests.
+   */
   #held: HeldRequest | null = null;
   #message: Buffer | null = null;
   /** The total memory that the current message needs, or 0 until it has been scanned. */
@@ -58,14 +68,14 @@ export class RequestReader implements Job {
   #request: unknown = null;
   #reservation: Reservation | null = null;
   #isPaused = true;
-  /** The framing needs more input. */
+  /** Whether the buffered bytes do not yet make up a whole message. */
   #needsInput = true;
   #isReading = false;
   #isInflating = false;
   #isStopped = false;
   #hasInputEnded = false;
 
-  /** It starts paused. */
+  /** The reader starts paused. */
   constructor(input: Readable, framing: Framing, receiver: RequestReceiver) {
     this.#framing = framing;
     this.#receiver = receiver;
@@ -240,8 +250,9 @@ export class RequestReader implements Job {
   }
 
   /**
-   * Reserves `bytes` of memory for the request. Returns false if the reader must wait. When it
-   * resumes, the memory is either charged to `held` or requested again.
+   * Reserves `bytes` of memory for the request. Returns false if the reader must wait. If the wait
+   * succeeds, the memory is charged to `held`. Otherwise the call fails or, on a stream, the reader
+   * asks again.
    */
   #reserve(held: HeldRequest, use: MemoryUse, bytes: number, mayUseReserve = false): boolean {
     const { account, connection, isBidirectional, requestMemoryUse } = this.#receiver;
@@ -271,8 +282,9 @@ export class RequestReader implements Job {
         if (bytes > 2 * WINDOWS.narrowBytes) connection.limits?.noteLargeRequest(account);
         return;
       }
-      // On a stream, retry instead of failing: it has backpressure, and a failure would end all of
-      // its watches or lease renewals.
+      // On a bidirectional stream, ask for the memory again instead of failing. Waiting is safe,
+      // because backpressure stops the client meanwhile. A failure would end all of the stream's
+      // watches or lease renewals.
       if (shortfall.code === "overloaded" && isBidirectional && !account.isClosed) return;
       this.#receiver.fail(new ShortfallError(shortfall));
     };

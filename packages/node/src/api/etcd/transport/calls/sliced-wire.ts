@@ -1,17 +1,17 @@
 import type { CallWire } from "./api-call.ts";
 
 /**
- * Large responses are written in slices of this size. A client that reads one slice within the
- * memory budget's stall timeout counts as slow rather than stalled.
+ * Large responses are written in slices of this size. To free memory, the node may drop a client
+ * that reads nothing for too long. Each slice that is sent shows that the client is still reading.
  */
 export const SLICE_BYTES: number = 128 * 1024;
 
 type Output = Pick<CallWire, "write" | "finish">;
 
 /**
- * Wraps `wire` so that large responses are written one slice at a time. A write's callback fires
- * only when all of its bytes are sent, so a client that is reading a large response would otherwise
- * look stalled.
+ * Wraps a call's transport so that large responses are written one slice at a time, with a call of
+ * `onProgress` between slices. A single large write would report nothing until its last byte was
+ * sent, so a client that reads slowly would look stalled.
  */
 export function slicedWire(wire: CallWire, onProgress: () => void): CallWire {
   const { input, output, metadata, framing, encoding } = wire;

@@ -1,7 +1,8 @@
 /*
- * Replaces the `:authority` header, which Quorate never reads, in the HTTP/2 frames that a client
- * sends, because some of etcd's Go clients send an invalid one. The value is overwritten in place,
- * so no frame length changes, and our HPACK table keeps every entry that the client's table has.
+ * Replaces the `:authority` header in the HTTP/2 frames that a client sends. Some of etcd's Go
+ * clients send an invalid value, which node:http2 would reject, and Quorate never reads it. The
+ * value is overwritten in place, so no frame length changes. The new value is never longer, so our
+ * HPACK (header compression) table evicts no entry that the client's table still has.
  */
 import { ByteQueue } from "./byte-queue.ts";
 
@@ -16,14 +17,20 @@ const FRAME = { headers: 1, settings: 4, windowUpdate: 8 } as const;
 const FLAG_ACK = 0x1;
 const FLAGS_PADDED_OR_PRIORITY = 0x28;
 const SETTING_BYTES = 6;
-/** The initial window size and the size of headers. Go's gRPC sends no others. */
+/**
+ * The ids of SETTINGS_INITIAL_WINDOW_SIZE and SETTINGS_MAX_HEADER_LIST_SIZE. Go's gRPC sends no
+ * other settings, so any other id rules out a Go client.
+ */
 const GO_SETTINGS: ReadonlySet<number> = new Set([4, 6]);
 
 /** The indexes of `:authority`, and of the last pseudo-header of a request, in HPACK's static table. */
 const AUTHORITY_INDEX = 1;
 const PSEUDO_INDEX_MAX = 7;
 const HUFFMAN = 0x80;
-/** `#`, and the first 12 bits of its Huffman code. */
+/**
+ * The character `#` in ASCII, and as its 12-bit Huffman code. The `:authority` that etcd's Go
+ * client 3.5.0 sends starts with it.
+ */
 const HASH_SIGN = { plain: 0x23, coded: 0xffa } as const;
 
 /**
@@ -39,8 +46,8 @@ export class AuthorityFilter {
   /** Whether the client's settings have arrived. */
   hasSettings = false;
   /**
-   * The next SETTINGS acknowledgement must be dropped, because it answers settings that we sent
-   * without node:http2.
+   * Whether to drop the client's next SETTINGS acknowledgement. Set after we wrote a SETTINGS frame
+   * directly to the socket: node:http2 did not send that frame, and expects no acknowledgement.
    */
   dropsNextSettingsAck = false;
   readonly #queue = new ByteQueue();
@@ -111,12 +118,16 @@ function isFromGo(settings: Buffer): boolean {
 }
 
 /**
- * Overwrites `:authority` in a header block, and returns whether it began with `#`, as in client
- * 3.5.0. Go sends this header among the first fields, with an indexed name.
+ * Overwrites `:authority` in a header block. Returns whether the old value began with `#`, which
+ * identifies etcd's Go client 3.5.0. Only the form that Go sends is recognized: among the first
+ * fields, with its name given as an index into HPACK's static table.
  */
 function replaceAuthority(block: Buffer): boolean {
   let at = 0;
-  /** RFC 7541 §5.1. A number of more than three bytes exceeds any frame. */
+  /**
+   * Reads an HPACK integer (RFC 7541 §5.1). Returns Infinity if it takes more than three bytes,
+   * because such a length would not fit in a frame.
+   */
   const readInteger = (prefixBits: number): number => {
     const prefixMax = 2 ** prefixBits - 1;
     let value = (block[at++] ?? 0) & prefixMax;

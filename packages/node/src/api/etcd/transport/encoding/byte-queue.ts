@@ -1,13 +1,13 @@
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /**
- * Up to this size the buffer grows in small steps, to waste little memory on paused calls, which
- * always buffer less than this. Above it, the buffer grows by half.
+ * Above this size, a full buffer grows by half. Below it, the buffer grows in small steps. A gRPC
+ * call whose reading is paused always buffers less than this, so such calls waste little memory.
  */
 const LARGE_BYTES = 128 * 1024;
 const SLACK_BYTES = 4096;
 
-/** Bytes that were received and not yet parsed, in one piece. */
+/** Bytes that were received and not yet parsed, kept in one contiguous buffer. */
 export class ByteQueue {
   buffer: Buffer = EMPTY;
   start = 0;
@@ -48,8 +48,9 @@ export class ByteQueue {
   }
 
   /**
-   * Copies a borrowed chunk. Call before keeping the queue across events. Returns the memory that
-   * it then holds.
+   * Makes the queue own its memory, by copying its bytes if they are still part of an input chunk.
+   * Call it before leaving bytes queued until a later event. Returns the size of the queue's
+   * buffer.
    */
   retain(): number {
     if (this.#isBorrowed) this.#reallocate(this.length);

@@ -3,7 +3,10 @@ import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
 
 /** Splits the body of a call into messages. Its methods throw an `EtcdError` for bad input. */
 export interface Framing {
-  /** While true, a message can have only {@link ANONYMOUS_MESSAGE_MAX_BYTES}. */
+  /**
+   * Whether the call is unauthenticated. While true, a message is limited to
+   * {@link ANONYMOUS_MESSAGE_MAX_BYTES}.
+   */
   isAnonymous: boolean;
   /** Adds input. The framing may refer to `chunk` without copying it until {@link retain} is called. */
   push(chunk: Buffer): void;
@@ -12,13 +15,13 @@ export interface Framing {
    * framing holds.
    */
   retain(): number;
-  /** The most that the next message can take in memory, as far as that is known yet. */
+  /** An upper bound on the memory that the next message will need, based on the input so far. */
   expectedBytes(): number;
   /** The next message in protobuf, in a buffer of its own, or null if it is incomplete. */
   next(): Buffer | Promise<Buffer> | null;
   /**
-   * Call when the body has ended. Returns an empty message if an empty body counts as one, and
-   * otherwise null.
+   * Call when the body has ended. Some encodings treat an empty body as one empty message, which is
+   * then returned. Otherwise returns null.
    */
   finish(): Buffer | null;
   /** Discards the buffered input. */

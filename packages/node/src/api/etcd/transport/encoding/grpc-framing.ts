@@ -12,11 +12,17 @@ const GZIP_RATIO_MAX = 1032;
  */
 const INLINE_GZIP_MAX_BYTES = 128 * 1024;
 
-/** Serializes background decompression, because writes to the Raft log need the same thread pool. */
+/**
+ * The latest background decompression. Each waits for the one before, so that they do not fill the
+ * thread pool, which writes to the Raft log also need.
+ */
 let inflating: Promise<unknown> = Promise.resolve();
 const ignore = (): void => undefined;
 
-/** gRPC's messages: a flag for compression, a length, and the bytes. */
+/**
+ * Splits a request body into gRPC messages. Each consists of a compression flag, a length, and the
+ * bytes.
+ */
 export class GrpcFraming implements Framing {
   isAnonymous = false;
   /** Whether the call's `grpc-encoding` is gzip. */

@@ -60,7 +60,10 @@ function valueToJson(type: ValueType, value: unknown): unknown {
   return String(type === "leaseId" ? BigInt.asIntN(64, id) : id);
 }
 
-/** The message to encode for one JSON text. Unknown fields are ignored. @throws EtcdError */
+/**
+ * Parses JSON text into a message that can be encoded as `type`. Unknown fields are ignored.
+ * @throws EtcdError
+ */
 export function fromJson(type: Message<unknown>, text: string): object {
   let json: unknown;
   try {
@@ -90,8 +93,9 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
 }
 
 /**
- * Keeps one member of a `oneof`. Some programs serialize a struct with all of its zero-valued
- * fields. etcd rejects that, but released versions of Quorate accept it.
+ * Drops all but one member of a `oneof`. Some programs set several members, because they serialize
+ * every field of a struct, even those that are zero. etcd rejects that. Released versions of
+ * Quorate accept it, so it must keep working.
  */
 function withOneMember(type: Message<unknown>, message: Fields): Fields {
   const kept =

@@ -16,7 +16,10 @@ import {
 const EMPTY: Buffer = Buffer.alloc(0);
 const SPACE = 0x20;
 
-/** The body of a gateway call: JSON objects, one after another, with or without whitespace. */
+/**
+ * Splits the body of a call to etcd's JSON gateway into requests. The body is a sequence of JSON
+ * objects, with or without whitespace between them.
+ */
 export class JsonFraming implements Framing {
   isAnonymous = false;
   readonly #type: Message<unknown>;
@@ -24,8 +27,8 @@ export class JsonFraming implements Framing {
   readonly #valuesMax: number;
   readonly #queue = new ByteQueue();
   /**
-   * True until a method that takes exactly one request has received it. If the body ends while this
-   * is true, it counts as an empty request.
+   * True if the RPC takes exactly one request, and that request has not arrived yet. If the body
+   * ends in this state, the RPC gets an empty request.
    */
   #awaitsRequest: boolean;
   /** The scan of the object at the start of the queue. */

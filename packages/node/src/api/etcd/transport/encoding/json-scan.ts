@@ -12,9 +12,9 @@ for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
 /** Enough for the most deeply nested transaction, and far too shallow to overflow the call stack. */
 const DEPTH_MAX = 512;
 /**
- * Limits the number of distinct member names, because `JSON.parse` is ten times slower on a new
- * name than on a repeated one. Every message type has fewer than a fifth of `max` names. Small
- * requests are not checked.
+ * Limits the number of distinct property names, because `JSON.parse` is ten times slower on a new
+ * name than on a repeated one. `max` is over five times what any message type needs. Names are
+ * counted only after the first `afterValues` values, so small requests are not checked.
  */
 const NAMES = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
@@ -28,7 +28,10 @@ const LONG_NUMBER_BYTES = 16;
 
 /** Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the rest. */
 export class JsonScan {
-  /** The number of bytes scanned. After a backslash, it may exceed the number that have arrived. */
+  /**
+   * The number of bytes scanned. If the input so far ends in a backslash, this also counts the
+   * escaped byte, which has not arrived yet.
+   */
   length = 0;
   isComplete = false;
   #depth = 0;
@@ -39,7 +42,10 @@ export class JsonScan {
   #isAfterOpenBracket = false;
   #numberBytes = 0;
   #longNumberCount = 0;
-  /** Where the next name begins, or 0 if it is not checked. */
+  /**
+   * The offset at which the next property name begins, or 0 if that name is not counted toward
+   * {@link NAMES}.
+   */
   #nameStart = 0;
   #names: Set<string> | null = null;
   /** The start and the end of each long number that is not a safe integer. */
@@ -107,7 +113,8 @@ export class JsonScan {
   }
 
   #noteLongNumber(bytes: Buffer, start: number, end: number): void {
-    // Bound these separately: in malformed input without commas, they are not counted as values.
+    // Long numbers need their own count. Values are counted at commas, so malformed input without
+    // commas could otherwise hold any number of them.
     if (++this.#longNumberCount > this.#valuesMax) throw this.#tooManyValues();
     const fitsDouble = Number.isSafeInteger(Number(bytes.toString("latin1", start, end)));
     if (!fitsDouble) this.#quotePositions.push(start, end);

@@ -1,4 +1,7 @@
-/* Counts what a protobuf message would decode to, without allocating any of it. */
+/*
+ * Counts the fields of an encoded protobuf message without decoding it, so that an oversized
+ * request is rejected before any objects are allocated for it.
+ */
 import { LIMITS } from "@quorate/wire";
 import { Code, EtcdError, FieldReader, Message, TxnRequest } from "@quorate/wire/etcd";
 import { etcdError } from "../../errors.ts";
@@ -17,7 +20,10 @@ const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations
  */
 const FIELDS_PER_OPERATION = 36;
 
-/** A limit on fields or JSON values, raised so that a transaction of `maxTxnOps` operations fits. */
+/**
+ * The maximum number of protobuf fields or JSON values in a request of this type. It is `usualMax`,
+ * unless a transaction needs more to hold `maxTxnOps` operations.
+ */
 export function fieldLimitFor(type: Message<unknown>, usualMax: number, maxTxnOps: number): number {
   return type === TxnRequest ? Math.max(usualMax, FIELDS_PER_OPERATION * maxTxnOps + 3) : usualMax;
 }

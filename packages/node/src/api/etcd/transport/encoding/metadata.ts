@@ -23,7 +23,10 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** Clients of the JSON gateway put `grpc-metadata-` before a name. */
+/**
+ * Extracts the gRPC metadata from a call's headers. Clients of the JSON gateway prefix the header
+ * names with `grpc-metadata-`, so both forms are accepted.
+ */
 export function parseMetadata(headers: IncomingHttpHeaders): Metadata {
   const token = headers["token"] ?? headers["grpc-metadata-token"] ?? headers.authorization;
   const hasLeader = headers["hasleader"] ?? headers["grpc-metadata-hasleader"];
@@ -44,7 +47,10 @@ export function headerMemoryBytes(headers: IncomingHttpHeaders): number {
   return bytes;
 }
 
-/** Node.js joins the values of a repeated header, and etcd reads the first. */
+/**
+ * The first value of a repeated header, which is the one that etcd uses. Node.js joins the values
+ * with commas.
+ */
 function firstValue(values: string): string {
   const end = values.indexOf(",");
   return end < 0 ? values : values.slice(0, end);
