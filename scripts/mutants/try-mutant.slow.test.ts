@@ -24,7 +24,10 @@ const IS_BROKEN = `process.env["${MUTANT_VARIABLE}"] !== undefined`;
 function testThat(name: string, body: string): readonly TestRef[] {
   const path = join(folder, `${name}.test.ts`);
   const imports = 'import { test } from "node:test";\nimport { answer } from "./subject.ts";\n';
-  writeFileSync(path, `${imports}test("the fixture test passes", () => { void answer; ${body} });\n`);
+  writeFileSync(
+    path,
+    `${imports}test("the fixture test passes", () => { void answer; ${body} });\n`,
+  );
   return [{ file: relative(ROOT, path), title: "the fixture test passes" }];
 }
 

@@ -13,8 +13,8 @@ import type {
   Violation,
 } from "./format/verdict.ts";
 import { createViolation, windowViolation } from "./checks/violations.ts";
-import { findDirtyStart, findPhantom, checkUsable } from "./checks/void-history.ts";
-import { findWatchFault } from "./checks/watch-streams.ts";
+import { findNonEmptyStart, findPhantom, voidVerdictIfUnusable } from "./checks/void-history.ts";
+import { findWatchViolation } from "./checks/watch-streams.ts";
 import { checkWitness, logPosition, revisionPosition } from "./checks/witness.ts";
 import { checkZones } from "./checks/zones.ts";
 import { JustInTimeSearch } from "./search/just-in-time.ts";
@@ -45,8 +45,8 @@ const MEMO_SLOTS_MIN: number = 2 ** 18;
 export function checkHistory(history: History, options: CheckOptions = {}): Verdict {
   const compiled = compileHistory(history);
   const usePositions = options.usePositions ?? true;
-  const voidVerdict = checkUsable(compiled, usePositions);
-  if (voidVerdict !== null) return voidVerdict;
+  const unusableHistoryVerdict = voidVerdictIfUnusable(compiled, usePositions);
+  if (unusableHistoryVerdict !== null) return unusableHistoryVerdict;
   return new Check(history, compiled, options).run(usePositions);
 }
 
@@ -105,8 +105,8 @@ class Check {
     const compiled = this.#compiled;
     const phantom = findPhantom(compiled, partition);
     if (phantom === -1) return null;
-    const dirtyStart = findDirtyStart(compiled, partition, phantom);
-    if (dirtyStart !== null) return dirtyStart;
+    const nonEmptyStartVerdict = findNonEmptyStart(compiled, partition, phantom);
+    if (nonEmptyStartVerdict !== null) return nonEmptyStartVerdict;
     const window = {
       opIds: [phantom],
       culprit: phantom,
@@ -151,7 +151,7 @@ class Check {
 
   #checkWatches(): Violation | null {
     if (this.#compiled.counts.watches === 0) return null;
-    const fault = findWatchFault(this.#history);
+    const fault = findWatchViolation(this.#history);
     if (fault === null) {
       this.#decidedBy.watch = this.#compiled.counts.watches;
       return null;

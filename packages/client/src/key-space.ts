@@ -1,5 +1,5 @@
 import type { ByteSource } from "./arguments/byte-argument.ts";
-import { orRejected } from "./connection/client-calls.ts";
+import { rejectOnThrow } from "./connection/client-calls.ts";
 import type {
   DeleteResult,
   GetOptions,
@@ -88,12 +88,12 @@ export class KeySpace {
 
   /** Reads a key. */
   get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
-    return orRejected(() => this.#deps.reads.get(key, options));
+    return rejectOnThrow(() => this.#deps.reads.get(key, options));
   }
 
   /** Reads a set of keys into memory. For a set that may not fit, use {@link range}. */
   list(keys: Keys, options: OrDefault<ListOptions> = {}): Promise<ListResult> {
-    return orRejected(() => this.#deps.reads.list(keys, options));
+    return rejectOnThrow(() => this.#deps.reads.list(keys, options));
   }
 
   /**
@@ -121,7 +121,7 @@ export class KeySpace {
    * `compacted` if the history does not reach that far back.
    */
   revisionAt(time: Date, options: OrDefault<RequestOptions> = {}): Promise<number> {
-    return orRejected(() => this.#deps.reads.revisionAt(time, options));
+    return rejectOnThrow(() => this.#deps.reads.revisionAt(time, options));
   }
 
   /** The time until a key expires: Infinity if it never does, and null if it does not exist. */
@@ -131,7 +131,7 @@ export class KeySpace {
 
   /** Sets a key. With `ttlMs`, the cluster deletes it after that time. */
   put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult> {
-    return orRejected(() => this.#deps.writes.put(key, value, options));
+    return rejectOnThrow(() => this.#deps.writes.put(key, value, options));
   }
 
   /** Sets a key only if it does not exist. Otherwise the result contains the current record. */
@@ -140,7 +140,7 @@ export class KeySpace {
     value: ByteSource,
     options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
-    return orRejected(() => this.#deps.writes.putIf(null, key, value, options));
+    return rejectOnThrow(() => this.#deps.writes.putIf(null, key, value, options));
   }
 
   /**
@@ -153,17 +153,17 @@ export class KeySpace {
     since: UnchangedSince,
     options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
-    return orRejected(() => this.#deps.writes.putIf(since, key, value, options));
+    return rejectOnThrow(() => this.#deps.writes.putIf(since, key, value, options));
   }
 
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: ByteSource, options: OrDefault<DeleteOptions> = {}): Promise<DeleteResult> {
-    return orRejected(() => this.#deps.writes.delete(key, options));
+    return rejectOnThrow(() => this.#deps.writes.delete(key, options));
   }
 
   /** Deletes a set of keys atomically. */
   deleteRange(keys: Keys, options: OrDefault<DeleteRangeOptions> = {}): Promise<DeleteRangeResult> {
-    return orRejected(() => this.#deps.writes.deleteRange(keys, options));
+    return rejectOnThrow(() => this.#deps.writes.deleteRange(keys, options));
   }
 
   /**
@@ -179,7 +179,7 @@ export class KeySpace {
     transaction: Branches<Success, Failure>,
     options: OrDefault<RequestOptions> = {},
   ): Promise<TransactionResult<Success, Failure>> {
-    return orRejected(() => this.#deps.writes.txn(transaction, options));
+    return rejectOnThrow(() => this.#deps.writes.txn(transaction, options));
   }
 
   /**
@@ -208,14 +208,14 @@ export class KeySpace {
    * lease are deleted when it ends. The cluster raises a TTL below 2 s to 2 s.
    */
   grantLease(ttlMs: number, options: OrDefault<GrantLeaseOptions> = {}): Promise<Lease> {
-    return orRejected(() => this.#deps.leases.grant(ttlMs, options));
+    return rejectOnThrow(() => this.#deps.leases.grant(ttlMs, options));
   }
 
   /**
    * Revokes a lease and deletes its keys atomically. Also resolves if the lease has already ended.
    */
   revokeLease(lease: LeaseReference, options: OrDefault<RequestOptions> = {}): Promise<void> {
-    return orRejected(() => this.#deps.leases.revoke(lease, options));
+    return rejectOnThrow(() => this.#deps.leases.revoke(lease, options));
   }
 
   /** Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. */
@@ -223,7 +223,7 @@ export class KeySpace {
     lease: LeaseReference,
     options: OrDefault<RequestOptions> = {},
   ): Promise<number | null> {
-    return orRejected(() => this.#deps.leases.keepAlive(lease, options));
+    return rejectOnThrow(() => this.#deps.leases.keepAlive(lease, options));
   }
 
   /** Returns a lease's remaining time and, if requested, its keys. */
@@ -231,7 +231,7 @@ export class KeySpace {
     lease: LeaseReference,
     options: OrDefault<TimeToLiveOptions> = {},
   ): Promise<TimeToLive> {
-    return orRejected(() => this.#deps.leases.timeToLive(lease, options));
+    return rejectOnThrow(() => this.#deps.leases.timeToLive(lease, options));
   }
 
   /**

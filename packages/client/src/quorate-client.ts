@@ -34,7 +34,7 @@ import {
 } from "./admin/change-argument.ts";
 import { CHANGE_OPTION_RULES, CLIENT_RULES } from "./arguments/foreign-options.ts";
 import { InFlightCalls } from "./connection/in-flight-calls.ts";
-import { CallRunner, orRejected } from "./connection/client-calls.ts";
+import { CallRunner, rejectOnThrow } from "./connection/client-calls.ts";
 import type {
   ChangeMembersOptions,
   ChangeMembersResult,
@@ -211,7 +211,7 @@ export class QuorateClient extends KeySpace {
    * fails with `invalid` and the outcome `unknown`.
    */
   apply(command: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<Uint8Array> {
-    return orRejected(() => this.#deps.writes.apply(command, options));
+    return rejectOnThrow(() => this.#deps.writes.apply(command, options));
   }
 
   /**
@@ -220,12 +220,12 @@ export class QuorateClient extends KeySpace {
    * Fails with `invalid` if the application's `query` throws.
    */
   query(query: ByteSource, options: OrDefault<QueryOptions> = {}): Promise<Uint8Array | null> {
-    return orRejected(() => queryApplication(this.#calls, query, options));
+    return rejectOnThrow(() => queryApplication(this.#calls, query, options));
   }
 
   /** Discards the history before `revision`, which becomes the oldest readable revision. */
   compact(revision: number, options: OrDefault<RequestOptions> = {}): Promise<CompactResult> {
-    return orRejected(() => this.#deps.writes.compact(revision, options));
+    return rejectOnThrow(() => this.#deps.writes.compact(revision, options));
   }
 
   /**
@@ -234,19 +234,19 @@ export class QuorateClient extends KeySpace {
    * verification. If `target` is a function, rejects with whatever it throws.
    */
   saveBackup(target: BackupTarget, options: SaveBackupOptions = {}): Promise<BackupSummary> {
-    return orRejected(() => new BackupSaver(this.#calls, target, options).save());
+    return rejectOnThrow(() => new BackupSaver(this.#calls, target, options).save());
   }
 
   /** Lists all leases in the cluster, soonest to expire first. */
   leases(options: OrDefault<RequestOptions> = {}): Promise<readonly LeaseId[]> {
-    return orRejected(() => this.#deps.leases.list(options));
+    return rejectOnThrow(() => this.#deps.leases.list(options));
   }
 
   /**
    * Returns the status of the node at `endpoint` (`host:port`). Does not fail over to another node.
    */
   status(endpoint: string, options: OrDefault<StatusOptions> = {}): Promise<NodeStatus> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
       const passed = new PassedOptions(options, STATUS_OPTIONS);
       const member = passed.get("member");
@@ -269,7 +269,7 @@ export class QuorateClient extends KeySpace {
     target: NodeId | null = null,
     options: OrDefault<RequestOptions> = {},
   ): Promise<MoveLeaderResult> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const successor = target === null ? null : nodeIdArgument("target", target);
       const request = callRequest("MoveLeader", {
         verb: "leadership transfer",
@@ -285,7 +285,7 @@ export class QuorateClient extends KeySpace {
    * undone. Fails with `notUpgraded` unless every member is up and runs the new version.
    */
   finishUpgrade(options: OrDefault<FinishUpgradeOptions> = {}): Promise<FinishUpgradeResult> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const passed = new PassedOptions(options, FINISH_UPGRADE_OPTIONS);
       const dryRun = passed.flag("dryRun", false);
       const request = callRequest("FinishUpgrade", {
@@ -306,7 +306,7 @@ export class QuorateClient extends KeySpace {
     change: MembersChange,
     options: OrDefault<ChangeMembersOptions> = {},
   ): Promise<ChangeMembersResult> {
-    return orRejected(async () => {
+    return rejectOnThrow(async () => {
       const checked = changeArgument(change, options);
       const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_RULES);
       const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
@@ -347,7 +347,7 @@ export class QuorateClient extends KeySpace {
     ttlMs: number,
     options: OrDefault<RequestOptions> = {},
   ): Promise<number> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
       const faults = faultsArgument(rules);
       const durationMs = faults.length === 0 ? 0 : faultsTtlArgument(ttlMs);

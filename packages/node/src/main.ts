@@ -12,7 +12,7 @@ import type { NodeConfig } from "./config/node-config.ts";
 import { claimApplication, resetApplication } from "./embedding/application-claim.ts";
 import { loadApplication } from "./embedding/application-module.ts";
 import type { AnyApplication } from "./kv/application.ts";
-import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
+import { enableManualGc } from "./kv/memory/dropped-memory.ts";
 import { type LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
 import { checkConfig } from "./inspection/check-config.ts";
@@ -24,7 +24,7 @@ import {
   SignalHandler,
 } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
-import { OwnNameError } from "./server/listen-by-name.ts";
+import { OwnHostNameError } from "./server/listen-by-name.ts";
 import { NoNameYetError, withOwnName } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { isOutOfSpace, StorageError } from "./storage/index.ts";
@@ -87,7 +87,7 @@ async function run(parsedConfig: NodeConfig): Promise<void> {
   // embeds a node.
   setFlagsFromString(`--heap-growing-percent=${heapGrowthPercent(memoryLimitBytes())}`);
   setFlagsFromString("--external-memory-accounted-in-global-limit");
-  takeOverCollections();
+  enableManualGc();
   const destination = openLog(config);
   if (destination === null) return;
   const log = createLogger(config, readableOnTerminal(destination));
@@ -189,6 +189,6 @@ function openLog(config: NodeConfig): LogFile | StandardOutput | null {
 }
 
 function exitCodeOf(error: StorageError | ListenError): number {
-  if (error instanceof OwnNameError || error.code === "full") return EXIT.temporary;
+  if (error instanceof OwnHostNameError || error.code === "full") return EXIT.temporary;
   return error.code === "damaged" || error.code === "io" ? EXIT.io : EXIT.conflict;
 }

@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { simulateGuards } from "../src/guards/guard-run.ts";
+import { simulateDiskFault } from "../src/guards/guard-run.ts";
 
 const FACTOR = process.env["QUORATE_LONG_TESTS"] === "1" ? 10 : 1;
 
@@ -16,7 +16,7 @@ for (const [fault, seeds, promise] of [
 ] as const) {
   test(`disk guards: ${promise}`, async () => {
     for (let seed = 1; seed <= seeds * FACTOR; seed++) {
-      await simulateGuards(fault, seed).catch((cause: unknown) => {
+      await simulateDiskFault(fault, seed).catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
       });
     }

@@ -11,7 +11,7 @@ import { simulateRecovery } from "../src/recovery/recovery-run.ts";
 import { Deployment } from "../src/applications/deployment.ts";
 import { runExclusively } from "../src/campaign/guarded-run.ts";
 import { Testbed } from "../src/machine/testbed.ts";
-import { simulateGuards } from "../src/guards/guard-run.ts";
+import { simulateDiskFault } from "../src/guards/guard-run.ts";
 
 async function campaignRun(overrides: PlanOverrides, parts: NodeParts): Promise<void> {
   const { failure } = await simulate(1, {
@@ -29,7 +29,7 @@ const KINDS: Record<string, (parts: NodeParts) => Promise<unknown>> = {
   "late volumes": (parts) => simulateLateVolumes(1, null, parts),
   succession: (parts) => simulateSuccession(1, { parts }),
   copies: (parts) => simulateCopies(1, null, parts),
-  "disk guards": (parts) => simulateGuards("foreignFile", 1, parts),
+  "disk guards": (parts) => simulateDiskFault("foreignFile", 1, parts),
   recovery: (parts) => simulateRecovery(4, null, parts),
 };
 

@@ -58,7 +58,9 @@ function importSigningKey(
   return webcrypto.subtle.importKey("pkcs8", der, algorithm, false, ["sign"]);
 }
 
-export async function sign(options: CertificateOptions): Promise<CertificateAndKey> {
+export async function issueTestCertificate(
+  options: CertificateOptions,
+): Promise<CertificateAndKey> {
   const { name, issuer, isCa = false, uris = [], usages = [], days = [-1, 3650] } = options;
   const { key = newPrivateKey(), serial } = options;
   const names = uris.map((value) => ({ type: "url", value }) as const);

@@ -29,7 +29,7 @@ const COMMITS = {
 export type Release = keyof typeof COMMITS;
 
 /** The two commits that were released as version 0.1. */
-export const RELEASES: readonly Release[] = ["787ceaa", "179b542"];
+export const RELEASES_0_1: readonly Release[] = ["787ceaa", "179b542"];
 
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 const PACKAGES = ["wire", "client", "checker", "node", "cli"] as const;

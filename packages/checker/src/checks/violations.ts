@@ -83,8 +83,8 @@ function keyIndexesOf({ table }: CompiledHistory, opId: number): number[] {
 function findWriters(compiled: CompiledHistory, opIds: readonly number[]): number[] {
   const { table, partitions } = compiled;
   const valueOf = (access: number): number => table.accessValue[access] ?? ABSENT;
-  const guards = opIds.flatMap((opId) => table.accessesOf(opId, ACCESS_MATCH));
-  const observedValues = new Set(guards.map(valueOf).filter((value) => value >= 0));
+  const matchAccesses = opIds.flatMap((opId) => table.accessesOf(opId, ACCESS_MATCH));
+  const observedValues = new Set(matchAccesses.map(valueOf).filter((value) => value >= 0));
   const givenOps = new Set(opIds);
   const first = opIds[0] ?? 0;
   const partition = partitions.find(
@@ -170,9 +170,12 @@ function describeValue(
 ): string {
   if (value === ABSENT) return "nothing";
   for (let opId = firstOpId; opId < endOpId; opId++) {
-    const effects = table.accessesOf(opId, ACCESS_WRITE);
+    const writeAccesses = table.accessesOf(opId, ACCESS_WRITE);
     const operation = operations[table.historyIndex[opId] ?? -1];
-    if (operation === undefined || !effects.some((access) => table.accessValue[access] === value)) {
+    if (
+      operation === undefined ||
+      !writeAccesses.some((access) => table.accessValue[access] === value)
+    ) {
       continue;
     }
     const { op } = operation;

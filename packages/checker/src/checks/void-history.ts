@@ -8,7 +8,10 @@ import type { Void, VoidReason } from "../format/verdict.ts";
  * Returns a `void` verdict (neither pass nor fail) if the history is unusable, or null if it can be
  * checked.
  */
-export function checkUsable(compiled: CompiledHistory, usePositions: boolean): Void | null {
+export function voidVerdictIfUnusable(
+  compiled: CompiledHistory,
+  usePositions: boolean,
+): Void | null {
   const { counts, operations } = compiled;
   if (counts.completed === 0) {
     const explanation = `None of the ${operations.length} operations completed, so there is nothing to check.`;
@@ -129,17 +132,17 @@ function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Ar
  * phantom read that began before any write to its key had completed. Returns a `void` verdict in
  * that case, and otherwise null.
  */
-export function findDirtyStart(
+export function findNonEmptyStart(
   compiled: CompiledHistory,
   partition: Partition,
-  phantom: number,
+  phantomOpId: number,
 ): Void | null {
   const { table, operations } = compiled;
-  const operation = operations[table.historyIndex[phantom] ?? -1];
+  const operation = operations[table.historyIndex[phantomOpId] ?? -1];
   if (operation === undefined || operation.op.kind !== "get") return null;
-  const keyIndex = table.accessKeyIndex[table.firstAccess[phantom] ?? 0];
+  const keyIndex = table.accessKeyIndex[table.firstAccess[phantomOpId] ?? 0];
   for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
-    if ((table.endTime[opId] ?? Infinity) >= (table.callTime[phantom] ?? 0)) continue;
+    if ((table.endTime[opId] ?? Infinity) >= (table.callTime[phantomOpId] ?? 0)) continue;
     const effects = table.accessesOf(opId, ACCESS_WRITE);
     if (effects.some((access) => table.accessKeyIndex[access] === keyIndex)) return null;
   }

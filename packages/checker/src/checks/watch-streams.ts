@@ -16,7 +16,7 @@ import type {
 import type { ViolationProblem } from "../format/verdict.ts";
 
 /** A violation of the guarantees of a watch stream. */
-export interface WatchFault {
+export interface WatchViolation {
   readonly problem: ViolationProblem;
   readonly keys: readonly HistoryBytes[];
   /** The stream, and the operation that contradicts it. */
@@ -48,23 +48,23 @@ type OkWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOp
  *
  * A missed change that no reply or other stream reports cannot be detected.
  */
-export function findWatchFault(history: History): WatchFault | null {
+export function findWatchViolation(history: History): WatchViolation | null {
   const streams = history.operations.filter(isOkWatch);
   if (streams.length === 0) return null;
   for (const stream of streams) {
-    const fault = checkStream(stream);
-    if (fault !== null) return fault;
+    const violation = checkStream(stream);
+    if (violation !== null) return violation;
   }
   const known = new KnownChanges();
   for (const operation of history.operations) known.addReply(operation);
   for (const stream of streams) {
-    const fault = known.addStream(stream);
-    if (fault !== null) return fault;
+    const violation = known.addStream(stream);
+    if (violation !== null) return violation;
   }
-  const written = writtenValues(history);
+  const written = earliestWriteTimes(history);
   for (const stream of streams) {
-    const fault = findPhantomEvent(stream, written) ?? known.findGap(stream);
-    if (fault !== null) return fault;
+    const violation = findPhantomEvent(stream, written) ?? known.findGap(stream);
+    if (violation !== null) return violation;
   }
   return null;
 }
@@ -89,35 +89,40 @@ function isInRange(op: WatchOperation, key: HistoryBytes): boolean {
   return compareBytes(key, op.from) >= 0 && (op.to === null || compareBytes(key, op.to) < 0);
 }
 
-function createFault(
+function createViolation(
   problem: ViolationProblem,
   event: { readonly key: HistoryBytes },
   operations: readonly Operation[],
   explanation: string,
-): WatchFault {
+): WatchViolation {
   return { problem, keys: [event.key], operations, explanation };
 }
 
 /** Finds violations that are evident from the stream alone. */
-function checkStream(stream: OkWatch): WatchFault | null {
+function checkStream(stream: OkWatch): WatchViolation | null {
   const { op, client } = stream;
   let lastRevision = op.fromRevision;
   let keysAtRevision = new Set<string>();
   for (const event of eventsOf(stream)) {
     const what = `${client}'s stream delivered ${describeEvent(event)}`;
     if (!isInRange(op, event.key)) {
-      return createFault("watchPhantom", event, [stream], `${what}, which is outside its range.`);
+      return createViolation(
+        "watchPhantom",
+        event,
+        [stream],
+        `${what}, which is outside its range.`,
+      );
     }
     if (event.revision < lastRevision) {
       const limit = lastRevision === op.fromRevision ? "was asked to start at" : "had reached";
       const explanation = `${what} after it ${limit} revision ${lastRevision}.`;
-      return createFault("watchOrder", event, [stream], explanation);
+      return createViolation("watchOrder", event, [stream], explanation);
     }
     if (event.revision > lastRevision) keysAtRevision = new Set();
     lastRevision = event.revision;
     const key = bytesIdentity(event.key);
     if (keysAtRevision.has(key)) {
-      return createFault("watchDuplicate", event, [stream], `${what} twice.`);
+      return createViolation("watchDuplicate", event, [stream], `${what} twice.`);
     }
     keysAtRevision.add(key);
   }
@@ -127,18 +132,18 @@ function checkStream(stream: OkWatch): WatchFault | null {
 function findPhantomEvent(
   stream: OkWatch,
   written: ReadonlyMap<string, number>,
-): WatchFault | null {
+): WatchViolation | null {
   for (const event of eventsOf(stream)) {
-    const call = written.get(writtenKey(event.key, event.kind === "put" ? event.value : null));
+    const call = written.get(writeId(event.key, event.kind === "put" ? event.value : null));
     if (call !== undefined && call <= stream.return) continue;
     const why = call === undefined ? "which no client requested" : "before any client requested it";
     const explanation = `${stream.client}'s stream delivered ${describeEvent(event)}, ${why}.`;
-    return createFault("watchPhantom", event, [stream], explanation);
+    return createViolation("watchPhantom", event, [stream], explanation);
   }
   return null;
 }
 
-function writtenKey(key: HistoryBytes, value: HistoryBytes | null | undefined): string {
+function writeId(key: HistoryBytes, value: HistoryBytes | null | undefined): string {
   const name = bytesIdentity(key);
   const text = value === null || value === undefined ? "" : `=${bytesIdentity(value)}`;
   // Prefix the length, because a key may contain any separator.
@@ -146,13 +151,13 @@ function writtenKey(key: HistoryBytes, value: HistoryBytes | null | undefined): 
 }
 
 /**
- * Maps each put or delete that may have taken effect (see `writtenKey`) to the earliest time at
+ * Maps each put or delete that may have taken effect (see `writeId`) to the earliest time at
  * which a client requested it.
  */
-function writtenValues({ header, operations }: History): ReadonlyMap<string, number> {
+function earliestWriteTimes({ header, operations }: History): ReadonlyMap<string, number> {
   const written = new Map<string, number>();
   const add = (key: HistoryBytes, value: HistoryBytes | null, call: number): void => {
-    const name = writtenKey(key, value);
+    const name = writeId(key, value);
     written.set(name, Math.min(call, written.get(name) ?? Infinity));
   };
   for (const { key, value } of header.initial ?? []) add(key, value, -Infinity);
@@ -208,7 +213,7 @@ class KnownChanges {
   }
 
   /** Adds a stream's events. Returns the first that contradicts a known change. */
-  addStream(stream: OkWatch): WatchFault | null {
+  addStream(stream: OkWatch): WatchViolation | null {
     for (const event of eventsOf(stream)) {
       const value = event.kind === "put" ? (event.value ?? null) : null;
       const known = this.#record(event.key, value, event.revision, stream);
@@ -220,23 +225,23 @@ class KnownChanges {
       const explanation =
         `${stream.client}'s stream delivered ${describeEvent(event)}, but ${known.source.client}` +
         ` observed ${knownChangeText}.`;
-      return createFault("watchPhantom", event, [known.source, stream], explanation);
+      return createViolation("watchPhantom", event, [known.source, stream], explanation);
     }
     return null;
   }
 
-  findGap(stream: OkWatch): WatchFault | null {
+  findGap(stream: OkWatch): WatchViolation | null {
     const { op } = stream;
     const events = eventsOf(stream);
     const through = (stream.result as WatchAnswer).throughRevision ?? events.at(-1)?.revision;
     if (through === undefined) return null;
-    const delivered = new Set(events.map((event) => changeName(event.key, event.revision)));
+    const delivered = new Set(events.map((event) => changeId(event.key, event.revision)));
     this.#sorted ??= [...this.#changes.values()].sort((a, b) => a.revision - b.revision);
     const sorted = this.#sorted;
     for (let at = lowerBound(sorted, op.fromRevision); at < sorted.length; at++) {
       const change = sorted[at];
       if (change === undefined || change.revision > through) break;
-      if (!isInRange(op, change.key) || delivered.has(changeName(change.key, change.revision))) {
+      if (!isInRange(op, change.key) || delivered.has(changeId(change.key, change.revision))) {
         continue;
       }
       const what =
@@ -246,7 +251,7 @@ class KnownChanges {
       const explanation =
         `${stream.client}'s stream from revision ${op.fromRevision} to ${through} skipped ${what}` +
         ` at revision ${change.revision}, which ${change.source.client} observed.`;
-      return createFault("watchGap", change, [change.source, stream], explanation);
+      return createViolation("watchGap", change, [change.source, stream], explanation);
     }
     return null;
   }
@@ -278,7 +283,7 @@ class KnownChanges {
     source: Operation,
   ): Change | null {
     if (revision === undefined || revision === 0) return null;
-    const name = changeName(key, revision);
+    const name = changeId(key, revision);
     const known = this.#changes.get(name);
     if (known !== undefined) return known;
     this.#changes.set(name, { key, value, revision, source });
@@ -286,7 +291,7 @@ class KnownChanges {
   }
 }
 
-function changeName(key: HistoryBytes, revision: number): string {
+function changeId(key: HistoryBytes, revision: number): string {
   return `${revision} ${bytesIdentity(key)}`;
 }
 

@@ -25,14 +25,14 @@ interface ValueUsage {
  * before that operation returned, so it gets that end time and is marked `required`.
  * - Its value was never observed, and it can explain no other result. The write is then dropped.
  */
-export function boundIndeterminate(compiled: CompiledHistory, partition: Partition): void {
+export function boundIndeterminateWrites(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
   const indeterminate: number[] = [];
   for (let opId = partition.firstOpId; opId < partition.endOpId; opId++) {
     if (table.required[opId] === 0) indeterminate.push(opId);
   }
   if (indeterminate.length === 0) return;
-  const use = collectValueUse(compiled, partition);
+  const use = collectValueUsage(compiled, partition);
   for (const opId of indeterminate) {
     const end = latestEffectTime(table, opId, partition, use);
     if (end === Infinity || !isOtherBranchUnobserved(table, opId, partition, use)) continue;
@@ -57,7 +57,7 @@ export function isLeftOut(table: OperationTable, opId: number): boolean {
   return table.endTime[opId] === -Infinity;
 }
 
-function collectValueUse(
+function collectValueUsage(
   { table, initialValues }: CompiledHistory,
   partition: Partition,
 ): ValueUsage {

@@ -1,5 +1,5 @@
 import { countWhile } from "./binary-search.ts";
-import { boundIndeterminate } from "./bound-indeterminate.ts";
+import { boundIndeterminateWrites } from "./bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { KeyGroups } from "./key-groups.ts";
 import type { GetAnswer, History, Operation, WriteAnswer } from "../format/operation.ts";
@@ -70,7 +70,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
     counts: countOperations(operations, groups, partitions),
     rankOf,
   };
-  for (const partition of partitions) boundIndeterminate(compiled, partition);
+  for (const partition of partitions) boundIndeterminateWrites(compiled, partition);
   return compiled;
 }
 

@@ -36,7 +36,7 @@ export function formatVerdict(verdict: Verdict): string {
     case "void":
       return [
         `void: ${verdict.explanation}`,
-        ...(verdict.operations.length === 0 ? [] : ["", ...drawWindow(verdict.operations)]),
+        ...(verdict.operations.length === 0 ? [] : ["", ...drawTimeline(verdict.operations)]),
       ].join("\n");
   }
 }
@@ -50,7 +50,7 @@ function formatViolation(verdict: Violation): string {
     `${problemText}: ${describeKeys(verdict.keys)} (shown by ${TIER_NAMES[verdict.tier]})`,
     verdict.explanation,
     "",
-    ...drawWindow(window, culprit, writers),
+    ...drawTimeline(window, culprit, writers),
     ...(writers.length === 0 ? [] : [legend]),
   ].join("\n");
 }
@@ -105,7 +105,7 @@ interface Line {
  * calls and returns but are not to scale, and end in `▸` if the operation never returned. Times are
  * in µs since the first call.
  */
-function drawWindow(
+function drawTimeline(
   operations: readonly Operation[],
   culprit: Operation | null = null,
   writers: readonly Operation[] = [],

@@ -152,7 +152,7 @@ export class OrderSearch {
   }
 
   /** The index in `problem.opIds` of the operation that returns at `furthestEvent`, or -1. */
-  culprit(): number {
+  unplaceableOpIndex(): number {
     const event = this.problem.events[this.furthestEvent];
     return event === undefined ? -1 : ~event;
   }

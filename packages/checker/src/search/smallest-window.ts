@@ -20,7 +20,7 @@ export interface Window {
 
 /** The default step limit of one search. */
 const STEPS_PER_SEARCH = 100_000;
-const STEPS_FIRST_SEARCH = 5_000_000;
+const STEPS_PER_LARGE_SEARCH = 5_000_000;
 /** The step limit of all searches together. */
 const STEPS_TOTAL = 15_000_000;
 const SEARCHES_MAX = 2_000;
@@ -139,7 +139,7 @@ class Shrinker {
   }
 
   #hasNoOrderUntil(time: number): boolean {
-    return this.#hasNoOrder(this.#opsUntil(time), false, STEPS_FIRST_SEARCH);
+    return this.#hasNoOrder(this.#opsUntil(time), false, STEPS_PER_LARGE_SEARCH);
   }
 
   /** The operations called by `time`. Those that had not ended by then are optional. */
@@ -255,9 +255,9 @@ class Shrinker {
     // Turn off look-ahead, which abandons a dead end early. The search then gets as far as the
     // operation that exposes the contradiction.
     const search = this.#search(ops, this.#isInitialStateUnknown, false);
-    if (search.run(STEPS_FIRST_SEARCH) !== "none") return null;
+    if (search.run(STEPS_PER_LARGE_SEARCH) !== "none") return null;
     const required = requiredOps(ops);
-    const culprit = search.problem.opIds[search.culprit()] ?? required.at(-1) ?? 0;
+    const culprit = search.problem.opIds[search.unplaceableOpIndex()] ?? required.at(-1) ?? 0;
     const longestOrder = search.longestOrder().opIds;
     return {
       opIds: required,

@@ -76,10 +76,10 @@ export class DirectoryTarget implements ArchiveTarget {
 
   async *list(folder: string): AsyncIterable<TargetEntry> {
     yield* await this.#withPath(folder, "listed", async (path) => {
-      const names = (await fs.readdir(path).catch(this.#ignoreAbsence)) ?? [];
+      const names = (await fs.readdir(path).catch(this.#ignoreMissingObject)) ?? [];
       const entries: TargetEntry[] = [];
       for (const name of names.filter((one) => !one.startsWith("."))) {
-        const stats = await fs.stat(join(path, name)).catch(this.#ignoreAbsence);
+        const stats = await fs.stat(join(path, name)).catch(this.#ignoreMissingObject);
         if (stats === null) continue;
         const isFolder = stats.isDirectory();
         entries.push({ name, isFolder, sizeBytes: isFolder ? 0 : stats.size });
@@ -90,12 +90,12 @@ export class DirectoryTarget implements ArchiveTarget {
 
   delete(name: string): Promise<void> {
     return this.#withPath(name, "deleted", async (path) => {
-      await fs.unlink(path).catch(this.#ignoreAbsence);
+      await fs.unlink(path).catch(this.#ignoreMissingObject);
       let folder = dirname(path);
       while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
       // Make the deletion durable: retention relies on deletions taking effect in order, even
       // across a power cut.
-      await syncFolder(folder).catch(this.#ignoreAbsence);
+      await syncFolder(folder).catch(this.#ignoreMissingObject);
     });
   }
 
@@ -133,7 +133,7 @@ export class DirectoryTarget implements ArchiveTarget {
     for (const name of await fs.readdir(this.#root)) {
       if (!name.startsWith(PARTIAL_PREFIX)) continue;
       const path = join(this.#root, name);
-      const stats = await fs.stat(path).catch(this.#ignoreAbsence);
+      const stats = await fs.stat(path).catch(this.#ignoreMissingObject);
       if (stats === null || Date.now() - stats.mtimeMs < LEFTOVER_AGE_MS) continue;
       await fs.rm(path, { force: true });
     }
@@ -152,19 +152,19 @@ export class DirectoryTarget implements ArchiveTarget {
    * Whether the error means that an object or folder does not exist. If the root directory itself
    * has vanished after a write, that is a storage failure instead.
    */
-  #isMissing(error: unknown): boolean {
+  #isObjectMissing(error: unknown): boolean {
     return isPathMissing(error) && (!this.#hasWritten || existsSync(this.#root));
   }
 
-  readonly #ignoreAbsence = (error: unknown): null => {
-    if (this.#isMissing(error)) return null;
+  readonly #ignoreMissingObject = (error: unknown): null => {
+    if (this.#isObjectMissing(error)) return null;
     throw error;
   };
 
   #toTargetError(name: string, action: string, error: unknown): unknown {
     if (this.#signal?.aborted === true) return this.#signal.reason;
     const path = join(this.location, name);
-    if (action === "read" && this.#isMissing(error)) {
+    if (action === "read" && this.#isObjectMissing(error)) {
       return new TargetError("missing", `${path} does not exist`, { cause: error });
     }
     const explained = fileFailure(path, action, error);

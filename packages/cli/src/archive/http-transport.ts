@@ -25,7 +25,7 @@ const PIECE_BYTES = 64 * 1024;
  * in a kernel or proxy buffer, where their progress cannot be seen. So the idle timeout is extended
  * by the time needed to send them at this rate.
  */
-const BUFFERED_BYTES_PER_MS = 16;
+const MIN_UPLOAD_BYTES_PER_MS = 16;
 
 /**
  * Sends HTTP requests to one server. Unlike `fetch`, it can tell a slow transfer from a stalled
@@ -60,7 +60,7 @@ export class HttpTransport {
     const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
     let timer: NodeJS.Timeout | undefined;
     const restartIdleTimer = (bufferedBytes: number): void => {
-      const waitMs = this.#idleTimeoutMs + bufferedBytes / BUFFERED_BYTES_PER_MS;
+      const waitMs = this.#idleTimeoutMs + bufferedBytes / MIN_UPLOAD_BYTES_PER_MS;
       clearTimeout(timer);
       timer = setTimeout(() => {
         reject(new Error(`the request made no progress for ${Math.round(waitMs / 1000)} s`));

@@ -49,13 +49,13 @@ export class S3Target implements ArchiveTarget {
 
   async create(name: string, body: Uint8Array): Promise<void> {
     await this.#requireConditionalWrites();
-    const accepts = [PRECONDITION_FAILED];
+    const acceptedStatuses = [PRECONDITION_FAILED];
     const reply = await this.#requests.send({
       method: "PUT",
       name,
       body,
       headers: IF_ABSENT,
-      accepts,
+      accepts: acceptedStatuses,
     });
     if (reply.status === PRECONDITION_FAILED) await requireSameBytes(this, name, body);
   }
@@ -64,12 +64,12 @@ export class S3Target implements ArchiveTarget {
     await using file = await open(path).catch(throwLostFile);
     const { size } = await file.stat();
     if (size <= PART_BYTES) return await this.put(name, await file.readFile());
-    const root = "InitiateMultipartUploadResult";
+    const expectedXmlRoot = "InitiateMultipartUploadResult";
     const initiateReply = await this.#requests.send({
       method: "POST",
       name,
       query: { uploads: "" },
-      root,
+      root: expectedXmlRoot,
     });
     const query = { uploadId: textIn(String(initiateReply.body), "UploadId") ?? "" };
     try {
@@ -193,13 +193,13 @@ export class S3Target implements ArchiveTarget {
    * would let two archivers claim the same archive.
    */
   async #requireConditionalWrites(): Promise<void> {
-    const accepts = [PRECONDITION_FAILED, NOT_IMPLEMENTED];
+    const acceptedStatuses = [PRECONDITION_FAILED, NOT_IMPLEMENTED];
     for (let attempt = 0; attempt < 2 && !this.#hasConditionalWrites; attempt += 1) {
       const { status } = await this.#requests.send({
         method: "PUT",
         name: PROBE,
         headers: IF_ABSENT,
-        accepts,
+        accepts: acceptedStatuses,
       });
       this.#hasConditionalWrites ||= status === PRECONDITION_FAILED;
     }

@@ -12,10 +12,10 @@ export interface WatchResult extends LoadResult {
 }
 
 /** Puts one key repeatedly while watchers watch it. Finishes when every watcher has every event. */
-export async function loadWatches(pool: ClientPool, plan: WatchPlan): Promise<WatchResult> {
+export async function runWatchLoad(pool: ClientPool, plan: WatchPlan): Promise<WatchResult> {
   const { watchers, key, valueBytes, total, signal } = plan;
   const deliveries = new Latencies();
-  const beganMs = new Map<number, number>();
+  const putStartTimesMs = new Map<number, number>();
   const watches = Array.from({ length: watchers }, (_, at) =>
     pool.clientFor(at).watch(key, { signal }),
   );
@@ -25,14 +25,14 @@ export async function loadWatches(pool: ClientPool, plan: WatchPlan): Promise<Wa
     for await (const { events } of watch) {
       for (const { kv } of events) {
         const putNumber = Number(Buffer.from(kv.value).toString("latin1"));
-        deliveries.add(performance.now() - (beganMs.get(putNumber) ?? Number.NaN));
+        deliveries.add(performance.now() - (putStartTimesMs.get(putNumber) ?? Number.NaN));
         remainingEvents -= 1;
       }
       if (remainingEvents === 0) return;
     }
   });
   const result = await new Load(plan).run((number) => {
-    beganMs.set(number, performance.now());
+    putStartTimesMs.set(number, performance.now());
     return pool.clientFor(number).put(key, String(number).padEnd(valueBytes));
   });
   if (result.failed === 0) await Promise.all(consumers);

@@ -145,7 +145,7 @@ export function copyKeyInstruction({ path }: KeyFile, to: string): string {
   return `Copy ${path} to ${to}. A node reads it within seconds; under systemd, restart the nodes one at a time.`;
 }
 
-export function credentialsStep(user: string): string {
+export function issueCredentialsCommand(user: string): string {
   return `quorate user credentials ${user} --out ${user}.creds`;
 }
 

@@ -191,14 +191,14 @@ export function addAllCommands(line: CommandLine): Promise<void> {
  * of them takes longer than most commands run.
  */
 export function addCommandsFor(line: CommandLine, args: readonly string[]): Promise<void> {
-  const { name, wantsVersion } = readAhead(line.program, args);
+  const { name, wantsVersion } = preparseArgs(line.program, args);
   const files = COMMAND_GROUPS.flatMap((group) => group.files);
   const named = files.find(({ names, aliases }) => [...names, ...(aliases ?? [])].includes(name));
   const needsAll = named === undefined ? !wantsVersion : NEED_ALL_COMMANDS.includes(name);
   return addFiles(line, (file) => needsAll || file === named);
 }
 
-interface ReadAhead {
+interface PreparsedArgs {
   /**
    * The command's name. Empty if there is none or the arguments are invalid, in which case the full
    * parse reports the error later.
@@ -211,7 +211,7 @@ interface ReadAhead {
  * Parses just enough of `args` to find the command's name, before any command is loaded. It must
  * know the global options, because they and their values may precede the name.
  */
-function readAhead(program: Command, args: readonly string[]): ReadAhead {
+function preparseArgs(program: Command, args: readonly string[]): PreparsedArgs {
   const reader = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
   for (const option of program.options) reader.addOption(option);
   try {
@@ -230,11 +230,11 @@ async function addFiles(
   program.description("Quorate: a Raft cluster that survives kill -9").usage("<command> [options]");
   const files = COMMAND_GROUPS.flatMap((group) => group.files).filter(isNeeded);
   const loaded = await Promise.all(files.map(async (file) => [file, await file.load()] as const));
-  const additions = new Map(loaded);
+  const registerByFile = new Map(loaded);
   for (const group of COMMAND_GROUPS) {
     program.commandsGroup(group.title);
     for (const file of group.files) {
-      const add = additions.get(file);
+      const add = registerByFile.get(file);
       if (add !== undefined) add(line);
       else for (const name of file.names) program.command(name);
     }

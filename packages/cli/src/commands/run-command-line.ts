@@ -110,7 +110,10 @@ const FLAGS_TAKING_A_NAME = ["--name", "--user", "--credentials", "--config"];
  * For the `record` command, `-o` may name either the output file or the format. Rewrites `-o FILE`
  * to `--file FILE`.
  */
-function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
+function rewriteRecordOutputFlag(
+  args: readonly string[],
+  isCommand: (name: string) => boolean,
+): string[] {
   const isFlagValue = (index: number): boolean =>
     FLAGS_TAKING_A_NAME.includes(args[index - 1] ?? "");
   const commandIndex = args.findIndex((word, index) => isCommand(word) && !isFlagValue(index));
@@ -168,7 +171,7 @@ export async function runCommandLine(
   addGlobalOptions(program);
   await addCommands(commandLine, args);
   try {
-    await program.parseAsync(withRecordFile(args, isCommand), { from: "user" });
+    await program.parseAsync(rewriteRecordOutputFlag(args, isCommand), { from: "user" });
     return exitCode;
   } catch (error) {
     if (isHelpOrVersion(error)) return exitCodeOf("done");

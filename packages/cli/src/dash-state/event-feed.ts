@@ -100,7 +100,7 @@ export function insertPastEvents(
     atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
     return appendLine(lines, { ...createLine(reporter, event, nowMs), atMs });
   }, []);
-  const firstNumber = newestNumber(feed) + 1;
+  const firstNumber = newestLineNumber(feed) + 1;
   const allLines = [
     ...feed,
     ...past.map((line, index) => ({ ...line, number: firstNumber + index })),
@@ -227,7 +227,7 @@ function findRecent(
  * The `number` of the most recently added line, which need not be last in the feed. 0 for an empty
  * feed.
  */
-export function newestNumber(feed: readonly FeedLine[]): number {
+export function newestLineNumber(feed: readonly FeedLine[]): number {
   return feed.reduce((highest, { number }) => Math.max(highest, number), 0);
 }
 
@@ -243,7 +243,7 @@ export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): n
 }
 
 function push(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
-  const number = newestNumber(feed) + 1;
+  const number = newestLineNumber(feed) + 1;
   const oldCommitPosition = feed.findIndex(
     ({ committed }, index) => committed !== null && index < FEED_MAX - 10,
   );

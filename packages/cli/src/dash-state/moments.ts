@@ -1,5 +1,5 @@
 import type { ClusterState } from "./cluster-state.ts";
-import { newestNumber } from "./event-feed.ts";
+import { newestLineNumber } from "./event-feed.ts";
 
 /**
  * A "moment": a snapshot of the dashboard's cluster state at one time. Successive moments share the
@@ -65,8 +65,8 @@ export class RewindBuffer {
   /** The moment `steps` after `from` (before it, if negative), clamped to those that are kept. */
   step(from: ClusterMoment, steps: number): ClusterMoment {
     const position = this.indexAt(from.atMs);
-    const stepsBackFromGap = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
-    const targetPosition = position + steps + (stepsBackFromGap ? 1 : 0);
+    const isSteppingBackFromUnstored = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
+    const targetPosition = position + steps + (isSteppingBackFromUnstored ? 1 : 0);
     const found =
       this.#moments[Math.max(0, Math.min(targetPosition, this.#moments.length - 1))] ?? from;
     return steps > 0 && found.atMs < from.atMs ? from : found;
@@ -92,7 +92,7 @@ function hasChanged(
   { cluster, atMs }: ClusterMoment,
 ): boolean {
   const { rolePeriods, leaderPeriods } = cluster.timeline;
-  if (newestNumber(cluster.feed) !== newestNumber(before.feed)) return true;
+  if (newestLineNumber(cluster.feed) !== newestLineNumber(before.feed)) return true;
   if (
     rolePeriods !== before.timeline.rolePeriods ||
     leaderPeriods !== before.timeline.leaderPeriods

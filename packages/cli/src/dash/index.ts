@@ -22,14 +22,16 @@ export type { DashOptions } from "./options.ts";
  *   failed, 4 no node replied (`once`), 129 SIGHUP, 130 SIGINT, 143 SIGTERM.
  */
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
-  const why = options.once ? null : whyPlain(options);
+  const plainReason = options.once ? null : whyPlain(options);
   // Load past events only for the full-screen dashboard. Plain output prints events as they arrive,
   // so past events would appear out of order.
-  const runtime = new DashRuntime(options, why === null);
+  const runtime = new DashRuntime(options, plainReason === null);
   try {
     if (options.once) return await runOnce(runtime, options);
-    if (why === null) return await runInk(runtime, options);
-    if (why !== "") options.stderr.write(`note: ${why}: printing events as lines\n`);
+    if (plainReason === null) return await runInk(runtime, options);
+    if (plainReason !== "") {
+      options.stderr.write(`note: ${plainReason}: printing events as lines\n`);
+    }
     if (options.replay !== undefined) return printReplay(options.replay, options);
     return await runPlain(runtime, options);
   } finally {
@@ -65,12 +67,12 @@ async function runPlain(runtime: DashRuntime, options: DashOptions): Promise<num
   const onError = () => closed.resolve(0);
   stdout.once("error", onError);
   const log = plainLog(options);
-  let isOffered = false;
+  let hasPrintedExplainHint = false;
   const stop = runtime.dashboard.onChange(() => {
     const { cluster } = runtime.dashboard;
     log.update({ cluster, atMs: nowMs() });
-    if (isOffered || recentElection(cluster.timeline, nowMs()) === null) return;
-    isOffered = true;
+    if (hasPrintedExplainHint || recentElection(cluster.timeline, nowMs()) === null) return;
+    hasPrintedExplainHint = true;
     options.stderr.write(
       options.hint("note: for each step of an election, run: quorate dash --explain election") +
         "\n",
@@ -95,9 +97,9 @@ async function runInk(runtime: DashRuntime, options: DashOptions): Promise<numbe
     point: (at) => dashboard.handleMouse(at),
   };
   const ending = await runScreen(content, runtime.quit, options, () => runtime.open());
-  const hasOwnNodes = (options.replay ?? options.caption) === undefined;
-  if (hasOwnNodes && ending !== "tour" && ending !== 1) {
-    await write(options.stdout, farewell(options));
+  const isStandaloneLiveView = (options.replay ?? options.caption) === undefined;
+  if (isStandaloneLiveView && ending !== "tour" && ending !== 1) {
+    await write(options.stdout, exitMessage(options));
   }
   return ending === "quit" ? 0 : ending;
 }
@@ -133,7 +135,7 @@ export async function runScreen<Ending>(
       stdout,
       stderr,
       ended: ending.then((code) => {
-        if (code === FAULT) throw signals.fault;
+        if (code === UNCAUGHT_ERROR_CODE) throw signals.fault;
       }),
       onFrame: onFrame ?? (() => undefined),
     });
@@ -147,7 +149,7 @@ export async function runScreen<Ending>(
   return await ending;
 }
 
-function farewell({ localActions, hint }: DashOptions): string {
+function exitMessage({ localActions, hint }: DashOptions): string {
   const stop = localActions === null ? "" : hint(" Stop them with: quorate down");
   return `The nodes keep running.${stop}\n`;
 }
@@ -167,10 +169,10 @@ async function importInProduction(): Promise<typeof import("./terminal/ink-scree
   }
 }
 
-const FAULT = 70;
+const UNCAUGHT_ERROR_CODE = 70;
 
 interface SignalListener extends Disposable {
-  /** Resolves with the exit code for the first signal, or with {@link FAULT}. */
+  /** Resolves with the exit code for the first signal, or with {@link UNCAUGHT_ERROR_CODE}. */
   readonly code: Promise<number>;
   /** The uncaught error, if one was thrown outside the React components. */
   readonly fault: unknown;
@@ -182,7 +184,7 @@ function listenToSignals(): SignalListener {
   let fault: unknown = null;
   const onFault = (error: unknown) => {
     fault = error;
-    resolve(FAULT);
+    resolve(UNCAUGHT_ERROR_CODE);
   };
   const handlers = Object.entries(SIGNALS).map(
     ([signal, number]) => [signal, () => resolve(128 + number)] as const,

@@ -17,7 +17,7 @@ import { toAscii } from "./text/ascii.ts";
 const ONCE_WAIT_MS = 1_500;
 
 const ONCE_ROWS = 24;
-const PICTURE = { columns: 120, rows: 36 } as const;
+const SVG_SIZE = { columns: 120, rows: 36 } as const;
 
 /**
  * How long traffic is sampled to fill the graphs of an SVG picture, since nodes report no past
@@ -55,11 +55,11 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
       `${trimmed(frameLines(model, { columns, rows }, styleOf(options, stdout.isTTY))).join("\n")}\n`,
     );
   } else {
-    const rows = Math.max(PICTURE.rows, 3 * model.view.rows.length + 16);
+    const rows = Math.max(SVG_SIZE.rows, 3 * model.view.rows.length + 16);
     const lines = trimmed(
-      frameLines(withFilledGraphs(model), { ...PICTURE, rows }, { colours: "256", ascii }),
+      frameLines(withFilledGraphs(model), { ...SVG_SIZE, rows }, { colours: "256", ascii }),
     );
-    savePicture(renderSvg(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
+    savePicture(renderSvg(lines, SVG_SIZE.columns, `quorate dash: ${clusterName}`));
   }
   return isReachable ? 0 : EXIT_UNREACHABLE;
 }
@@ -133,12 +133,12 @@ async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promis
     return 1;
   }
   const { rewindBuffer } = replay;
-  const { frames, still } = storyboard({ rewindBuffer, election, model, size: PICTURE, ascii });
+  const { frames, still } = storyboard({ rewindBuffer, election, model, size: SVG_SIZE, ascii });
   savePicture(
     renderAnimatedSvg(
       frames,
       still,
-      PICTURE.columns,
+      SVG_SIZE.columns,
       `quorate dash: ${clusterName}: ${election.title}`,
     ),
   );

@@ -49,13 +49,15 @@ export function isUneditedReleasedFile(
 }
 
 function variableParts(path: string, text: string, inputs: GeneratorInputs): string[] {
-  if (path.endsWith(".service")) return unitParts(path.replace(/\.service$/u, ""), text, inputs);
+  if (path.endsWith(".service")) {
+    return systemdUnitParts(path.replace(/\.service$/u, ""), text, inputs);
+  }
   if (path === "compose.yaml") return composeParts(inputs);
   if (path === "kubernetes.yaml") return manifestParts(text, inputs);
   return path === "monitoring/prometheus.yml" ? prometheusParts(inputs) : [];
 }
 
-function unitParts(unit: string, text: string, { deployment }: GeneratorInputs): string[] {
+function systemdUnitParts(unit: string, text: string, { deployment }: GeneratorInputs): string[] {
   const unitNode = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
   // A changed etcd API port does not count as an edit, because regenerating the systemd unit keeps
   // that port.

@@ -17,7 +17,7 @@ export async function openInput(
   file: string,
 ): Promise<NodeJS.ReadableStream> {
   if (file === "-") {
-    checkInput(stdin);
+    rejectFolderAsStdin(stdin);
     return stdin;
   }
   try {
@@ -52,7 +52,7 @@ export function withHome(path: string): string {
  * Rejects a folder as standard input, as in `quorate put key - < folder`. Node would read it as an
  * empty file.
  */
-export function checkInput(stdin: NodeJS.ReadableStream): void {
+export function rejectFolderAsStdin(stdin: NodeJS.ReadableStream): void {
   const isFolder =
     "fd" in stdin && typeof stdin.fd === "number" && fstatSync(stdin.fd).isDirectory();
   if (isFolder) throw new CommandError("usage", "standard input is a folder, not a file");

@@ -29,9 +29,9 @@ export async function askSecret(
 }
 
 /** The flag that gives the user's name, and the environment variable that gives the password. */
-type PasswordNames = Readonly<Record<"flag" | "variable", string>>;
+type CredentialSourceNames = Readonly<Record<"flag" | "variable", string>>;
 
-const DEFAULT_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWORD" };
+const DEFAULT_NAMES: CredentialSourceNames = { flag: "--user", variable: "QUORATE_PASSWORD" };
 
 /**
  * Gets the password for `--user`: from `--user name:password` as in etcdctl, from QUORATE_PASSWORD,
@@ -41,7 +41,7 @@ const DEFAULT_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWO
 export async function resolvePassword(
   userFlag: string | undefined,
   processContext: ProcessContext,
-  { flag, variable }: PasswordNames = DEFAULT_NAMES,
+  { flag, variable }: CredentialSourceNames = DEFAULT_NAMES,
 ): Promise<CommandContext["password"]> {
   if (userFlag === undefined) return null;
   const [user = "", ...rest] = userFlag.split(":");

@@ -4,7 +4,7 @@ import { visibleText } from "@quorate/wire/text";
 import type { CommandContext } from "../input/context.ts";
 import { jsonBytes, type JsonValue } from "../output/json.ts";
 import { CommandError } from "../shell/errors.ts";
-import { RecordText } from "./record-text.ts";
+import { RecordPrinter } from "./record-printer.ts";
 
 export const ARGUMENT_HELP = "for a typed application: the argument, as JSON";
 
@@ -13,7 +13,7 @@ export const ARGUMENT_HELP = "for a typed application: the argument, as JSON";
  * application has named commands and queries, and parses this text. Any other application gets it
  * as plain bytes, so the CLI need not know which kind is running.
  */
-export function joinCall(name: string, json: string | undefined): string {
+export function joinNameAndArgument(name: string, json: string | undefined): string {
   if (json === undefined) return name;
   try {
     JSON.parse(json);
@@ -36,7 +36,7 @@ export async function printReply(
 ): Promise<Record<string, JsonValue>> {
   const json = readReplyStatus(reply) === null ? null : toJson(readResult(reply));
   if (printer.format !== "json") {
-    const text = new RecordText(printer);
+    const text = new RecordPrinter(printer);
     await text.value(json === null ? reply : Buffer.from(json ?? "ok"));
     await text.end();
   }

@@ -18,7 +18,7 @@ const COMPACTION_WAIT_MS = 600;
  * this early if it needs space for writes, if the history exceeds the setting `history-bytes`, or
  * if it runs release 0.2.
  */
-export async function isSoonCompacted(
+export async function isUndoRevisionCompacted(
   context: CommandContext,
   keys: Keys,
   revision: number,

@@ -35,7 +35,8 @@ const PROMPTS = {
   failure: "failure requests (get, put, del):",
 } as const;
 
-const PART_RULE = "an empty line ends a part: conditions, success requests, failure requests";
+const PART_SEPARATOR_HINT =
+  "an empty line ends a part: conditions, success requests, failure requests";
 
 const TARGETS: Readonly<Record<string, keyof CompareOperands>> = {
   ver: "version",
@@ -102,7 +103,7 @@ function rejectNoEffect(transaction: ParsedTransaction, separatorLine: number): 
   }
   if (transaction.success.length > 0) return;
   throw new CommandError("usage", "the transaction is empty", {
-    why: [PART_RULE],
+    why: [PART_SEPARATOR_HINT],
     try: ["quorate help txn"],
   });
 }
@@ -110,7 +111,7 @@ function rejectNoEffect(transaction: ParsedTransaction, separatorLine: number): 
 function extraEmptyLineError(line: number): CommandError {
   const message = `line ${line}: after this second empty line, requests run only if a condition is false`;
   return new CommandError("usage", message, {
-    why: [PART_RULE],
+    why: [PART_SEPARATOR_HINT],
     try: [
       "remove the line, to run them if the conditions hold",
       "end the input with an empty line, to confirm that nothing runs if they hold",
@@ -146,7 +147,7 @@ class PartReader {
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
       if (line === "") continue;
       throw new CommandError("usage", `line ${this.lineNumber}: unexpected fourth part`, {
-        why: [PART_RULE],
+        why: [PART_SEPARATOR_HINT],
       });
     }
   }

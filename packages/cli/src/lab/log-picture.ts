@@ -44,7 +44,7 @@ export function legendFor(picture: string): string[] {
  * Cuts each log off after `lastIndex`, and marks the entries as prefilled so that only their terms
  * are drawn, as in the Raft paper's figures.
  */
-export function asTerms(nodes: readonly NodeLogView[], lastIndex: LogIndex): NodeLogView[] {
+export function withTermsOnly(nodes: readonly NodeLogView[], lastIndex: LogIndex): NodeLogView[] {
   return nodes.map((node) => ({
     ...node,
     entries: node.entries

@@ -6,7 +6,7 @@ import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { UnfinishedStart } from "./processes/readiness.ts";
 import { checkSidePorts } from "./side-ports.ts";
-import { describeStarts } from "./processes/start-progress.ts";
+import { describeStartingNodes } from "./processes/start-progress.ts";
 
 export type { LaunchedNode };
 
@@ -102,7 +102,7 @@ export function withRunningNodes(
     .filter(({ id, state }) => started.includes(id) && state !== "down");
   if (runningNodes.length === 0) return error;
   const names = runningNodes.map(({ id }) => id).join(", ");
-  const startupProgress = describeStarts(runningNodes);
+  const startupProgress = describeStartingNodes(runningNodes);
   const stillRunning = `${names} ${runningNodes.length === 1 ? "is" : "are"} still running`;
   return new CommandError(error.code, error.message, {
     why: [

@@ -115,7 +115,7 @@ export class LocalCluster {
    * the cluster.
    * @throws CommandError `usage` if the cluster was opened through a symlink.
    */
-  rejectLink(): void {
+  throwIfSymlink(): void {
     if (this.#symlinkName === null) return;
     throw new CommandError(
       "usage",
@@ -349,7 +349,7 @@ export class LocalCluster {
    * only the copy. Returns the paths that remain. All its processes must have exited.
    */
   delete(): string[] {
-    this.rejectLink();
+    this.throwIfSymlink();
     const running = this.nodes().filter((node) => node.state !== "down");
     if (running.length > 0) {
       throw new CommandError(

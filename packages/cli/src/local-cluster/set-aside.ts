@@ -15,7 +15,7 @@ import { withFileErrors, withFileErrorsOrNull } from "../shell/file-failure.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { listFolder } from "./folders/node-folder.ts";
 import {
-  IF_SUPPORTED,
+  IGNORE_UNSUPPORTED_SYNC,
   makePrivateDirectory,
   realPathOf,
   removeIfEmpty,
@@ -146,7 +146,7 @@ function move(from: string, to: string): void {
   if (!exists(from)) return;
   withFileErrors(from, "moved", () => {
     renameSync(from, to);
-    syncFolder(dirname(to), IF_SUPPORTED);
-    syncFolder(dirname(from), IF_SUPPORTED);
+    syncFolder(dirname(to), IGNORE_UNSUPPORTED_SYNC);
+    syncFolder(dirname(from), IGNORE_UNSUPPORTED_SYNC);
   });
 }

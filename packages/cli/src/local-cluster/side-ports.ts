@@ -134,7 +134,7 @@ export async function planPortOffsets(
 }
 
 /** Sets the ports of an existing cluster. The caller must hold its lock. @throws CommandError */
-export async function moveSidePorts(
+export async function updateHttpAndEtcdPorts(
   cluster: LocalCluster,
   requested: RequestedPorts,
 ): Promise<void> {

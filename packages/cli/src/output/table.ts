@@ -22,8 +22,8 @@ const WIDE =
  * A cell's width in terminal columns. No library is used for this, because loading one would take
  * longer than all of `quorate status`.
  */
-function widthOf(painted: string): number {
-  const text = stripVTControlCharacters(painted);
+function widthOf(colouredText: string): number {
+  const text = stripVTControlCharacters(colouredText);
   if (/^[ -~·–…→★✓✗]*$/u.test(text)) return text.length;
   const characters = [...new Intl.Segmenter().segment(text)];
   return characters.length + characters.filter(({ segment }) => WIDE.test(segment)).length;

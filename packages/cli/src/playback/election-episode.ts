@@ -8,7 +8,7 @@ import { foldSteps, dropUnansweredSends } from "./folded-steps.ts";
 import { electionClause, messageStep, type Delivery } from "./message-wording.ts";
 import { withFoldedPreVotes } from "./pre-vote-rounds.ts";
 import { isMessageEvent, isTransition, type TraceEvent, type Traces } from "./trace-event.ts";
-import { Coverage } from "./trace-gaps.ts";
+import { TraceCoverage } from "./trace-gaps.ts";
 
 /**
  * A node that learns the result more than this long after the election ended is not shown as taking
@@ -69,7 +69,7 @@ export function electionEpisode(
   const { order: mergedEvents, shifts } = causalOrder(eventsByNode, traces.records);
   const order = dropLaterEvents(dropEarlierAttempts(mergedEvents), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
-  const coverage = new Coverage(traces, "election", order, shifts);
+  const coverage = new TraceCoverage(traces, "election", order, shifts);
   const eventSteps = buildSteps(order, coverage.uninvolvedStates(), (ordered) =>
     ordered.event.fact.kind === "turn"
       ? [{ sentence: ordered.event.fact.sentence, message: null }]
@@ -82,7 +82,7 @@ export function electionEpisode(
         ),
   ).map((one) => ({
     ...one,
-    alike: electionFoldRule(one.ordered),
+    foldRule: electionFoldRule(one.ordered),
     isImplied: isOwnVotePersisted(one.ordered),
   }));
   const steps = eventSteps.map(({ step }) => step);
@@ -114,7 +114,7 @@ function isRedundantSend(
   { message, receipt, from, to }: Delivery,
   ordered: OrderedEvent,
   order: readonly OrderedEvent[],
-  coverage: Coverage,
+  coverage: TraceCoverage,
 ): boolean {
   if (receipt !== null || !message.type.startsWith("AppendEntries")) return false;
   const isSameKind = (

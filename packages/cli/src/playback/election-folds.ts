@@ -90,7 +90,7 @@ function broadcastFoldRule(to: string, clause: (names: string) => string): FoldR
     clause: (eventSteps) => {
       const outcomes = eventSteps.flatMap((eventStep) => {
         const outcome = describeOutcome(eventStep);
-        return outcome === null ? [] : [[eventStep.alike?.nodeId ?? "", outcome] as const];
+        return outcome === null ? [] : [[eventStep.foldRule?.nodeId ?? "", outcome] as const];
       });
       const names = formatNodeNames(eventSteps);
       if (outcomes.length === 0) return clause(names);

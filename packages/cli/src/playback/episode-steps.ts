@@ -8,7 +8,7 @@ import { isMessageEvent } from "./trace-event.ts";
  * The content of one step in the playback of an election or a write: a sentence for the viewer, and
  * the Raft message to show.
  */
-export type StepContent = Pick<Step, "sentence" | "message"> & Pick<EventStep, "alike">;
+export type StepContent = Pick<Step, "sentence" | "message"> & Pick<EventStep, "foldRule">;
 
 /** A step, with the event that it describes. */
 export interface EventStep {
@@ -18,7 +18,7 @@ export interface EventStep {
    * The rule for folding (merging) this step with the steps that are alike, such as the same action
    * on other nodes. Absent if it always stays a separate step.
    */
-  readonly alike?: FoldRule | undefined;
+  readonly foldRule?: FoldRule | undefined;
   /**
    * If set, this step is omitted when similar steps are folded (merged). Its change to the node's
    * state is then shown as part of the same node's previous step.
@@ -49,7 +49,7 @@ export function foldByClause(nodeId: NodeId, clause: (names: string) => string):
 }
 
 export function formatNodeNames(eventSteps: readonly EventStep[]): string {
-  return formatList(eventSteps.flatMap(({ alike }) => alike?.nodeId ?? []).sort());
+  return formatList(eventSteps.flatMap(({ foldRule }) => foldRule?.nodeId ?? []).sort());
 }
 
 /**
@@ -74,7 +74,7 @@ export function buildSteps(
     down.delete(nodeId);
     if (fact.kind === "receive") down.delete(fact.peer);
     if (fact.kind === "turn" && fact.lost !== undefined) down.add(fact.lost);
-    for (const { alike, ...content } of describe(ordered)) {
+    for (const { foldRule, ...content } of describe(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
       const firstStepFields = steps.length === 0 ? initialStates : {};
@@ -86,7 +86,7 @@ export function buildSteps(
         states: new Map(states),
         down: [...down],
       };
-      steps.push({ ordered, step, alike });
+      steps.push({ ordered, step, foldRule });
     }
   }
   return steps;

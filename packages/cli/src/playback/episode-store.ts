@@ -4,7 +4,7 @@ import type { LeaderPeriod } from "../dash-state/timeline.ts";
 import { type Election, electionEpisode, findElections } from "./election-episode.ts";
 import type { Unavailability, Episode } from "./episode.ts";
 import type { Traces } from "./trace-event.ts";
-import { writeEpisode } from "./write-episode.ts";
+import { buildWriteEpisode } from "./write-episode.ts";
 import { latestWrite } from "./write-events.ts";
 import type { NodeId } from "@quorate/wire";
 import type { NodeHealth } from "../cluster/health/node-health.ts";
@@ -22,7 +22,7 @@ const OUTAGES_MAX = 300;
  * An outage that starts up to this long after an election is still shown with that election. A kill
  * is recorded only once the process is gone, which may be after the election that it caused.
  */
-const SLACK_MS = 500;
+const LATE_OUTAGE_TOLERANCE_MS = 500;
 /** How long a killed process may take to exit. Meanwhile it can accept a connection and drop it. */
 const EXIT_MAX_MS = 5000;
 
@@ -115,7 +115,7 @@ export class EpisodeStore {
   addWrite(traces: Traces, nowMs: number): void {
     const write = latestWrite(traces.records, Infinity);
     if (write === null) return;
-    const episode = writeEpisode(traces, write);
+    const episode = buildWriteEpisode(traces, write);
     if (episode.steps.length === 0) return;
     const last = this.#writes.at(-1);
     const name = episode.title.split(",")[0];
@@ -252,7 +252,8 @@ export class Outages {
         episode.steps.some(({ states }) => states.has(id));
       // An outage normally counts only if it lasted until the episode's end. The old leader's
       // outage caused the election, so it counts even if that node came back during the election.
-      const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLostLeader ? episode.atMs : atMs);
+      const overlaps =
+        fromMs <= atMs + LATE_OUTAGE_TOLERANCE_MS && toMs >= (isLostLeader ? episode.atMs : atMs);
       if (overlaps && (isLostLeader || !tookPart)) unavailableNodes.set(id, unavailability);
     }
     // A user who killed a node needs no warning that its trace is missing.

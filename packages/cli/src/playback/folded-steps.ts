@@ -4,7 +4,7 @@ import type { NodeId } from "@quorate/wire";
 import type { OrderedEvent } from "./causal-order.ts";
 import type { Episode, Step } from "./episode.ts";
 import type { EventStep } from "./episode-steps.ts";
-import type { Coverage } from "./trace-gaps.ts";
+import type { TraceCoverage } from "./trace-gaps.ts";
 
 /**
  * Returns the default view of a recorded `episode`, such as an election, with its steps folded.
@@ -25,7 +25,7 @@ export function foldEpisode(episode: Episode): Episode {
  */
 export function dropUnansweredSends(
   eventSteps: readonly EventStep[],
-  coverage: Coverage,
+  coverage: TraceCoverage,
 ): EventStep[] {
   const lastStepBySender = new Map(eventSteps.map(({ step }, at) => [step.message?.from, at]));
   return eventSteps.filter(({ ordered: { event, atMs } }, at) => {
@@ -59,7 +59,7 @@ export function foldSteps(
     }
     const [{ step }] = steps;
     const firstStep = { ...step, states: new Map(states), ...(at === 0 ? { statesBefore } : {}) };
-    const foldRule = steps.at(-1)?.alike;
+    const foldRule = steps.at(-1)?.foldRule;
     if (steps.length === 1 || foldRule === undefined) return firstStep;
     const messages = steps.flatMap((member) => member.step.message ?? []);
     const isBroadcast = messages.every(({ from }) => from === step.message?.from);
@@ -124,10 +124,12 @@ function groupSteps(order: readonly OrderedEvent[], eventSteps: readonly EventSt
  * group. Returns that group's index.
  */
 function addToGroup(groups: Group[], eventStep: EventStep, earliestGroup: number): number {
-  const at = groups.findLastIndex(({ steps }) => steps[0].alike?.kind === eventStep.alike?.kind);
+  const at = groups.findLastIndex(
+    ({ steps }) => steps[0].foldRule?.kind === eventStep.foldRule?.kind,
+  );
   const members: EventStep[] = groups[at]?.steps ?? [];
-  const isRetry = members.some(({ alike }) => alike?.nodeId === eventStep.alike?.nodeId);
-  if (eventStep.alike === undefined || isRetry || at < earliestGroup) {
+  const isRetry = members.some(({ foldRule }) => foldRule?.nodeId === eventStep.foldRule?.nodeId);
+  if (eventStep.foldRule === undefined || isRetry || at < earliestGroup) {
     return groups.push({ steps: [eventStep], stateChangingSteps: [] }) - 1;
   }
   members.push(eventStep);

@@ -6,7 +6,7 @@ import type { StepMessage } from "./episode.ts";
 import type { StepContent } from "./episode-steps.ts";
 import type { Append, MessageFact, Message, TraceEvent } from "./trace-event.ts";
 import { messageEndpoints, isMessageEvent } from "./trace-event.ts";
-import type { Coverage } from "./trace-gaps.ts";
+import type { TraceCoverage } from "./trace-gaps.ts";
 
 /** One message, with its send and receive events where the traces show them. */
 export interface Delivery {
@@ -36,7 +36,7 @@ export function toDelivery({ event, partner }: OrderedEvent): Delivery | null {
  */
 export function messageStep(
   ordered: OrderedEvent,
-  coverage: Coverage,
+  coverage: TraceCoverage,
   describe: (delivery: Delivery) => string | null,
   cuts: readonly LinkCut[] = [],
 ): StepContent[] {
@@ -155,13 +155,17 @@ function voteClause(delivery: Delivery, reply: VoteReply): string {
   return `${from} ${refuses}${effectClause(receipt)}`;
 }
 
-export function describeRefusal({ send }: Delivery, reply: VoteReply, object: string): VerbPhrase {
+export function describeRefusal(
+  { send }: Delivery,
+  reply: VoteReply,
+  refusedWhat: string,
+): VerbPhrase {
   const isAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
   const reason =
     send?.fact.refusalReason ?? (isAhead ? `it is already in term ${reply.term}` : null);
   return reason === null
-    ? [`refuses${object}`, `refuse${object}`]
-    : [`refuses${object} because ${reason}`, `refuse${object}, each because ${reason}`];
+    ? [`refuses${refusedWhat}`, `refuse${refusedWhat}`]
+    : [`refuses${refusedWhat} because ${reason}`, `refuse${refusedWhat}, each because ${reason}`];
 }
 
 /**

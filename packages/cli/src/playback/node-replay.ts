@@ -11,7 +11,7 @@ import {
 } from "./decision-wording.ts";
 import type { NodeSnapshot } from "./episode.ts";
 import { ENTRIES_SHOWN } from "./node-detail.ts";
-import { checkCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-page.ts";
+import { validateCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-page.ts";
 
 /** What a node decided on one input. */
 export interface Decisions {
@@ -62,7 +62,7 @@ export class NodeReplay {
     checkpoint: SavedCheckpoint,
     onChecked: (stateIfDiverged: NodeSnapshot | null) => void,
   ) {
-    checkCheckpoint(checkpoint);
+    validateCheckpoint(checkpoint);
     this.#replay = new CoreReplay(checkpoint);
     const { core, config } = this.#replay;
     this.id = id;

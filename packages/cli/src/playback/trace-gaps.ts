@@ -17,7 +17,7 @@ const SLACK_MS = 15;
 const LOST_AFTER_MS = 100;
 
 /** Works out which nodes' traces cover the time of an episode, and describes the gaps. */
-export class Coverage {
+export class TraceCoverage {
   readonly #traces: Traces;
   readonly #kind: Episode["kind"];
   readonly #orderedEvents: readonly OrderedEvent[];

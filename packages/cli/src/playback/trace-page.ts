@@ -44,7 +44,7 @@ export function parseRole(value: unknown): Role {
  * Validates the values in a checkpoint that may end up on the screen. This must be done here,
  * because the Raft core loads a checkpoint without checks.
  */
-export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
+export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;
   const [base, inLog] = image.configurations;
   const members = [base, ...inLog].flatMap(({ configuration }) => [

@@ -12,22 +12,22 @@ import { foldSteps, dropUnansweredSends } from "./folded-steps.ts";
 import { formatList } from "../output/format-list.ts";
 import { entriesText, messageStep, type Delivery, toDelivery } from "./message-wording.ts";
 import { isMessageEvent, type TraceEvent, type Traces } from "./trace-event.ts";
-import { Coverage } from "./trace-gaps.ts";
+import { TraceCoverage } from "./trace-gaps.ts";
 import { carriesEntry, eventsForWrite, type Write } from "./write-events.ts";
 
 /**
  * Builds an episode (a list of steps to replay) that follows one write from its proposal until it
  * is applied. The result's `atMs` is a time from the nodes' traces, not from this process's clock.
  */
-export function writeEpisode(traces: Traces, write: Write): Episode {
+export function buildWriteEpisode(traces: Traces, write: Write): Episode {
   const { order, shifts } = causalOrder(eventsForWrite(traces.records, write), traces.records);
-  const coverage = new Coverage(traces, "write", order, shifts);
+  const coverage = new TraceCoverage(traces, "write", order, shifts);
   const eventSteps = buildSteps(order, coverage.uninvolvedStates(), (ordered) =>
     isMessageEvent(ordered.event)
       ? messageStep(ordered, coverage, (delivery) => describeMessage(delivery, write)).map(
           (content) => ({
             ...content,
-            alike: messageFoldRule(ordered, write),
+            foldRule: messageFoldRule(ordered, write),
           }),
         )
       : localSteps(ordered.event, write),
@@ -67,7 +67,7 @@ function describeMessage({ from, to, message }: Delivery, { index }: Write): str
 }
 
 /**
- * The rule for folding (merging) this message's step with similar steps, for a step's `alike`
+ * The rule for folding (merging) this message's step with similar steps, for a step's `foldRule`
  * field. For example, two sends become "n1 sends entry 5 to n2 and n3". A message that is not known
  * to have arrived is never folded.
  */
@@ -92,7 +92,7 @@ function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write)
   }
   if (fact.kind === "persisted") {
     const foldRule = foldByClause(id, (names) => `${names} have entry ${index} on their disks`);
-    return [{ sentence: `${id} has entry ${index} on its disk.`, message: null, alike: foldRule }];
+    return [{ sentence: `${id} has entry ${index} on its disk.`, message: null, foldRule }];
   }
   if (fact.kind !== "apply") return [];
   const applyStep = { sentence: `${id} applies entry ${index} to its own store.`, message: null };
@@ -101,7 +101,7 @@ function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write)
       id,
       (names) => `${names} apply entry ${index} to their own stores`,
     );
-    return [{ ...applyStep, alike: foldRule }];
+    return [{ ...applyStep, foldRule }];
   }
   const holders = fact.storedIndexByVoter
     .filter(([, stored]) => stored >= index)

@@ -34,7 +34,7 @@ type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number
  * A transitional span that is shorter than this is dropped. Nodes report one at a time, so a fault
  * that affects several nodes briefly seems to affect only some of them.
  */
-const PARTIAL_MAX_MS = 250;
+const TRANSITION_MAX_MS = 250;
 
 /** Collects the faults that a recording shows. Spans of one kind never overlap. */
 export class FaultSpans {
@@ -81,7 +81,7 @@ export class FaultSpans {
     if (open === undefined) return Math.max(lastEndMs, next?.sinceMs ?? atMs);
     this.#openSpans.delete(kind);
     const isTransition = next !== null || lastEndMs === open.fromMs;
-    if (isTransition && atMs - open.fromMs < PARTIAL_MAX_MS) return open.fromMs;
+    if (isTransition && atMs - open.fromMs < TRANSITION_MAX_MS) return open.fromMs;
     this.#endedSpans.push({ ...open, kind, toMs: atMs });
     return atMs;
   }

@@ -84,13 +84,13 @@ function escaped(text: string): string {
 
 interface Layout {
   /** The distance between two neighbouring lanes. A lane is one participant's column. */
-  readonly pitch: number;
+  readonly laneWidth: number;
   /** The left edge of the column of text that explains each step. */
   readonly textX: number;
 }
 
-function laneX({ pitch }: Layout, lane: number): number {
-  return Math.round(SIZE.gutter + pitch * (lane + 0.5));
+function laneX({ laneWidth }: Layout, lane: number): number {
+  return Math.round(SIZE.gutter + laneWidth * (lane + 0.5));
 }
 
 function sequenceSvg(episode: Episode): string {
@@ -99,7 +99,7 @@ function sequenceSvg(episode: Episode): string {
     LANES_WIDTH.min,
     Math.min(LANES_WIDTH.max, lanes.length * LANES_WIDTH.each),
   );
-  const layout = { pitch: width / lanes.length, textX: SIZE.gutter + width + 16 };
+  const layout = { laneWidth: width / lanes.length, textX: SIZE.gutter + width + 16 };
   const first = Math.max(0, steps.length - STEPS_MAX);
   const [stripes, marks]: [string[], string[]] = [[], []];
   let top: number = SIZE.head;
@@ -122,13 +122,13 @@ function laneMarkup(
   bottom: number,
 ): string {
   const x = laneX(layout, at);
-  const shortName = truncate(name, Math.floor(layout.pitch / 8.5));
+  const shortName = truncate(name, Math.floor(layout.laneWidth / 8.5));
   const lifeline = `<path d="M${x} 48V${bottom}" stroke="#b8c0ca"${isTraced ? "" : ' stroke-dasharray="2 4"'}/>`;
   const title = `<text x="${x}" y="20" text-anchor="middle" font-size="14" font-weight="bold">${escaped(shortName)}</text>`;
   const missing = isTraced
     ? ""
     : `<text x="${x}" y="42" text-anchor="middle" fill="${ARROW_COLOURS.lost}">${absence}</text>`;
-  return lifeline + title + (first === null ? missing : badge(x, 26, first, layout.pitch - 2));
+  return lifeline + title + (first === null ? missing : badge(x, 26, first, layout.laneWidth - 2));
 }
 
 function badge(middle: number, top: number, state: NodeSnapshot, widthMax = Infinity): string {
@@ -156,7 +156,7 @@ function stepMarkup(
   const parts: string[] = [];
   let y = top;
   const addBadges = (shown: typeof changes): void => {
-    const widthMax = shown.length > 1 ? layout.pitch - 2 : Infinity;
+    const widthMax = shown.length > 1 ? layout.laneWidth - 2 : Infinity;
     parts.push(
       ...shown.map((change) => badge(laneX(layout, change.lane), y, change.state, widthMax)),
     );

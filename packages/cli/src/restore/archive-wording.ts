@@ -35,7 +35,7 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
  * revision (`--to-rev`). Both restore the same keys. But changes to users and leases do not advance
  * the revision, so only `--to` includes those made after the last key change.
  */
-export function endFlags({ revision, timeMs }: ArchivePoint): string[] {
+export function restorePointFlags({ revision, timeMs }: ArchivePoint): string[] {
   return [
     `--to ${timeText(timeMs)}   (restores that point)`,
     `--to-rev ${revision}   (the same keys, without later changes of users and leases)`,
@@ -98,7 +98,7 @@ export function restoreRefusedError(location: string, refusal: ArchiveRefusal): 
     return new CommandError("failed", what, {
       why: [...why, `the newest restorable point before that part is ${pointText(newest)}`],
       try: [
-        ...endFlags(newest).map(
+        ...restorePointFlags(newest).map(
           (flag) => `repeat this command with ${fromFlag(newest.folder)} ${flag}`,
         ),
         status,

@@ -24,7 +24,7 @@ export interface BackupArgument extends OpenedBackup {
    * Text to append to a suggested command so that it selects the same point of the archive, such as
    * ` --to-rev 42`. It starts with a space. Empty if neither `--to` nor `--to-rev` was given.
    */
-  readonly pointFlag: string;
+  readonly pointInTimeFlag: string;
   /** Null for a backup file. */
   readonly archive: RestoredArchive | null;
 }
@@ -54,7 +54,7 @@ export async function openBackupArgument(
   if (from === undefined) return null;
   const path = from === "-" ? STDIN_PATH : resolve(from);
   const backup = await (path === STDIN_PATH ? openPipedBackup(context) : openFile(context, from));
-  return { ...backup, path, pointFlag: "", archive: null };
+  return { ...backup, path, pointInTimeFlag: "", archive: null };
 }
 
 function openArchive(
@@ -72,10 +72,10 @@ function openArchive(
     // Use the absolute time, because "10m ago" would select another state when the command is
     // repeated.
     const timeFlag = timeMs === undefined ? "" : ` --to ${timeText(timeMs)}`;
-    const pointFlag = revision === undefined ? timeFlag : ` --to-rev ${revision}`;
+    const pointInTimeFlag = revision === undefined ? timeFlag : ` --to-rev ${revision}`;
     const backup = await openFile(context, path);
-    const isNewest = pointFlag === "";
-    return { ...backup, path: location, pointFlag, archive, later: archive.later, isNewest };
+    const isNewest = pointInTimeFlag === "";
+    return { ...backup, path: location, pointInTimeFlag, archive, later: archive.later, isNewest };
   });
 }
 

@@ -78,10 +78,10 @@ function explainPermissions(path: string): Explanation {
 }
 
 /** `chown` is suggested only for this program's folders and those in the user's home. */
-function maySuggestChown(path: string, user: number): boolean {
+function maySuggestChown(path: string, uid: number): boolean {
   if (/\/quorate(?:\/|$)/u.test(path)) return true;
   const homedir = passwdHome();
-  return path.startsWith(`${homedir}/`) && findNearestOwner(homedir)?.owner === user;
+  return path.startsWith(`${homedir}/`) && findNearestOwner(homedir)?.owner === uid;
 }
 
 /** The nearest accessible path among `path` and its ancestors, with its owner. */

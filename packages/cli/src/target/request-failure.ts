@@ -11,7 +11,7 @@ import type { ExitReason } from "../shell/exit-codes.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
-import { firstSteps } from "./unreachable.ts";
+import { newUserSuggestions } from "./unreachable.ts";
 
 interface FailedRequest {
   readonly error: RequestError;
@@ -134,7 +134,7 @@ function hasSilentNode(error: RequestError): boolean {
   );
 }
 
-function hasForeignNode(error: RequestError): boolean {
+function wasHandshakeRefused(error: RequestError): boolean {
   return error.attempts.some(
     ({ error: cause }) => cause instanceof ConnectionError && cause.kind === "helloRefused",
   );
@@ -191,7 +191,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const report = await observeCluster(target, DIAGNOSIS_TIMEOUT_MS);
   const missing = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
-  const showsAttempts = target.cluster === null || hasForeignNode(error);
+  const showsAttempts = target.cluster === null || wasHandshakeRefused(error);
   const attempts = error.code === "unreachable" && showsAttempts ? describeAttempts(error) : [];
   const facts = [
     // `missing` and `attempts` both describe each endpoint, so only one of them is shown.
@@ -206,7 +206,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
     ...remediesOf(error),
     ...repairCommands(report.nodes),
     ...(isUninitialized(report) ? ["quorate init"] : []),
-    ...(isUnreachable ? firstSteps(target) : []),
+    ...(isUnreachable ? newUserSuggestions(target) : []),
   ];
   const statusCommands =
     reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];

@@ -12,7 +12,7 @@ export const DEFAULT_ENDPOINT_SOURCE =
   "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
 
 /** Suggestions for a new user, who has probably not started a cluster yet. */
-export function firstSteps({ rule }: Target): string[] {
+export function newUserSuggestions({ rule }: Target): string[] {
   return rule === DEFAULT_ENDPOINT_SOURCE ? ["quorate up"] : [];
 }
 
@@ -51,6 +51,6 @@ export function noReplyError(target: Target, report: ClusterReport): CommandErro
   const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {
     why: [`endpoints: ${target.rule}`],
-    try: [...repairCommands(nodes), ...firstSteps(target), check],
+    try: [...repairCommands(nodes), ...newUserSuggestions(target), check],
   });
 }

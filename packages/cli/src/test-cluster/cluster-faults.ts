@@ -64,7 +64,7 @@ export class ClusterFaults {
     const daemon = await this.#resolveDaemon(node);
     await daemon.shutDown();
     await daemon.start(this.#client);
-    await this.#sendCuts([daemon]);
+    await this.#applyPartition([daemon]);
     return daemon.id;
   }
 
@@ -85,7 +85,7 @@ export class ClusterFaults {
     daemon.setPaused(false);
     // Tell the node again which links to block, because the partition may have changed while it was
     // paused.
-    await this.#sendCuts([daemon]);
+    await this.#applyPartition([daemon]);
     return daemon.id;
   }
 
@@ -105,13 +105,13 @@ export class ClusterFaults {
       );
     }
     this.#partitionSide = [...new Set(side)];
-    await this.#sendCuts(this.#running());
+    await this.#applyPartition(this.#running());
     return side;
   }
 
   async heal(): Promise<void> {
     this.#partitionSide = [];
-    await this.#sendCuts(this.#running());
+    await this.#applyPartition(this.#running());
   }
 
   #running(): TestDaemon[] {
@@ -162,7 +162,7 @@ export class ClusterFaults {
     );
   }
 
-  async #sendCuts(daemons: readonly TestDaemon[]): Promise<void> {
+  async #applyPartition(daemons: readonly TestDaemon[]): Promise<void> {
     const rest = this.#daemons
       .map(({ id }) => id)
       .filter((id) => !this.#partitionSide.includes(id));

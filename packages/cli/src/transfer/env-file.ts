@@ -4,7 +4,7 @@
  */
 import type { DecodedKeys } from "./import-formats.ts";
 import { invalidAt, type NumberedKey } from "./read-keys.ts";
-import { checkedKey, InvalidLineError } from "./record-line.ts";
+import { validatedKeyLine, InvalidLineError } from "./record-line.ts";
 
 /** The start of an assignment, up to its `=`. */
 export const ENV_ASSIGNMENT: RegExp = /^\s*(?:export\s+)?(?<name>[\p{L}\p{N}_./-]+)\s*=/u;
@@ -90,7 +90,10 @@ class EnvReader {
       value = value.replaceAll(/\\(.)/gu, (escape, letter: string) => ESCAPES[letter] ?? escape);
     }
     if (this.#keys.has(name)) this.#warn("repeated", line);
-    this.#keys.set(name, { ...checkedKey(Buffer.from(name), Buffer.from(value), false), line });
+    this.#keys.set(name, {
+      ...validatedKeyLine(Buffer.from(name), Buffer.from(value), false),
+      line,
+    });
   }
 
   /** Reads from the quote that `first` begins with to its closing quote, on this or a later line. */

@@ -9,7 +9,7 @@ import {
 import { invalidAt, type NumberedKey } from "./read-keys.ts";
 import {
   decodeBase64Field,
-  checkedKey,
+  validatedKeyLine,
   InvalidLineError,
   type KeyLine,
   decodeRecord,
@@ -117,7 +117,7 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
     }
   }
   const keys = decodeEntries(document, ({ key, value, lease }) =>
-    checkedKey(
+    validatedKeyLine(
       decodeBase64Field("key", key),
       decodeBase64Field("value", value ?? ""),
       Number(lease ?? 0) !== 0,
@@ -151,7 +151,7 @@ export function decodeConsul(document: unknown): DecodedKeys {
     scopes.add(JSON.stringify([fields.get("partition"), fields.get("namespace")]));
     const value = decodeBase64Field("value", fields.get("value") ?? "");
     // A key that a Consul session holds is treated as a leased key.
-    return checkedKey(
+    return validatedKeyLine(
       decodeTextField("key", fields.get("key")),
       value,
       Boolean(fields.get("session")),
@@ -234,7 +234,11 @@ function valueText(first: string, next: () => string): string {
 function add(keys: Map<string, NumberedKey>, name: string, value: string): void {
   try {
     if (keys.has(name)) throw new InvalidLineError("occurs twice: remove one of its values");
-    const key = checkedKey(decodeTextField("key", name), decodeTextField("value", value), false);
+    const key = validatedKeyLine(
+      decodeTextField("key", name),
+      decodeTextField("value", value),
+      false,
+    );
     keys.set(name, { ...key, line: keys.size + 1 });
   } catch (error) {
     if (!(error instanceof InvalidLineError)) throw error;

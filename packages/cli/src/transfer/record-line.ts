@@ -139,7 +139,7 @@ export function decodeRecord(fields: Readonly<Record<string, unknown>>): KeyLine
   if (lease !== null && typeof lease !== "string") {
     throw new InvalidLineError('"lease" must be a string');
   }
-  return checkedKey(
+  return validatedKeyLine(
     decodeBytesField("key", keyField),
     decodeBytesField("value", valueField),
     lease !== null,
@@ -147,7 +147,7 @@ export function decodeRecord(fields: Readonly<Record<string, unknown>>): KeyLine
 }
 
 /** @throws InvalidLineError unless the store accepts a key and a value of these sizes. */
-export function checkedKey(key: Buffer, value: Buffer, isLeased: boolean): KeyLine {
+export function validatedKeyLine(key: Buffer, value: Buffer, isLeased: boolean): KeyLine {
   if (key.length === 0) throw new InvalidLineError('"key" must not be empty');
   if (key.length > KEY_MAX_BYTES) throw tooLong("key", key, KEY_MAX_BYTES);
   if (value.length > VALUE_MAX_BYTES) throw tooLong("value", value, VALUE_MAX_BYTES);

@@ -105,12 +105,12 @@ export class Nemesis {
     const first = this.#kinds.next(random);
     const records = [await this.#inject(first, signal)];
     if (kinds.length > 1 && random.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
-      await this.#hold(first, maxHoldMs / 2, endMs, signal);
+      await this.#keepFaultActive(first, maxHoldMs / 2, endMs, signal);
       const second = this.#kinds.next(random);
       if (second === first) this.#kinds.putBack(second);
       else records.push(await this.#inject(second, signal));
     }
-    await this.#hold(first, maxHoldMs, endMs, signal);
+    await this.#keepFaultActive(first, maxHoldMs, endMs, signal);
     await this.heal();
     if (!signal.aborted) await this.#awaitCatchUp(records, signal);
   }
@@ -168,7 +168,7 @@ export class Nemesis {
   }
 
   /** Leaves the fault in place for a random time. */
-  async #hold(
+  async #keepFaultActive(
     { holdMs }: FaultKind,
     maxHoldMs: number,
     endMs: number,

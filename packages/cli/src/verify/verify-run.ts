@@ -219,7 +219,7 @@ interface Problem {
   readonly text: string;
 }
 
-const LOSSES_SHOWN = 5;
+const LOST_WRITES_SHOWN_MAX = 5;
 
 /** Lists all problems with the cluster or with the run itself. The run passes if there are none. */
 export function findProblems(evidence: Evidence): Problem[] {
@@ -245,9 +245,9 @@ function findHistoryProblems(verdict: Verdict): Problem[] {
 
 function findStateProblems({ readBack: read, comparison }: Evidence): Problem[] {
   const problems = read.losses
-    .slice(0, LOSSES_SHOWN)
+    .slice(0, LOST_WRITES_SHOWN_MAX)
     .map(({ key, explanation }): Problem => ({ code: "lost", text: `${key}: ${explanation}` }));
-  const more = read.losses.length - LOSSES_SHOWN;
+  const more = read.losses.length - LOST_WRITES_SHOWN_MAX;
   if (more > 0) problems.push({ code: "lost", text: `and likewise for ${more} more keys` });
   const { unread } = read;
   if (unread.length > 0) {

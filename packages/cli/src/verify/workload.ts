@@ -118,9 +118,9 @@ export class Workload {
    */
   start(): void {
     const random = new Dice(`workload/${this.#options.seed}`);
-    const pacer = new Pacer(this.#options.ratePerSecond);
+    const rateLimiter = new RateLimiter(this.#options.ratePerSecond);
     const workers = Array.from({ length: this.#options.clients }, (_unused, number) =>
-      this.#work(number + 1, random.fork(`client/${number}`), pacer),
+      this.#work(number + 1, random.fork(`client/${number}`), rateLimiter),
     );
     this.#running = Promise.all(workers);
     // `stop` rethrows the error.
@@ -142,7 +142,7 @@ export class Workload {
     await this.#running;
   }
 
-  async #work(number: number, random: Dice, pacer: Pacer): Promise<void> {
+  async #work(number: number, random: Dice, rateLimiter: RateLimiter): Promise<void> {
     const options = this.#options;
     const client =
       options.clientOf?.(number) ??
@@ -163,7 +163,7 @@ export class Workload {
     try {
       while (!this.#stopping.signal.aborted) {
         await options.room?.();
-        await pacer.waitForTurn();
+        await rateLimiter.waitForTurn();
         if (this.#stopping.signal.aborted) break;
         const outcomes = await runRandomStep({ runner, random: random, keys: this.keys, client });
         for (const outcome of outcomes) {
@@ -282,7 +282,7 @@ function textOf(bytes: Uint8Array): string {
 }
 
 /** Spreads operations evenly over time. */
-class Pacer {
+class RateLimiter {
   readonly #intervalMs: number;
   #nextMs = 0;
 

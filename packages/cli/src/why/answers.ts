@@ -5,7 +5,7 @@ import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
 import { causalLinks } from "../cluster/events/event-causes.ts";
 import { isCutOffLeader, leaderStatus, reportedTermAt } from "../cluster/health/node-health.ts";
-import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
+import { tolerableFailures, votingGroups } from "../cluster/health/safe-losses.ts";
 import { type Cause, findQuorumRisks, statusesIn } from "../cluster/health/findings.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
@@ -185,7 +185,7 @@ function explainMissingQuorum(leader: NodeStatus, index: LogIndex, quorum: numbe
     .map(({ id }) => id);
   const holdersText = `The leader ${nodeId} knows that entry ${index} is stored by ${holders.length === 0 ? "no voter" : holders.join(", ")}`;
   const groups = votingGroups(members);
-  if (safeLosses(groups, holders) >= 0) {
+  if (tolerableFailures(groups, holders) >= 0) {
     return `${holdersText}, but it is from an earlier term: it commits only with an entry of the current term (Raft §5.4.2).`;
   }
   return groups.length > 1
@@ -240,7 +240,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
   const isReadOnly =
     report.health === "noQuorum" ||
     !canWrite(leader) ||
-    safeLosses(votingGroups(report.members), writableNodes) < 0;
+    tolerableFailures(votingGroups(report.members), writableNodes) < 0;
   return {
     isSo: isReadOnly,
     verdict: isReadOnly

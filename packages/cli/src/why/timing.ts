@@ -43,7 +43,7 @@ export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
   ];
 }
 
-function worst(
+function findWorstNode(
   nodes: readonly NodeTiming[],
   measure: (node: NodeTiming) => number | null,
 ): [NodeId, number] {
@@ -67,11 +67,11 @@ function injectedDelayAdvice(nodes: readonly NodeTiming[], kind: "disk" | "link"
 }
 
 function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const [slowDiskNode, syncMs] = worst(nodes, (node) => node.syncP50Ms);
-  const [slowLinkNode, tripMs] = worst(nodes, (node) => node.roundTripMs);
+  const [slowDiskNode, syncMs] = findWorstNode(nodes, (node) => node.syncP50Ms);
+  const [slowLinkNode, tripMs] = findWorstNode(nodes, (node) => node.roundTripMs);
   const broadcastMs = syncMs + tripMs;
   const passes = BROADCAST_RATIO_MIN * broadcastMs <= timeoutMs;
-  const [, delayMs] = worst(nodes, ({ status }) => status.messageDelayMs ?? 0);
+  const [, delayMs] = findWorstNode(nodes, ({ status }) => status.messageDelayMs ?? 0);
   const slowModeNote =
     delayMs > 0 ? `; --slow adds ${formatDuration(2 * delayMs)} to the round trip` : "";
   const remedy =
@@ -89,7 +89,7 @@ function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): Timing
 }
 
 function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const [id, pauseMs] = worst(nodes, (node) =>
+  const [id, pauseMs] = findWorstNode(nodes, (node) =>
     Math.max(node.loopDelayMaxMs ?? 0, node.syncMaxMs ?? 0),
   );
   return {
@@ -111,7 +111,7 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
  * observe.
  */
 function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const observedMs = Math.min(RECENT_MS, worst(nodes, ({ eventSpanMs }) => eventSpanMs)[1]);
+  const observedMs = Math.min(RECENT_MS, findWorstNode(nodes, ({ eventSpanMs }) => eventSpanMs)[1]);
   const elections = countElections(
     nodes.flatMap((node) => node.elections),
     observedMs,

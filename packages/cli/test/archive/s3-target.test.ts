@@ -10,7 +10,7 @@ import { test, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 
-import { sign } from "@quorate/testkit/outside-ca";
+import { issueTestCertificate } from "@quorate/testkit/outside-ca";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { openTarget } from "../../src/archive/open-target.ts";
 import { readS3Settings } from "../../src/archive/s3-settings.ts";
@@ -36,7 +36,7 @@ const SILENCE: Reply = () => undefined;
 const OUTAGE = [refusal(503, "SlowDown"), RESET, reply(502), reply(503)];
 
 const TRUSTED = getCACertificates();
-const CERTIFICATE = await sign({ name: "localhost" });
+const CERTIFICATE = await issueTestCertificate({ name: "localhost" });
 
 async function listen(
   t: TestContext,

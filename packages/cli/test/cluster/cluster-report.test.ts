@@ -15,7 +15,7 @@ import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
 import { describeMissing, repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
-import { admissionProgress, isRemoved } from "../../src/cluster/health/members.ts";
+import { promotionProgress, isRemoved } from "../../src/cluster/health/members.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({
@@ -181,7 +181,7 @@ test("cluster status: a learner awaiting promotion does not count as a voter, an
   assert.equal(report.nodes[3]?.memberRole, "staging");
   assert.equal(report.nodes[3]?.note, "catch-up round 2: 2 of 4 entries");
   assert.equal(isSettled(report), false);
-  assert.deepEqual(admissionProgress(report, "n4"), {
+  assert.deepEqual(promotionProgress(report, "n4"), {
     kind: "staging",
     progress: "catch-up round 2: 2 of 4 entries",
   });
@@ -195,7 +195,7 @@ test("cluster status: a new member is shown as a voter only once the final confi
   const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
   const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
     const report = reportCluster([withFourth("voter", facts), ...others]);
-    return [admissionProgress(report, "n4")?.kind, isSettled(report), isRemoved(report, "n9")];
+    return [promotionProgress(report, "n4")?.kind, isSettled(report), isRemoved(report, "n9")];
   };
   const joint = { members: [...MEMBERS, { ...fourth, incoming: true as const }] };
   assert.deepEqual(outcomeOf(joint), ["staging", false, false]);
@@ -208,7 +208,7 @@ test("cluster status: suggests the 'member promote' command for a learner, and '
   const learner = reportCluster([withFourth("learner"), ...others, answered("n4")]);
   assert.equal(learner.nodes[3]?.note, "no vote: quorate member promote n4");
   assert.equal(learner.health, "healthy");
-  assert.deepEqual(admissionProgress(learner, "n4"), { kind: "learner" });
+  assert.deepEqual(promotionProgress(learner, "n4"), { kind: "learner" });
   const retired = reportCluster([LEADER, ...others, answered("n4", { retired: true })]);
   assert.equal(retired.nodes[3]?.health, "retired");
   assert.equal(retired.nodes[3]?.note, "removed: quorate remove-node n4");

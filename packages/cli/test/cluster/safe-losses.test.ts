@@ -3,9 +3,9 @@ import { test } from "node:test";
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
 import fc from "fast-check";
 
-import { describeMargin } from "../../src/cluster/reports/cluster-wording.ts";
+import { describeFaultTolerance } from "../../src/cluster/reports/cluster-wording.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
-import { safeLosses } from "../../src/cluster/health/safe-losses.ts";
+import { tolerableFailures } from "../../src/cluster/health/safe-losses.ts";
 import { whyNoLeader, whyNotCommitted } from "../../src/why/answers.ts";
 import { addressOf, SyntheticCluster } from "../dash/synthetic.ts";
 
@@ -31,7 +31,7 @@ test("the reported number of tolerated node failures matches a brute-force searc
       if (left.some((hub) => canLead(hub, left))) continue;
       fewest = Math.min(fewest, there.length - left.length);
     }
-    assert.equal(Math.max(-1, safeLosses(voting, there, lines)), fewest - 1);
+    assert.equal(Math.max(-1, tolerableFailures(voting, there, lines)), fewest - 1);
   });
   fc.assert(property, { seed: 1, numRuns: 2000 });
 });
@@ -61,7 +61,7 @@ test("during joint consensus, failure tolerance also requires a majority of the 
   const { verdict } = whyNotCommitted({ report: whole, events: new Map() }, 1046);
   assert.match(verdict, /a majority of both the old and the new voters/u);
   const weak = withoutNode(whole, "n3");
-  assert.equal(describeMargin(weak), "3/3 up, 2/3 of the old voters; tolerates no failure");
+  assert.equal(describeFaultTolerance(weak), "3/3 up, 2/3 of the old voters; tolerates no failure");
   const stopped = withoutNode(weak, "n2");
   assert.equal(stopped.health, "noQuorum");
   assert.match(
@@ -72,7 +72,7 @@ test("during joint consensus, failure tolerance also requires a majority of the 
 
 test("three nodes tolerate no failure if one disk is full or the link between the followers is cut", () => {
   assert.equal(
-    describeMargin(reportOf({ n1: { storageState: "full" }, n2: {}, n3: {} })),
+    describeFaultTolerance(reportOf({ n1: { storageState: "full" }, n2: {}, n3: {} })),
     "3/3 up, 1 out of space; tolerates no failure",
   );
   const faults = [{ peer: "n3", direction: "to", dropRate: 1, delayMs: 0 }] as const;

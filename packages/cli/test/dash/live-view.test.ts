@@ -117,7 +117,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
   for (const ms of [300, 500, 500, 500]) {
     const { labels, nodes } = await watched.pass(ms);
     const copies = nodes.flatMap(
-      ({ workings }) => workings?.log.find(({ name }) => name === "x=1") ?? [],
+      ({ internals }) => internals?.log.find(({ name }) => name === "x=1") ?? [],
     );
     const cells = ["stored", "applied"].map(
       (wanted) => copies.filter(({ stage }) => stage === wanted).length,
@@ -223,7 +223,7 @@ test("live view: a dropped reply is never drawn as delivered or counted towards 
   const replies = new Set<string>();
   for (let frame = 0; frame < 15; frame++) {
     const { messages, nodes } = await watched.pass(100);
-    assert.equal(nodes[0]?.workings?.tally?.count, 1);
+    assert.equal(nodes[0]?.internals?.tally?.count, 1);
     for (const { label, progress } of messages.filter((one) => one.label.includes("stored"))) {
       assert.ok(progress < 1);
       replies.add(label);
@@ -237,8 +237,11 @@ test("live view: a node whose trace cannot be read is drawn from its status, wit
   watched.real.traces.delete("n1");
   watched.timeOut("n2");
   await assert.rejects(watched.pass(2500), /n1's messages are missing/u);
-  const { role, term, workings } = watched.dash.press().moment?.scene.nodes[0] ?? {};
-  assert.deepEqual([role, term, workings?.log.map((entry) => entry.term)], ["follower", 2, [1, 2]]);
+  const { role, term, internals } = watched.dash.press().moment?.scene.nodes[0] ?? {};
+  assert.deepEqual(
+    [role, term, internals?.log.map((entry) => entry.term)],
+    ["follower", 2, [1, 2]],
+  );
 });
 
 test("live view: shows a client's read, but not a node's internal read", async () => {

@@ -37,8 +37,8 @@ function withLog(
     stage: before + at < commitIndex ? "applied" : "stored",
     ...(typeof entry === "number" ? { term: entry, kind: "bare" } : entry),
   }));
-  const workings = { log, timer: null, tally: null, ...more };
-  return { lastIndex: before + log.length, commitIndex, workings };
+  const internals = { log, timer: null, tally: null, ...more };
+  return { lastIndex: before + log.length, commitIndex, internals };
 }
 
 function animatedScene(nodes: readonly Partial<SceneNode>[], more: Partial<Scene> = {}): Scene {

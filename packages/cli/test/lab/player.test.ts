@@ -40,7 +40,7 @@ function fastForward(player: StoryPlayer): void {
 test("Raft demo: without the current-term commit rule, Figure 8 shows an old-term entry being committed and then overwritten", () => {
   const [n1, n2] = figure8.steps.at(-1)?.frameAt(1).scene.nodes ?? [];
   assert.deepEqual(
-    [n1?.commitIndex, n1?.workings?.log[1]?.term, n2?.workings?.log[1]?.term],
+    [n1?.commitIndex, n1?.internals?.log[1]?.term, n2?.internals?.log[1]?.term],
     [2, 2, 3],
   );
 });
@@ -51,7 +51,7 @@ test("Raft demo: when the current-term commit rule is off, Figure 8's captions s
   assert.doesNotMatch(sentences, /may not commit|must first/u);
   assert.match(sentences, /lacks the rule.*n1 commits entry 2 of term 2 by counting/u);
   assert.match(sentences, /n2 and n3 have entry 2 from another term; n4 lacks entry 2/u);
-  const counted = moments.flatMap(({ scene }) => scene.nodes[0]?.workings?.tally?.index ?? []);
+  const counted = moments.flatMap(({ scene }) => scene.nodes[0]?.internals?.tally?.index ?? []);
   assert.deepEqual(new Set(counted), new Set([2]));
   const labels = moments.flatMap(({ scene }) => scene.messages.map(({ label }) => label));
   assert.match(labels.join(), /matches up to 2.*commit up to 3/u);

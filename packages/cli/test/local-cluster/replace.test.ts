@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { inheritPorts } from "../../src/commands/local/old-cluster.ts";
+import { inheritSettings } from "../../src/commands/local/old-cluster.ts";
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 
 const NO_FLAGS = { nodeCount: null, basePort: null, directory: null };
@@ -19,7 +19,7 @@ const CLUSTER: ClusterFile = {
 };
 
 test("up --fresh: reuses the old cluster's base port unless a flag overrides it", () => {
-  assert.partialDeepStrictEqual(inheritPorts(CLUSTER, NO_FLAGS), { basePort: 7201, etcd: 7301 });
-  const moved = inheritPorts(CLUSTER, { ...NO_FLAGS, basePort: 8001 });
+  assert.partialDeepStrictEqual(inheritSettings(CLUSTER, NO_FLAGS), { basePort: 7201, etcd: 7301 });
+  const moved = inheritSettings(CLUSTER, { ...NO_FLAGS, basePort: 8001 });
   assert.partialDeepStrictEqual(moved, { basePort: 8001, etcd: 7301 });
 });

@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { LocalNodeReport } from "../../src/local-cluster/local-cluster.ts";
 import {
-  describeStarts,
+  describeStartingNodes,
   inferStartProgress,
   readStartProgress,
 } from "../../src/local-cluster/processes/start-progress.ts";
@@ -58,11 +58,11 @@ test("start progress: a few starting nodes are listed individually, and many are
   const [first, second] = nodes;
   assert.ok(first !== undefined && second !== undefined);
   assert.equal(
-    describeStarts([first, { ...second, state: "paused" }]),
+    describeStartingNodes([first, { ...second, state: "paused" }]),
     "starting: n7 7 %, n8 paused at 8 %",
   );
-  assert.equal(describeStarts(nodes), "starting: 6 nodes, the slowest at 7 %");
-  assert.equal(describeStarts([runningNode(context, "n1", null)]), "");
+  assert.equal(describeStartingNodes(nodes), "starting: 6 nodes, the slowest at 7 %");
+  assert.equal(describeStartingNodes([runningNode(context, "n1", null)]), "");
 });
 
 test("the progress line says whether Ctrl-C deletes the cluster", () => {

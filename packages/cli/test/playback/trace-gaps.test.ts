@@ -4,7 +4,7 @@ import { configurationOf } from "@quorate/wire";
 import { causalOrder } from "../../src/playback/causal-order.ts";
 import type { NodeSnapshot } from "../../src/playback/episode.ts";
 import type { NodeRecord } from "../../src/playback/trace-event.ts";
-import { Coverage } from "../../src/playback/trace-gaps.ts";
+import { TraceCoverage } from "../../src/playback/trace-gaps.ts";
 
 const NODES = ["n1", "n2"];
 const FOLLOWER: NodeSnapshot = {
@@ -51,7 +51,7 @@ function gapsIfFirstTraceEndsAt(endMs: number): string[] {
   ];
   const lanes = new Map(records.map(({ nodeId, electionEvents }) => [nodeId, electionEvents]));
   const { order, shifts } = causalOrder(lanes, records);
-  const coverage = new Coverage({ records, problems: new Map() }, "election", order, shifts);
+  const coverage = new TraceCoverage({ records, problems: new Map() }, "election", order, shifts);
   return coverage.findGaps(NODES).map(({ text }) => text);
 }
 

@@ -4,14 +4,17 @@ import { scaled } from "@quorate/testkit/scale";
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import type { Traces } from "../../src/playback/trace-event.ts";
-import { writeEpisode } from "../../src/playback/write-episode.ts";
+import { buildWriteEpisode } from "../../src/playback/write-episode.ts";
 import { latestWrite } from "../../src/playback/write-events.ts";
 import { transcript } from "./step-claims.ts";
 import { auditFolding } from "./folding-claims.ts";
 import { TracedCluster } from "./traced-cluster.ts";
 
 function lastWrite(traces: Traces): Episode {
-  return writeEpisode(traces, latestWrite(traces.records, Infinity) ?? assert.fail("no write"));
+  return buildWriteEpisode(
+    traces,
+    latestWrite(traces.records, Infinity) ?? assert.fail("no write"),
+  );
 }
 
 test("write replay: shows request, replication, persistence and commit in order despite clock skew", () => {

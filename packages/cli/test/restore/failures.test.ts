@@ -14,7 +14,7 @@ const context = { environment: {}, stderr: {}, options: { quiet: true } } as Com
 const backup = {
   ...simBackup({}),
   path: "a.snap",
-  pointFlag: "",
+  pointInTimeFlag: "",
   archive: null,
   close: assert.fail,
 };

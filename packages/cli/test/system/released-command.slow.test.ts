@@ -8,7 +8,7 @@ import { op } from "@quorate/client/lib";
 import { Daemons } from "@quorate/testkit/daemons";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
-import { releasedLibrary, RELEASES, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES_0_1, testWith } from "@quorate/testkit/released-programs";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
@@ -224,7 +224,7 @@ async function takeOverLocalCluster(t: TestContext, programs: ReleasedPrograms):
   assert.equal(await succeed(released, "get", "colour"), "blue\n");
 }
 
-for (const release of RELEASES) {
+for (const release of RELEASES_0_1) {
   const commands =
     release === "787ceaa" ? COMMANDS : [COMMANDS[0], ...STORE_COMMANDS, ...COMMANDS.slice(1)];
   testWith(
@@ -245,7 +245,7 @@ testWith(
   takeOverLocalCluster,
 );
 
-for (const release of RELEASES) {
+for (const release of RELEASES_0_1) {
   testWith(
     release,
     "the old CLI refuses a secure local cluster, and leaves its files untouched",

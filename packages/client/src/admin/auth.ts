@@ -11,7 +11,7 @@ import {
   userDeletion,
 } from "@quorate/wire";
 import { callRequest } from "../connection/call-request.ts";
-import { type ClientCalls, orRejected } from "../connection/client-calls.ts";
+import { type ClientCalls, rejectOnThrow } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import {
   LIMIT_OPTIONS,
@@ -84,7 +84,7 @@ export class Auth {
    * its roles.
    */
   info(options: OrDefault<RequestOptions> = {}): Promise<AccessInfo> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const request = callRequest("ReadAccess", {
         verb: "read of users and roles",
         fields: () => ({}),
@@ -111,14 +111,14 @@ export class Auth {
     changes: readonly AuthChange[],
     options: OrDefault<AuthChangeOptions> = {},
   ): Promise<AuthChangeResult> {
-    return orRejected(() =>
+    return rejectOnThrow(() =>
       this.#change(changes, new PassedOptions(options, [...LIMIT_OPTIONS, "force"])),
     );
   }
 
   /** Adds a user, or fails with `userExists` if the name is taken. */
   addUser(user: string, options: OrDefault<AddUserOptions> = {}): Promise<AuthChangeResult> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const password: unknown = options;
       if (typeof password === "string") throw invalidError("options: expected { password }");
       const passedOptions = new PassedOptions(options, ADD_USER_OPTIONS);

@@ -12,7 +12,7 @@ import {
   type TracePage,
 } from "@quorate/wire";
 import { type CallRequest, callRequest } from "../connection/call-request.ts";
-import { orRejected } from "../connection/client-calls.ts";
+import { rejectOnThrow } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 
 type SendRequest = <Result>(request: CallRequest<Result>) => Promise<Result>;
@@ -34,7 +34,7 @@ export class NodeInspector {
    * last entry.
    */
   log(count: number, lastIndex: LogIndex | null = null): Promise<readonly DescribedEntry[]> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const fields = {
         count: validateArgument("count", count, asInteger),
         lastIndex: lastIndex === null ? null : validateArgument("lastIndex", lastIndex, asInteger),
@@ -51,7 +51,7 @@ export class NodeInspector {
 
   /** Reads the trace page that follows `after` or, by default, the oldest page. */
   trace(after: Pick<TracePage, "bootId" | "position"> | null = null): Promise<TracePage> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const fields = {
         bootId:
           after === null ? null : validateArgument("after.bootId", after.bootId, asIdentifier),
@@ -70,7 +70,7 @@ export class NodeInspector {
    * timeout.
    */
   measure(durationMs: number): Promise<Measurement> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const fields = { durationMs: validateArgument("durationMs", durationMs, asMeasure) };
       return this.#send(
         callRequest("Measure", {
@@ -87,7 +87,7 @@ export class NodeInspector {
    * with `--allow-faults`, and with `invalid` if it leads or may not campaign.
    */
   expireTimer(): Promise<void> {
-    return orRejected(() =>
+    return rejectOnThrow(() =>
       this.#send(
         callRequest("ExpireTimer", {
           verb: "early timeout",
@@ -104,7 +104,7 @@ export class NodeInspector {
    * a restart.
    */
   aim(fault: AimedFault | null, ttlMs: number): Promise<void> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const fields = {
         fault: fault === null ? null : validateArgument("fault", fault, asAimedFault),
         ttlMs: validateArgument("ttlMs", ttlMs, asMeasure),

@@ -37,7 +37,7 @@ function define(declaration: Declaration): unknown {
       throw new TypeError(`${label} must be synchronous`);
     }
     const validateInput =
-      args.length > 1 ? validatorArgument(args[0] as Validator<unknown>) : expectNothing;
+      args.length > 1 ? validatorArgument(args[0] as Validator<unknown>) : requireNoInput;
     return define({
       ...declaration,
       [kind]: new Map(declaration[kind]).set(name, { validateInput, run }),
@@ -49,6 +49,6 @@ function define(declaration: Declaration): unknown {
   });
 }
 
-function expectNothing(input: unknown): void {
+function requireNoInput(input: unknown): void {
   if (input !== undefined && input !== null) throw new Error("none is expected");
 }

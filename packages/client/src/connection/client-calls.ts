@@ -368,7 +368,7 @@ export class CallRunner {
 }
 
 /** Turns a synchronous throw, from argument validation or an option's getter, into a rejection. */
-export function orRejected<Result>(run: () => Promise<Result>): Promise<Result> {
+export function rejectOnThrow<Result>(run: () => Promise<Result>): Promise<Result> {
   try {
     return run();
   } catch (error) {

@@ -21,12 +21,12 @@ const PAUSE_MAX_MS = 10_000;
  */
 export const DENIED_MAX_MS = 60_000;
 
-interface Backoff {
+interface SharedPause {
   readonly retries: Set<() => void>;
   timer: StackTimer | null;
 }
 
-const pauses = new WeakMap<CallContext, Backoff>();
+const pauses = new WeakMap<CallContext, SharedPause>();
 
 /**
  * Calls `retry` after a pause, for background work that was denied access. All of a client's

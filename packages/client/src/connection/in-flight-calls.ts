@@ -21,7 +21,7 @@ export interface TimedCall extends Interruptible {
   historyChanged(why: string): void;
 }
 
-const PAUSE_MIN_MS = 1;
+const TIMER_DELAY_MIN_MS = 1;
 
 /**
  * The in-flight calls of one client. They share one timer, because separate timers for each call
@@ -56,7 +56,7 @@ export class InFlightCalls {
     this.#timer?.cancel();
     this.#timerDueMs = dueMs;
     // The minimum delay prevents a busy loop while the clock has not advanced.
-    const delayMs = Math.max(PAUSE_MIN_MS, dueMs - nowMs);
+    const delayMs = Math.max(TIMER_DELAY_MIN_MS, dueMs - nowMs);
     this.#timer = afterLong(this.#stack, delayMs, () => this.#wake());
     this.#timer.unref();
   }

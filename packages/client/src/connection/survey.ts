@@ -46,8 +46,8 @@ export async function surveyNodes(
   await Promise.all(
     nodes.endpoints.filter((endpoint) => !initialEndpoints.includes(endpoint)).map(fetchStatus),
   );
-  const refusal = nodes.check.judge(true);
-  if (refusal !== null) throw refusal;
+  const mixedClustersError = nodes.check.judge(true);
+  if (mixedClustersError !== null) throw mixedClustersError;
   const ownClusterStatuses = [...statuses].filter(
     ([endpoint]) => nodes.link(endpoint).mismatch === null,
   );

@@ -17,7 +17,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
 const PAGE_KEYS = 500;
 /** Matches the leading hexadecimal digits of a key's suffix, up to the 16 that a lease id can have. */
-const ID_START = /^[0-9a-f]{0,16}/u;
+const LEADING_HEX_DIGITS = /^[0-9a-f]{0,16}/u;
 
 /** The contenders at one revision. */
 export interface Queue {
@@ -93,7 +93,7 @@ export class Contenders {
    */
   #nextPossibleKey(key: Uint8Array): Uint8Array {
     const rest = Buffer.from(key).toString("latin1", this.#prefix.length);
-    const digits = ID_START.exec(rest)?.[0] ?? "";
+    const digits = LEADING_HEX_DIGITS.exec(rest)?.[0] ?? "";
     if (digits.length === rest.length) return this.keyOf(`${digits}0`);
     const nextCharacter = rest.charAt(digits.length);
     if (digits.length === 16 || nextCharacter > "f") {

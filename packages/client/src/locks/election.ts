@@ -7,7 +7,7 @@ import {
   PassedOptions,
   REQUEST_OPTIONS,
 } from "../arguments/options-argument.ts";
-import { printable } from "../runtime/printable.ts";
+import { makePrintable } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
 import { Contenders, isCompacted } from "./contenders.ts";
@@ -112,7 +112,7 @@ export class HeldLeadership implements Leadership {
   }
 }
 
-printable(HeldLeadership.prototype);
+makePrintable(HeldLeadership.prototype);
 
 /** The leader's key with its latest proclaimed value, or null if there is no leader. */
 export async function getLeader(
@@ -209,12 +209,12 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   ): AsyncGenerator<StoredRecord, undefined> {
     const { calls, reads, watches } = this.#deps;
     const election = this.#election;
-    const requireLineage = (): void => {
+    const throwIfHistoryChanged = (): void => {
       if (lineage.endedBy === null) return;
       throw calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
     };
     const { leader, revision } = await readLeader(reads, election, { timeoutMs: Infinity, signal });
-    requireLineage();
+    throwIfHistoryChanged();
     this.#hasStarted = true;
     // Compare with `!==`, not `>`. A new leader wrote its value when it became a candidate, so its
     // revision may be lower than that of the previous leader's last update.
@@ -222,7 +222,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
       this.#yieldedRevision = leader.modRevision;
       yield leader;
     }
-    requireLineage();
+    throwIfHistoryChanged();
     const watch = watches.watch(leader?.key ?? election.range, {
       startRevision: revision + 1,
       signal,

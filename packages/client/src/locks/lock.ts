@@ -2,7 +2,7 @@ import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { LOCK_RULES } from "../arguments/foreign-options.ts";
 import { LIMIT_OPTIONS, PassedOptions } from "../arguments/options-argument.ts";
-import { printable } from "../runtime/printable.ts";
+import { makePrintable } from "../runtime/printable.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import {
   revealKey,
@@ -138,4 +138,4 @@ export class HeldLock implements Lock {
   }
 }
 
-printable(HeldLock.prototype);
+makePrintable(HeldLock.prototype);

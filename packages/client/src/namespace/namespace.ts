@@ -9,7 +9,11 @@ import { KeyPrefix } from "./key-prefix.ts";
 import type { SessionOperation } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import type { CallRequest } from "../connection/call-request.ts";
-import { type ClientCalls, type ClientResource, orRejected } from "../connection/client-calls.ts";
+import {
+  type ClientCalls,
+  type ClientResource,
+  rejectOnThrow,
+} from "../connection/client-calls.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 import { addToRequest, removeFromReply } from "./translation.ts";
@@ -38,7 +42,7 @@ export function namespaceDependencies(
           options,
           ...rest,
         );
-        return new MappedWatch(watch, (change) => removeFromChange(change, prefix));
+        return new MappedWatch(watch, (change) => withoutKeyPrefix(change, prefix));
       },
     },
   };
@@ -48,7 +52,7 @@ export function namespaceDependencies(
  * Removes the prefix from a change's keys. It copies the events, because other watches may receive
  * the same objects.
  */
-function removeFromChange({ revision, events }: WatchChange, prefix: KeyPrefix): WatchChange {
+function withoutKeyPrefix({ revision, events }: WatchChange, prefix: KeyPrefix): WatchChange {
   const withoutPrefix = (record: StoredRecord): StoredRecord =>
     storedRecord(prefix.removeFromRecord(record));
   return {
@@ -148,7 +152,7 @@ class PrefixedCalls implements ClientCalls {
     request: CallRequest<Result>,
     send: () => Promise<Result>,
   ): Promise<Result> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       addToRequest(request.build(0), this.#prefix);
       return send();
     });

@@ -34,14 +34,14 @@ type KeyedFields<M> = { readonly [F in KeyedField<M>]: M[F] };
  * For each message type that could hold a key, a function that returns the translated values of the
  * fields that could hold one.
  */
-type Table<Message extends { readonly type: string }> = {
+type TranslationTable<Message extends { readonly type: string }> = {
   readonly [M in Message as [KeyedField<M>] extends [never] ? never : M["type"]]: (
     message: M,
     prefix: KeyPrefix,
   ) => KeyedFields<M>;
 };
 
-const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
+const REQUESTS: TranslationTable<Extract<ClientRequest, { readonly type: CallType }>> = {
   Get: ({ key }, prefix) => ({ key: prefix.add(key) }),
   Put: ({ key, value }, prefix) => ({ key: prefix.add(key), value }),
   Delete: ({ key }, prefix) => ({ key: prefix.add(key) }),
@@ -66,7 +66,7 @@ const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
   }),
 };
 
-const REPLIES: Table<ReplyTo<CallType>> = {
+const REPLIES: TranslationTable<ReplyTo<CallType>> = {
   GetReply: ({ found }) => ({ found }),
   RangeReply: ({ kvs, packed, rest }, prefix) => ({
     kvs: (packed === undefined ? kvs : unpackRecords(packed)).map((record) =>

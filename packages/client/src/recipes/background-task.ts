@@ -206,7 +206,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     const { stack, random } = this.#calls.context.platform;
     const { signal } = this;
     if (signal.aborted) return Promise.resolve();
-    const fullMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
+    const maxDelayMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
     this.#failures += 1;
     return new Promise((resolve) => {
       const finish = (): void => {
@@ -214,7 +214,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
         removeAbortListener(signal, finish);
         resolve();
       };
-      const timer = stack.after(fullMs * (0.5 + random() / 2), finish);
+      const timer = stack.after(maxDelayMs * (0.5 + random() / 2), finish);
       addAbortListener(signal, finish);
     });
   }

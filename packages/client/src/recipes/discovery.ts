@@ -1,5 +1,5 @@
 import { LoopStream } from "../runtime/loop-stream.ts";
-import { printedAs } from "../runtime/printable.ts";
+import { setInspectView } from "../runtime/printable.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { LiveMirror } from "./mirror.ts";
@@ -76,16 +76,16 @@ function createDiscovery<Value>(mirror: Mirror<Value>, prefix: string): Discover
     waitFor: (revision, options) => mirror.waitFor(revision, options),
     close: () => mirror.close(),
     [Symbol.asyncDispose]: () => mirror.close(),
-    [Symbol.asyncIterator]: () => new InstanceLists(mirror, list),
+    [Symbol.asyncIterator]: () => new InstanceListStream(mirror, list),
   };
-  return printedAs(discovery, () => {
+  return setInspectView(discovery, () => {
     const { state, ageMs, revision, error } = mirror;
     const shown = list().map(({ id, value }) => ({ id, value }));
     return { state, ageMs, revision, error, instances: shown };
   });
 }
 
-class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]> {
+class InstanceListStream<Value> extends LoopStream<readonly ServiceInstance<Value>[]> {
   readonly #mirror: Mirror<Value>;
   readonly #list: () => readonly ServiceInstance<Value>[];
 

@@ -79,7 +79,7 @@ class Candidate implements ClientResource {
   readonly #work: LeaderWork;
   readonly #onError: (error: unknown) => void;
   readonly #stop = new AbortController();
-  #hasQueued = false;
+  #hasEnteredElection = false;
   /**
    * When a campaign is abandoned, its lease is revoked in the background. This is the most recent
    * such revocation.
@@ -104,7 +104,7 @@ class Candidate implements ClientResource {
       limits: { timeoutMs: Infinity, signal: this.#stop.signal },
       onRetry: this.#onError,
       onQueued: () => {
-        this.#hasQueued = true;
+        this.#hasEnteredElection = true;
       },
       onAbandoned: (revoked) => {
         this.#pendingRevocation = revoked;
@@ -157,7 +157,7 @@ class Candidate implements ClientResource {
    */
   #isFinal(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
-    return FINAL_CODES.has(error.code) || (isDenied(error) && !this.#hasQueued);
+    return FINAL_CODES.has(error.code) || (isDenied(error) && !this.#hasEnteredElection);
   }
 
   /** Runs the function during one leadership, and then resigns. */

@@ -1,5 +1,5 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
-import { orRejected } from "../connection/client-calls.ts";
+import { rejectOnThrow } from "../connection/client-calls.ts";
 import { MIRROR_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
@@ -12,7 +12,7 @@ import {
 import { toRequestOptions } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
-import { printedAs } from "../runtime/printable.ts";
+import { setInspectView } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { Confirmations, elapsedMs, type ClockReading, readClock } from "../store/confirmations.ts";
 import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
@@ -115,7 +115,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
       updateState: () => this.#updateState(),
     });
     addAbortListener(this.#task.signal, () => this.#age.stop());
-    printedAs(this, () => {
+    setInspectView(this, () => {
       const { state, ageMs, revision, error, size } = this;
       return { state, ageMs, revision, error, size };
     });
@@ -176,7 +176,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   waitFor(revision: number, options?: unknown): Promise<void> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const { calls } = this.#deps;
       const wanted = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
       const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));

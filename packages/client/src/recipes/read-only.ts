@@ -4,7 +4,7 @@
  */
 import { inspect, types } from "node:util";
 import type { LeaseId } from "@quorate/wire";
-import { printable, printedAs } from "../runtime/printable.ts";
+import { makePrintable, setInspectView } from "../runtime/printable.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 
 const DATE_SETTERS = Object.getOwnPropertyNames(Date.prototype).filter((name) =>
@@ -70,7 +70,7 @@ class ReadOnlyRecord implements StoredRecord {
   }
 }
 
-printable(ReadOnlyRecord.prototype);
+makePrintable(ReadOnlyRecord.prototype);
 
 /** Wraps `record` without copying it, so the caller must not hand out the original. */
 export function readOnlyRecord(record: StoredRecord): StoredRecord {
@@ -132,13 +132,13 @@ function copyFieldsAndFreeze(
     // `this`, which would fail on the frozen copy.
     if (!("value" in descriptor)) get = (): unknown => Reflect.get(source, name);
     else if (field instanceof ReadOnlyRecord) get = () => new ReadOnlyRecord(field);
-    else if (isBytes(field)) get = () => copyOf(field);
+    else if (isBytes(field)) get = () => copyBytes(field);
     hasGetters ||= get !== null;
     const access = get === null ? { value: copyValue(field) } : { get };
     Reflect.defineProperty(copy, name, { enumerable, ...access });
   }
   if (hasGetters && !(inspect.custom in copy)) {
-    printedAs(copy, () => (Array.isArray(copy) ? [...(copy as unknown[])] : { ...copy }));
+    setInspectView(copy, () => (Array.isArray(copy) ? [...(copy as unknown[])] : { ...copy }));
   }
   return Object.freeze(copy);
 }
@@ -177,7 +177,7 @@ function isBytes(value: unknown): value is ArrayBufferView | ArrayBuffer {
   return typeof value === "object" && (ArrayBuffer.isView(value) || types.isArrayBuffer(value));
 }
 
-function copyOf(bytes: ArrayBufferView | ArrayBuffer): unknown {
+function copyBytes(bytes: ArrayBufferView | ArrayBuffer): unknown {
   return Buffer.isBuffer(bytes) ? Buffer.from(bytes) : structuredClone(bytes);
 }
 

@@ -1,7 +1,7 @@
 import type { LeaseId } from "@quorate/wire";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
-import { orRejected } from "../connection/client-calls.ts";
+import { rejectOnThrow } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { REGISTER_RULES } from "../arguments/foreign-options.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
@@ -13,7 +13,7 @@ import {
 } from "../arguments/options-argument.ts";
 import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
-import { printedAs } from "../runtime/printable.ts";
+import { setInspectView } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "../locks/contenders.ts";
@@ -28,7 +28,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** This prefix keeps a service's keys apart from those of a lock or an election with the same name. */
-const ROOT = "services/";
+const SERVICES_PREFIX = "services/";
 
 /**
  * - `registered`: the key is in the store, with a lease that this client keeps alive.
@@ -142,7 +142,7 @@ class LiveRegistration implements Registration {
   constructor(deps: ClientDependencies, prefix: string, value: ByteSource, passed: PassedOptions) {
     const { stack, random } = deps.calls.context.platform;
     const limits = deps.calls.limitsOf(passed);
-    this.id = nameArgument("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);
+    this.id = validateName("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);
     this.key = `${prefix}${this.id}`;
     keyArgument(this.key);
     this.#deps = deps;
@@ -160,7 +160,12 @@ class LiveRegistration implements Registration {
       // only the other cases need cleaning up here.
       if (this.#task.error !== null) void this[Symbol.asyncDispose]();
     });
-    printedAs(this, () => ({ id: this.id, key: this.key, state: this.state, error: this.error }));
+    setInspectView(this, () => ({
+      id: this.id,
+      key: this.key,
+      state: this.state,
+      error: this.error,
+    }));
   }
 
   get state(): RegistrationState {
@@ -180,7 +185,7 @@ class LiveRegistration implements Registration {
   }
 
   update(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void> {
-    return orRejected(() => {
+    return rejectOnThrow(() => {
       const desired = { value: valueArgument(value), version: this.#desired.version + 1 };
       const limits = this.#deps.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
       const isCanceled = this.state === "closed" || limits.signal?.aborted === true;
@@ -316,16 +321,20 @@ function hexDigits(random: () => number): string {
 
 /** The prefix of a service's instances. @throws RequestError `invalid` or `tooLarge`. */
 export function servicePrefix(service: unknown): string {
-  return `${ROOT}${nameArgument("service", service)}/`;
+  return `${SERVICES_PREFIX}${validateName("service", service)}/`;
 }
 
 /**
  * Rejects slashes, so that one service's keys cannot fall under another's prefix.
  * @throws RequestError `invalid` or `tooLarge`.
  */
-function nameArgument(argument: string, name: unknown): string {
+function validateName(argument: string, name: unknown): string {
   if (typeof name !== "string" || name === "" || name.includes("/")) {
-    throw invalidArgument(argument, name, `a name without a slash (the key is ${ROOT}SERVICE/ID)`);
+    throw invalidArgument(
+      argument,
+      name,
+      `a name without a slash (the key is ${SERVICES_PREFIX}SERVICE/ID)`,
+    );
   }
   keyArgument(name);
   return name;

@@ -18,7 +18,7 @@ type Encoded = Omit<PlannedStep, "key" | "value"> & Readonly<Record<"key" | "val
 /** A block of encoded steps: either the lines themselves, or their position in the temporary file. */
 type Block = string | { readonly position: number; readonly sizeBytes: number };
 
-interface Section {
+interface StepGroup {
   count: number;
   readonly blocks: Block[];
   /** The encoded steps that do not fill a block yet. */
@@ -34,34 +34,38 @@ const MEMORY_MAX_BYTES: number = 4 * 1024 * 1024;
  * crash leaves values on disk. File I/O is synchronous, but transfers only one block at a time.
  */
 export class PlanStore {
-  readonly #sections = new Map<RevertAction, Section>();
+  readonly #groupsByAction = new Map<RevertAction, StepGroup>();
   #memoryBytes = 0;
   #file: number | null = null;
   #fileBytes = 0;
   #isClosed = false;
 
   count(action: RevertAction): number {
-    return this.#sections.get(action)?.count ?? 0;
+    return this.#groupsByAction.get(action)?.count ?? 0;
   }
 
   /** @throws RequestError `tooLarge` if the file cannot be written. */
   add(step: PlannedStep): void {
-    const section = this.#sections.get(step.action) ?? { count: 0, blocks: [], partialBlock: "" };
-    this.#sections.set(step.action, section);
+    const group = this.#groupsByAction.get(step.action) ?? {
+      count: 0,
+      blocks: [],
+      partialBlock: "",
+    };
+    this.#groupsByAction.set(step.action, group);
     const encoded: Encoded = { ...step, key: toBase64(step.key), value: toBase64(step.value) };
-    section.count += 1;
-    section.partialBlock += `${JSON.stringify(encoded)}\n`;
-    if (section.partialBlock.length < BLOCK_BYTES) return;
+    group.count += 1;
+    group.partialBlock += `${JSON.stringify(encoded)}\n`;
+    if (group.partialBlock.length < BLOCK_BYTES) return;
     const fitsInMemory = this.#memoryBytes < MEMORY_MAX_BYTES;
-    if (fitsInMemory) this.#memoryBytes += section.partialBlock.length;
-    section.blocks.push(fitsInMemory ? section.partialBlock : this.#append(section.partialBlock));
-    section.partialBlock = "";
+    if (fitsInMemory) this.#memoryBytes += group.partialBlock.length;
+    group.blocks.push(fitsInMemory ? group.partialBlock : this.#append(group.partialBlock));
+    group.partialBlock = "";
   }
 
   /** The steps of each action in turn, in the order in which they were added. */
   *steps(...actions: readonly RevertAction[]): Generator<PlannedStep> {
     for (const { blocks, partialBlock } of actions.flatMap(
-      (action) => this.#sections.get(action) ?? [],
+      (action) => this.#groupsByAction.get(action) ?? [],
     )) {
       for (const block of [...blocks, partialBlock]) {
         for (const line of this.#read(block).split("\n").slice(0, -1)) {

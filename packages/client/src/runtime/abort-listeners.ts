@@ -56,15 +56,15 @@ export function publicAbortController(): AbortController {
 /**
  * Like {@link publicAbortController}, but for a signal that aborts at a deadline. After a process
  * pause or a long computation, the deadline may have passed although its timer has not fired yet.
- * So reading the signal's state first calls `refresh`, which must abort the signal if it is
+ * So reading the signal's state first calls `abortIfOverdue`, which must abort the signal if it is
  * overdue.
  */
-export function expiringAbortController(refresh: () => void): AbortController {
+export function expiringAbortController(abortIfOverdue: () => void): AbortController {
   const controller = publicAbortController();
   const { signal } = controller;
   const prototype = Object.getPrototypeOf(signal) as AbortSignal;
   const read = (name: keyof AbortSignal): unknown => {
-    if (!Reflect.get(prototype, "aborted", signal)) refresh();
+    if (!Reflect.get(prototype, "aborted", signal)) abortIfOverdue();
     return Reflect.get(prototype, name, signal);
   };
   for (const name of ["aborted", "reason", "throwIfAborted"] as const) {

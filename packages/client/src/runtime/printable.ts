@@ -26,13 +26,13 @@ const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable:
  * `target` is an object that the client returns to the application, or the prototype of such
  * objects. The fields themselves are not changed.
  */
-export function printable<Target extends object>(target: Target): Target {
+export function makePrintable<Target extends object>(target: Target): Target {
   Object.defineProperty(target, "toJSON", TO_JSON);
   return Object.defineProperty(target, inspect.custom, INSPECT);
 }
 
 /** Makes `console.log` show `view()` for an object whose state is private or behind getters. */
-export function printedAs<Target extends object>(target: Target, view: () => object): Target {
+export function setInspectView<Target extends object>(target: Target, view: () => object): Target {
   return Object.defineProperty(target, inspect.custom, { value: view });
 }
 

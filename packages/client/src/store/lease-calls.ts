@@ -11,7 +11,7 @@ import {
   type RequestLimits,
   effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
-import { printable } from "../runtime/printable.ts";
+import { makePrintable } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import {
   ClientLease,
@@ -213,7 +213,9 @@ export class LeaseCalls {
       const { ttlMs, grantedTtlMs, hasMoreKeys = false } = reply;
       for (const key of reply.keys) keys.push(key);
       // A lease that ended between two pages has no keys.
-      if (!hasMoreKeys) return printable({ ttlMs, grantedTtlMs, keys: ttlMs === null ? [] : keys });
+      if (!hasMoreKeys) {
+        return makePrintable({ ttlMs, grantedTtlMs, keys: ttlMs === null ? [] : keys });
+      }
     }
   }
 

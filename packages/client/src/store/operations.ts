@@ -11,7 +11,7 @@ import {
 } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
-import { printable } from "../runtime/printable.ts";
+import { makePrintable } from "../runtime/printable.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 import { SELECT_OPTIONS, type SelectOptions, selectionArgument } from "./range-options.ts";
@@ -120,7 +120,9 @@ export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListA
   const passed = new PassedOptions(options, SELECT_OPTIONS, RANGE_READ_RULES);
   const selection = selectionArgument(keysArgument(keys, options), passed);
   return new Step(rangeOperation(selection), (answer) =>
-    answer.kind === "range" ? printable({ ...answer, kvs: answer.kvs.map(storedRecord) }) : null,
+    answer.kind === "range"
+      ? makePrintable({ ...answer, kvs: answer.kvs.map(storedRecord) })
+      : null,
   );
 }
 
@@ -135,7 +137,7 @@ export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteA
   const prevKv = passed.flag("prevKv", false);
   return new Step({ kind: "deleteRange", ...range, prevKv }, (answer) =>
     answer.kind === "deleteRange"
-      ? printable({ ...answer, prevKvs: answer.prevKvs.map(storedRecord) })
+      ? makePrintable({ ...answer, prevKvs: answer.prevKvs.map(storedRecord) })
       : null,
   );
 }
@@ -151,6 +153,6 @@ export function txn<const Success extends Steps, const Failure extends Steps>(
   const copy = { ...branches };
   return new Step({ kind: "txn", ...transaction }, (answer) => {
     const outcome = answer.kind === "txn" ? readOutcome(copy, answer) : null;
-    return outcome === null ? null : printable({ kind: "txn" as const, ...outcome });
+    return outcome === null ? null : makePrintable({ kind: "txn" as const, ...outcome });
   });
 }

@@ -89,7 +89,7 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 }
 
 /**
- * Reads as much of a range as fits in one reply. `first` is the revision at which the first page
+ * Reads as much of a range as fits in one reply. `firstPageRevision` is the revision at which the first page
  * was read, or null when requesting that page. All nodes hold the same data at a given revision, so
  * later pages are stale reads, which do not involve the leader.
  */
@@ -97,10 +97,13 @@ export function readPage(
   calls: ClientCalls,
   selection: RangeSelection & Pick<RangeRequest, "countsRest">,
   { consistency, maxStalenessMs, pinnedTo }: ReadMode,
-  { first, limits }: { readonly first: number | null; readonly limits: RequestLimits },
+  {
+    first: firstPageRevision,
+    limits,
+  }: { readonly first: number | null; readonly limits: RequestLimits },
 ): Promise<RangeReply> {
   const freshness =
-    first === null
+    firstPageRevision === null
       ? { consistency, maxStalenessMs }
       : ({ consistency: "stale", maxStalenessMs: null } as const);
   const request = callRequest("Range", {
@@ -109,7 +112,7 @@ export function readPage(
       ...selection,
       ...freshness,
       wantsPacked: true as const,
-      minRevision: first ?? calls.revision,
+      minRevision: firstPageRevision ?? calls.revision,
     }),
     read: (reply) => {
       calls.saw(reply.revision);

@@ -21,7 +21,7 @@ export const ALL_KEYS: { readonly prefix: string } = Object.freeze({ prefix: "" 
 
 /** The smallest possible key. As the end of a range, it means "no upper bound". */
 const FIRST_KEY: Uint8Array = new Uint8Array([0]);
-const NO_END: Uint8Array = new Uint8Array(0);
+const SINGLE_KEY_END: Uint8Array = new Uint8Array(0);
 /** In etcd's convention, a range is empty if its end is not greater than its start. */
 const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Array([1]) };
 
@@ -43,7 +43,7 @@ const OPTIONS = [
  */
 export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   rejectMisplacedFields(keys, options);
-  if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: NO_END };
+  if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: SINGLE_KEY_END };
   const { prefix, from, to } = keys;
   const hasBounds = (from ?? null) !== null || (to ?? null) !== null;
   if ((prefix ?? null) !== null) {

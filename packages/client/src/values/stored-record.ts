@@ -1,6 +1,6 @@
 import type { KeyRecord, KeyValue, LeaseId } from "@quorate/wire";
 import { lenientJson } from "../arguments/json-text.ts";
-import { printable } from "../runtime/printable.ts";
+import { makePrintable } from "../runtime/printable.ts";
 
 /** A key's value and revisions, with methods to decode the value. */
 export interface StoredValue extends KeyValue {
@@ -101,7 +101,7 @@ class CopiedRecord implements StoredRecord {
   }
 }
 
-printable(CopiedRecord.prototype);
+makePrintable(CopiedRecord.prototype);
 
 const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): PropertyDescriptor => ({
   value: CopiedRecord.prototype[name],
@@ -133,7 +133,7 @@ export function storedValue(found: KeyValue): StoredValue {
   // Separate `defineProperty` calls take half the time of one `defineProperties`.
   Object.defineProperty(copy, "text", TEXT_READER);
   Object.defineProperty(copy, "json", JSON_READER);
-  return printable(copy) as unknown as StoredValue;
+  return makePrintable(copy) as unknown as StoredValue;
 }
 
 /**

@@ -106,7 +106,7 @@ export function toProblem(name: string, index: LogIndex, error: unknown): Archiv
   return { name, index, what: error.message };
 }
 
-export function damaged(what: string): BackupError {
+export function damagedError(what: string): BackupError {
   return new BackupError("damaged", what);
 }
 
@@ -142,12 +142,12 @@ async function readHead(
   const name = headName(folder);
   try {
     const bytes = hasHead ? await source.get(name) : null;
-    if (bytes === null) throw damaged("it is missing");
+    if (bytes === null) throw damagedError("it is missing");
     const { header, entries } = decodeSegment(bytes);
-    if (entries.length > 0) throw damaged("it is a segment");
+    if (entries.length > 0) throw damagedError("it is a segment");
     // A lineage's folder may have been copied under another name.
     if (folder === "" || header.history === baseName(folder)) return header;
-    throw damaged(`it belongs to the lineage ${header.history}`);
+    throw damagedError(`it belongs to the lineage ${header.history}`);
   } catch (error) {
     const problem = toProblem(name, Infinity, error);
     return { ...problem, what: `${problem.what}; without it, the newest changes may be missing` };

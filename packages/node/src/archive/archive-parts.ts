@@ -24,7 +24,7 @@ import {
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
-import { damaged, toProblem } from "./archive-catalog.ts";
+import { damagedError, toProblem } from "./archive-catalog.ts";
 
 /** Read-ahead limits. Most segments are tiny, and each costs a round trip to the archive's storage. */
 const AHEAD_SEGMENTS = 32;
@@ -43,10 +43,10 @@ export async function readFullBackup(
       hasData = true;
       decoder.write(chunk);
     }
-    if (!hasData) throw damaged("it is missing or empty");
+    if (!hasData) throw damagedError("it is missing or empty");
     const { header } = decoder.finish();
     if (header.origin !== parseLineageName(lineage.name).origin) {
-      throw damaged(`it belongs to the lineage ${header.origin}`);
+      throw damagedError(`it belongs to the lineage ${header.origin}`);
     }
     checkName(fullBackup, header);
     finishBackupContent(restorer, header);
@@ -113,7 +113,7 @@ export async function* readLog(
 }
 
 /** Yields those of the segments that pass their checks. */
-export async function* readIntact(
+export async function* readIntactSegments(
   source: ArchiveSource,
   lineage: Lineage,
   segments: readonly ListedSegment[],
@@ -213,14 +213,14 @@ async function checkSegment(
 ): Promise<(Segment & { readonly name: string }) | ArchiveProblem> {
   try {
     const bytes = await reading;
-    if (bytes === null) throw damaged("it is missing");
+    if (bytes === null) throw damagedError("it is missing");
     const { header, entries } = decodeSegment(bytes);
     if (header.history !== lineage.name) {
-      throw damaged(`it belongs to the lineage ${header.history}`);
+      throw damagedError(`it belongs to the lineage ${header.history}`);
     }
     checkName(listed, header);
     if (entries[0]?.index !== listed.firstIndex) {
-      throw damaged("it has other entries than its name says");
+      throw damagedError("it has other entries than its name says");
     }
     return { header, entries, name: listed.name };
   } catch (error) {
@@ -239,5 +239,5 @@ function checkName(
   ) {
     return;
   }
-  throw damaged(`its contents do not match its name: they end at index ${index}`);
+  throw damagedError(`its contents do not match its name: they end at index ${index}`);
 }

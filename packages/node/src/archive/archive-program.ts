@@ -4,7 +4,7 @@
  */
 import { writeFile } from "node:fs/promises";
 import type { ArchiveCall, ArchiveJob, ArchiveLister, ArchiveReply } from "@quorate/wire/backup";
-import { type ArchiveSource, damaged } from "./archive-catalog.ts";
+import { type ArchiveSource, damagedError } from "./archive-catalog.ts";
 import { checkArchive } from "./check-archive.ts";
 import { restoreArchive } from "./restore-archive.ts";
 
@@ -37,7 +37,7 @@ function parentSource(rootName: string): ArchiveSource {
     });
     waiting.delete(id);
     if (hasFailed) throw new Error(`${name} could not be read`);
-    if (damage !== undefined) throw damaged(damage);
+    if (damage !== undefined) throw damagedError(damage);
     return value as T;
   };
   return {

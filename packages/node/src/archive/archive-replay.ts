@@ -13,7 +13,7 @@ import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
-import { damaged, toProblem } from "./archive-catalog.ts";
+import { damagedError, toProblem } from "./archive-catalog.ts";
 import { readFullBackup, readLog } from "./archive-parts.ts";
 import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.ts";
 
@@ -190,7 +190,9 @@ export class ArchiveReplay {
     if (result.difference !== null) {
       this.#hasDiverged = true;
       const { index } = result.difference;
-      throw damaged(`the replayed state at index ${index} is not the one that its leader recorded`);
+      throw damagedError(
+        `the replayed state at index ${index} is not the one that its leader recorded`,
+      );
     }
     if (result.isConfirmed === true) this.#confirmedPosition = this.#hashedPosition;
     this.#hashedPosition = this.reached;
@@ -202,7 +204,7 @@ function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMach
   // Refuse a store level (data format version) that is too new: the store would silently skip the
   // commands that it does not know.
   if (level > NEWEST_LEVEL) {
-    throw damaged(
+    throw damagedError(
       `it enables data format ${formatOf(level)}, which needs a newer version of Quorate`,
     );
   }
@@ -210,6 +212,6 @@ function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMach
     return store.apply(entry);
   } catch (error) {
     if (!(error instanceof ApplicationError)) throw error;
-    throw damaged("it has commands of an embedded application, which cannot be replayed");
+    throw damagedError("it has commands of an embedded application, which cannot be replayed");
   }
 }

@@ -13,7 +13,7 @@ import { decodeCommand } from "../kv/commands/command-codec.ts";
 import { wallClockOf } from "../kv/commands/time-codec.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
-import { readIntact } from "./archive-parts.ts";
+import { readIntactSegments } from "./archive-parts.ts";
 
 const GROUPS_AT_ONCE = 8;
 const CLOCK_SAMPLES = 8;
@@ -67,14 +67,14 @@ export async function splitLogAtTime(
   while (groups.length > 0) {
     const segmentsToRead = groups.splice(0, GROUPS_AT_ONCE).map(async (group) => {
       const segments = await listSegments(source, lineage.folder, group);
-      const last = await readIntact(source, lineage, segments.slice(-1)).next();
+      const last = await readIntactSegments(source, lineage, segments.slice(-1)).next();
       const { index = 0, groupStamps } = last.value?.header ?? {};
       const { earliestMs = 0, latestMs = Infinity } = groupStamps ?? {};
       if (earliestMs <= timeMs && timeMs < latestMs) return segments;
       runs.push({ firstIndex: group, lastIndex: index, isLater: latestMs > timeMs });
       return segments.filter((segment) => segment.index > index);
     });
-    for await (const segment of readIntact(
+    for await (const segment of readIntactSegments(
       source,
       lineage,
       (await Promise.all(segmentsToRead)).flat(),
@@ -99,7 +99,7 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
   const group = (await listGroups(source, folder)).at(-1) ?? 0;
   const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SAMPLES);
   let aheadMs = 0;
-  for await (const segment of readIntact(source, lineage, recent)) {
+  for await (const segment of readIntactSegments(source, lineage, recent)) {
     const stampMs = timedEntries(segment).findLast(({ timeMs }) => timeMs !== null)?.timeMs;
     aheadMs = Math.max(aheadMs, segment.header.timeMs - (stampMs ?? Infinity));
   }

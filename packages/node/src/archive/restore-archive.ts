@@ -28,9 +28,11 @@ export async function restoreArchive(
     const chosen = await chooseLineage(source, lineages, goal);
     if ("kind" in chosen) return chosen;
     const { lineage, runs } = chosen;
-    const crossing = await findCrossing(source, lineage, runs);
+    const positionAtGoalTime = await findCrossing(source, lineage, runs);
     const result =
-      "kind" in crossing ? crossing : await replayTo(source, lineage, { ...goal, ...crossing });
+      "kind" in positionAtGoalTime
+        ? positionAtGoalTime
+        : await replayTo(source, lineage, { ...goal, ...positionAtGoalTime });
     // List again, because the archiver may have written more during the replay.
     const relisted = await findLineages(source);
     if (result.kind === "restored") {
@@ -49,7 +51,7 @@ export async function restoreArchive(
       const hasFallback =
         result.kind === "broken" && result.newest === null && wantsNewestState(goal);
       return hasFallback
-        ? { ...result, newest: await newestBefore(source, lineage, relisted) }
+        ? { ...result, newest: await newestInOtherLineages(source, lineage, relisted) }
         : result;
     }
     lineages = relisted;
@@ -118,7 +120,7 @@ function includes(span: ArchiveSpan | null, goal: ArchiveGoal): boolean {
   return span !== null && span.from[field] <= wanted && wanted <= span.to[field];
 }
 
-async function newestBefore(
+async function newestInOtherLineages(
   source: ArchiveSource,
   lineage: Lineage,
   allLineages: readonly Lineage[],

@@ -183,18 +183,18 @@ export class Account implements PoolAccount {
   /** Like {@link reserve}, with all fields of a {@link MemoryNeed}. */
   reserveFor(need: MemoryNeed, done: (shortfall: Shortfall | null) => void): Reservation {
     const { use, bytes, isEssential } = need;
-    const claim = new Claim(this, need, this.#budget, done);
+    const reservation = new AccountReservation(this, need, this.#budget, done);
     const isNext = isEssential || !this.#waitsFor(use);
-    if (isNext && !this.isClosed && this.#pool.fits(this, claim)) {
-      claim.grant();
+    if (isNext && !this.isClosed && this.#pool.fits(this, reservation)) {
+      reservation.grant();
     } else if (this.isClosed || bytes > this.largestBytes) {
-      claim.refuseSoon();
+      reservation.refuseSoon();
     } else {
-      claim.sinceMs = this.#budget.clock.nowMs();
-      this.waiting.add(claim);
+      reservation.sinceMs = this.#budget.clock.nowMs();
+      this.waiting.add(reservation);
       this.#pool.block(this);
     }
-    return claim;
+    return reservation;
   }
 
   /** Whether `need` fits now, if necessary after evicting stalled or much larger clients. */
@@ -211,7 +211,9 @@ export class Account implements PoolAccount {
     if (this.isClosed) return;
     for (const use of USES) if (use !== "pending") this.release(use, this.usage[use]);
     this.isClosed = true;
-    for (const waiter of this.waiting) if (waiter instanceof Claim) waiter.refuseSoon();
+    for (const waiter of this.waiting) {
+      if (waiter instanceof AccountReservation) waiter.refuseSoon();
+    }
     if (this.usage.total === 0) this.#pool.remove(this);
   }
 
@@ -245,7 +247,7 @@ export class Account implements PoolAccount {
   }
 }
 
-class Claim implements Reservation, Waiter {
+class AccountReservation implements Reservation, Waiter {
   readonly isEssential: boolean;
   readonly isUpload: boolean;
   readonly keepsWaiting: MemoryNeed["keepsWaiting"];

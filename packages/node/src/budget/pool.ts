@@ -243,9 +243,9 @@ export class Pool {
 
   /**
    * Grants memory to waiters, starting with the accounts that hold the least. A waiter that has
-   * waited since `overdueMs` or earlier may evict other clients.
+   * waited since `overdueCutoffMs` or earlier may evict other clients.
    */
-  #grant(overdueMs: number): void {
+  #grant(overdueCutoffMs: number): void {
     const heldBy = ({ usage, user }: PoolAccount): number => usage.total + user.usage.total;
     for (const account of [...this.#blockedAccounts].toSorted((a, b) => heldBy(a) - heldBy(b))) {
       const blockedUses = new Set<MemoryUse>();
@@ -254,7 +254,7 @@ export class Pool {
         if (blockedUses.has(waiter.use) && !waiter.isEssential) continue;
         if (this.fits(account, waiter)) {
           waiter.settle(true);
-        } else if (waiter.sinceMs > overdueMs) {
+        } else if (waiter.sinceMs > overdueCutoffMs) {
           blockedUses.add(waiter.use);
         } else if (this.makeRoom(account, waiter)) {
           waiter.settle(true);
@@ -262,7 +262,7 @@ export class Pool {
           blockedUses.add(waiter.use);
           // Try no more evictions in this pass: the remaining accounts hold more memory, so their
           // searches would fail too.
-          overdueMs = -Infinity;
+          overdueCutoffMs = -Infinity;
         }
       }
       if (account.waiting.size === 0) this.#blockedAccounts.delete(account);

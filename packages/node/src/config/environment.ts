@@ -10,8 +10,8 @@ const PREFIX = "QUORATED_";
  * set for a node that runs release 0.2.0. That release lacks the setting, and refuses to start with
  * an unknown `QUORATED_` variable.
  */
-const HOLD_VARIABLE = "QUORATE_HOLD_UPGRADES";
-const SWITCH_WORDS = new Map([
+const HOLD_UPGRADES_VARIABLE = "QUORATE_HOLD_UPGRADES";
+const BOOLEAN_BY_TEXT = new Map([
   ["true", true],
   ["1", true],
   ["false", false],
@@ -26,7 +26,7 @@ const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_
 
 /** The variable for a setting, or for `config`. */
 export function variableName(key: string): string {
-  if (key === "hold-upgrades") return HOLD_VARIABLE;
+  if (key === "hold-upgrades") return HOLD_UPGRADES_VARIABLE;
   return PREFIX + key.toUpperCase().replaceAll("-", "_");
 }
 
@@ -42,7 +42,7 @@ export function readEnvironment(environment: Environment): {
   const settings: Record<string, unknown> = {};
   const faults: ConfigFault[] = [];
   for (const [variable, text = ""] of Object.entries(environment)) {
-    const isOurs = variable.startsWith(PREFIX) || variable === HOLD_VARIABLE;
+    const isOurs = variable.startsWith(PREFIX) || variable === HOLD_UPGRADES_VARIABLE;
     if (!isOurs || text.trim() === "") continue;
     const key = variable
       .slice(variable.indexOf("_") + 1)
@@ -50,7 +50,7 @@ export function readEnvironment(environment: Environment): {
       .replaceAll("_", "-");
     if (variableName(key) === variable && (key === "config" || findSetting(key) !== undefined)) {
       const isSwitch = findSetting(key)?.placeholder === null;
-      settings[key] = isSwitch ? (SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text) : text;
+      settings[key] = isSwitch ? (BOOLEAN_BY_TEXT.get(text.trim().toLowerCase()) ?? text) : text;
     } else if (!isServiceLink(variable, environment)) {
       faults.push(unknownVariable(variable, key));
     }

@@ -10,8 +10,8 @@ const MIB = 1024 * 1024;
 const BASE_BYTES = 320 * MIB;
 const MEMORY_PER_QUOTA = 3;
 
-const BUDGET_BASE_BYTES = 32 * MIB;
-const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
+const CLIENT_BUDGET_BASE_BYTES = 32 * MIB;
+const CLIENT_BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 
 /**
  * The sizing rule holds only if keys with their values average at least this size, because each key
@@ -60,8 +60,8 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
 export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
   const spareBytes =
     limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - MEMORY_PER_QUOTA * quotaBytes;
-  const extraBytes = Math.min(BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
-  return Math.floor((BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
+  const extraBytes = Math.min(CLIENT_BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
+  return Math.floor((CLIENT_BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
 }
 
 /**

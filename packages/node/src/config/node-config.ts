@@ -8,7 +8,7 @@ import { show } from "./parsed.ts";
 import { securityFaults, buildSecurityConfig, isSecurityConfig } from "./security-config.ts";
 import type { SettingValues, NodeConfig } from "./settings.ts";
 import { findSimilarSetting, SETTINGS, findSetting, withDefaults } from "./settings.ts";
-import { ownAddressIn, startModeFaults } from "./start-mode.ts";
+import { ownAddressIn, checkStartMode } from "./start-mode.ts";
 import type { Check } from "./value-types.ts";
 import { WHOLE_NUMBER } from "./value-types.ts";
 
@@ -50,7 +50,7 @@ export function parseNodeConfig(
       remedy: `--${key} ${placeholder ?? ""}: ${description}`,
     });
   }
-  faults.push(...timingFaults(values), ...startModeFaults(values));
+  faults.push(...timingFaults(values), ...checkStartMode(values));
   faults.push(...securityFaults(raw), ...etcdFaults(raw));
   if (faults.length > 0) throw new ConfigError(faults);
   return assemble(values, memoryLimitBytes);

@@ -16,8 +16,12 @@ type Values = Partial<SettingValues>;
  * Validates `bootstrap`, `join` and `auto-join`, and checks that the node can determine its own
  * address.
  */
-export function startModeFaults(values: Values): ConfigFault[] {
-  return [...unlistedFaults(values), ...conflictFaults(values), ...longNameFaults(values)];
+export function checkStartMode(values: Values): ConfigFault[] {
+  return [
+    ...checkNodeIsListed(values),
+    ...checkConflictingModes(values),
+    ...checkNameLengths(values),
+  ];
 }
 
 /**
@@ -37,7 +41,7 @@ export function ownAddressIn(members: readonly Member[], name: string): string |
   });
 }
 
-function unlistedFaults(values: Values): ConfigFault[] {
+function checkNodeIsListed(values: Values): ConfigFault[] {
   const { nodeId: name, advertiseAddress: advertise, initialCluster: members } = values;
   if (name === undefined || members === undefined) return [];
   if (members.some(({ id }) => id === name)) return [];
@@ -53,7 +57,7 @@ function unlistedFaults(values: Values): ConfigFault[] {
   ];
 }
 
-function conflictFaults(values: Values): ConfigFault[] {
+function checkConflictingModes(values: Values): ConfigFault[] {
   const { bootstrap = false, join = false } = values;
   if (values.autoJoin === true && (bootstrap || join)) {
     const key = bootstrap ? "bootstrap" : "join";
@@ -70,7 +74,7 @@ function conflictFaults(values: Values): ConfigFault[] {
   ];
 }
 
-function longNameFaults(values: Values): ConfigFault[] {
+function checkNameLengths(values: Values): ConfigFault[] {
   if (values.autoJoin !== true) return [];
   const { nodeId: name, initialCluster: members = [] } = values;
   const overlongName = [name ?? "", ...members.map(({ id }) => id)].find(

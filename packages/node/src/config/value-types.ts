@@ -51,7 +51,7 @@ export const POSITIVE: Check = [
 const trimmed = (raw: unknown): string => (typeof raw === "string" ? raw.trim() : "");
 const valid = <T>(value: T): Parsed<T> => ({ kind: "value", value });
 
-function fault(raw: unknown, problem: string, remedy: string): Parsed<never> {
+function parseFailure(raw: unknown, problem: string, remedy: string): Parsed<never> {
   return { kind: "fault", problem: `${show(raw)} ${problem}`, remedy };
 }
 
@@ -74,7 +74,9 @@ function exactText(
 export function identifier(placeholder: string, example: string): ValueType<string> {
   const problem = "is not 1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit";
   return exactText(placeholder, "a name like n1", (raw) =>
-    isName(trimmed(raw)) ? valid(trimmed(raw)) : fault(raw, problem, `a name such as ${example}`),
+    isName(trimmed(raw))
+      ? valid(trimmed(raw))
+      : parseFailure(raw, problem, `a name such as ${example}`),
   );
 }
 
@@ -83,7 +85,7 @@ export const ADDRESS: ValueType<string> = {
   parse: (raw) =>
     isAddress(trimmed(raw))
       ? valid(trimmed(raw))
-      : fault(raw, "is not host:port", "an address such as 127.0.0.1:7001 or [::1]:7001"),
+      : parseFailure(raw, "is not host:port", "an address such as 127.0.0.1:7001 or [::1]:7001"),
   check: [isAddress, "host:port"],
 };
 
@@ -92,7 +94,7 @@ export function portOrAddress(example: number): ValueType<string> {
     const value = typeof raw === "number" ? String(raw) : trimmed(raw);
     if (isAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value)) return valid(value);
     const remedy = `${example} for the host that the node listens on, or an address such as 0.0.0.0:${example}`;
-    return fault(raw, "is neither a port nor host:port", remedy);
+    return parseFailure(raw, "is neither a port nor host:port", remedy);
   });
 }
 
@@ -117,12 +119,12 @@ export const FILE: ValueType<string> = {
   placeholder: "FILE",
   parse: (raw) => {
     if (typeof raw !== "string" || raw === "" || raw.includes("\0")) {
-      return fault(raw, "is not a path", "the path of a file or directory");
+      return parseFailure(raw, "is not a path", "the path of a file or directory");
     }
     const value = expandHome(raw, homedir, existsSync);
     if (!/^[~$]/u.test(value) || existsSync(value)) return valid(resolve(value));
     const remedy = `the full path, or ${show(`./${raw}`)} if that is really its name`;
-    return fault(raw, "begins with something that only a shell expands", remedy);
+    return parseFailure(raw, "begins with something that only a shell expands", remedy);
   },
   check: [(value) => typeof value === "string" && value !== "", "a path"],
 };
@@ -152,7 +154,7 @@ export function wholeNumber(unit: string, min: number, max: number): ValueType<n
       const value = isNumberOrString ? parseWholeNumber(String(raw)) : null;
       if (value !== null && value >= min && value <= max) return valid(value);
       const range = `from ${min} to ${max}`;
-      return fault(raw, `is not a whole number of ${unit} ${range}`, `a number ${range}`);
+      return parseFailure(raw, `is not a whole number of ${unit} ${range}`, `a number ${range}`);
     },
     check:
       min === 0
@@ -167,7 +169,7 @@ export const SWITCH: ValueType<boolean> & { readonly default: false } = {
   parse: (raw) =>
     typeof raw === "boolean"
       ? valid(raw)
-      : fault(raw, "is neither true nor false", "true or false"),
+      : parseFailure(raw, "is neither true nor false", "true or false"),
   check: [(value) => typeof value === "boolean", "true or false"],
 };
 
@@ -176,7 +178,7 @@ export const LOG_LEVEL: ValueType<LogLevel> = {
   parse: (raw) => {
     const level = LOG_LEVELS.find((candidate) => candidate === trimmed(raw));
     return level === undefined
-      ? fault(raw, "is not a log level", LOG_LEVELS.join(", "))
+      ? parseFailure(raw, "is not a log level", LOG_LEVELS.join(", "))
       : valid(level);
   },
   check: [(value) => LOG_LEVELS.some((level) => level === value), LOG_LEVELS.join(", ")],

@@ -5,7 +5,7 @@ import type { SnapshotName, SnapshotStore } from "../ports/snapshot-store.ts";
 import type { StateMachine } from "../ports/state-machine.ts";
 import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts";
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
-import { SnapshotIntake } from "./snapshot-intake.ts";
+import { SnapshotChunkReceiver } from "./snapshot-chunk-receiver.ts";
 import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
 import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -51,7 +51,7 @@ export class DriverSnapshots {
   readonly #options: DriverSnapshotsOptions;
   readonly #taker: SnapshotTaker;
   readonly #sender: SnapshotSender;
-  readonly #intake: SnapshotIntake;
+  readonly #receiver: SnapshotChunkReceiver;
   readonly #restorer: SnapshotRestorer;
   /** The durable snapshot. */
   #storedPoint: SnapshotPoint;
@@ -101,7 +101,7 @@ export class DriverSnapshots {
       onTaken: (name, work) => this.#onTaken(name, work),
       onRejected: (name, reason) => this.#reject(null, name, reason),
     });
-    this.#intake = new SnapshotIntake({
+    this.#receiver = new SnapshotChunkReceiver({
       room: options.room,
       store,
       stateMachine: options.stateMachine,
@@ -125,7 +125,7 @@ export class DriverSnapshots {
       bytes: this.#storedBytes,
       takingIndex: this.#taker.takingIndex,
       sending: this.#sender.progress(),
-      receiving: this.#intake.progress,
+      receiving: this.#receiver.progress,
       installing: this.#restorer.progress,
       failure: this.#lastRejection?.failure ?? null,
     };
@@ -168,7 +168,7 @@ export class DriverSnapshots {
       this.#taker.reset();
       this.#pendingInstall = output.installed;
     }
-    for (const chunk of output.snapshotChunks) this.#intake.handleChunk(chunk);
+    for (const chunk of output.snapshotChunks) this.#receiver.handleChunk(chunk);
     for (const peer of output.snapshotsToSend) this.#sender.request(peer, view);
     for (const ack of output.snapshotAcks) this.#sender.acknowledged(ack);
   }
@@ -176,7 +176,7 @@ export class DriverSnapshots {
   /** Call with the core's state after each step. */
   observe(view: RaftView): void {
     this.#sender.observe(view);
-    this.#intake.committed(view.commitIndex);
+    this.#receiver.committed(view.commitIndex);
     if (view.commitIndex >= (this.#lastRejection?.clearAtIndex ?? Infinity)) {
       this.#lastRejection = null;
     }
@@ -208,7 +208,7 @@ export class DriverSnapshots {
 
   /** Whether the driver must keep ticking: a snapshot is being sent or received, or may be due. */
   get needsTicks(): boolean {
-    return this.#sender.isSending || this.#taker.mayBeDue || this.#intake.progress !== null;
+    return this.#sender.isSending || this.#taker.mayBeDue || this.#receiver.progress !== null;
   }
 
   tick(): void {
@@ -274,7 +274,7 @@ export class DriverSnapshots {
     const { observer, onRestored } = this.#options;
     this.#restorer.start(point.lastIncludedIndex, INSTALL_CHUNK_BYTES, (name, work) => {
       this.#pendingInstall = null;
-      this.#intake.installed();
+      this.#receiver.installed();
       onRestored(point);
       observer.onSnapshotInstalled?.(name, work);
     });

@@ -57,7 +57,7 @@ export class LeaderLease {
    * Call on each tick. A long gap since the previous tick means that this process has stalled, so
    * the lease and all earlier rounds are discarded.
    */
-  ticked(nowMs: number): void {
+  onTick(nowMs: number): void {
     if (nowMs - this.#lastTickMs > this.#stallThresholdMs) this.#reset();
     this.#lastTickMs = nowMs;
   }
@@ -91,7 +91,7 @@ export class LeaderLease {
     this.#revokedTerm = term;
   }
 
-  holds(nowMs: number): boolean {
+  isValid(nowMs: number): boolean {
     const isLate = nowMs - this.#lastTickMs > this.#stallThresholdMs;
     return (
       this.#term !== this.#revokedTerm && !isLate && nowMs < this.#leaseStartMs + this.#durationMs

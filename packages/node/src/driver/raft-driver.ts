@@ -294,7 +294,7 @@ export class RaftDriver<Result> {
    * Always null unless `leaseReads` is set and this node is the leader.
    */
   leaseRead(): LogIndex | null {
-    if (this.#stopping || this.#lease?.holds(this.#clock.nowMs()) !== true) return null;
+    if (this.#stopping || this.#lease?.isValid(this.#clock.nowMs()) !== true) return null;
     const readIndex = this.#core.leaseReadIndex();
     return readIndex !== null && readIndex <= this.lastApplied ? readIndex : null;
   }
@@ -473,7 +473,7 @@ export class RaftDriver<Result> {
     this.#core.tick();
     if (this.#slowLinks.resumeTransfer()) this.#transfers.extendDeadlines(this.#tickCount);
     const view = this.#core.view();
-    this.#lease?.ticked(nowMs);
+    this.#lease?.onTick(nowMs);
     this.#lease?.observe(view, nowMs);
     this.#snapshots.tick();
     this.#proposals.expire(this.#tickCount, view.leaderId);

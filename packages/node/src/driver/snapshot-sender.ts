@@ -139,7 +139,7 @@ export class SnapshotSender {
   }
 
   acknowledged({ from, snapshotId, nextOffset }: SnapshotAck): void {
-    this.#transfers.get(from)?.acknowledged(snapshotId, nextOffset);
+    this.#transfers.get(from)?.onAcknowledged(snapshotId, nextOffset);
     this.#pump();
   }
 

@@ -223,7 +223,7 @@ export class SnapshotTaker {
         ? thresholdBytes
         : Math.max(OVERDUE_FACTOR * thresholdBytes, catchUpSnapshotBytes);
     if (this.#appliedBytes - this.#uncountedBytes(thresholdBytes) < allowedBytes) return;
-    if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
+    if (!this.#shouldWaitForFreedMemory()) this.#start(this.#lastApplied);
   }
 
   /**
@@ -269,7 +269,7 @@ export class SnapshotTaker {
    * snapshot retained. Under heavy load, snapshots would otherwise run back to back, and that
    * memory would never be freed. The delay ends at the latest when the log has doubled.
    */
-  #waitsForFreeing(): boolean {
+  #shouldWaitForFreedMemory(): boolean {
     if (this.#options.stateMachine.isFreeing !== true) return false;
     this.#appliedBytesAtWaitStart ??= this.#appliedBytes;
     return this.#appliedBytes < 2 * this.#appliedBytesAtWaitStart;

@@ -120,7 +120,7 @@ export class SnapshotTransfer {
   }
 
   /** The follower has stored all bytes before `nextOffset`, which may decrease after a restart. */
-  acknowledged(snapshotId: string, nextOffset: number): void {
+  onAcknowledged(snapshotId: string, nextOffset: number): void {
     const { reader } = this.#options;
     if (snapshotId !== reader.name.snapshotId || nextOffset > reader.totalBytes) return;
     this.#silentTicks = 0;

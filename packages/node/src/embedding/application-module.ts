@@ -16,7 +16,7 @@ const LINKED_SENTINEL = "linked";
  */
 export async function loadApplication(path: string): Promise<AnyApplication> {
   await requireFile(path);
-  const module = await attempt(
+  const module = await withConfigError(
     path,
     "failed to load",
     RUN_REMEDY,
@@ -24,12 +24,18 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
   );
   // A module that was compiled to CommonJS has its default export one level down.
   const exported: unknown = module.default?.default ?? module.default;
-  return await attempt(path, "does not provide an application", EXPORT_EXAMPLE, async () => {
-    if (exported === undefined) throw new Error("it has no default export");
-    const created = typeof exported === "function" ? await (exported as () => unknown)() : exported;
-    validate(created as AnyApplication);
-    return created as AnyApplication;
-  });
+  return await withConfigError(
+    path,
+    "does not provide an application",
+    EXPORT_EXAMPLE,
+    async () => {
+      if (exported === undefined) throw new Error("it has no default export");
+      const created =
+        typeof exported === "function" ? await (exported as () => unknown)() : exported;
+      validate(created as AnyApplication);
+      return created as AnyApplication;
+    },
+  );
 }
 
 /**
@@ -47,7 +53,7 @@ export async function checkApplicationModule(path: string): Promise<void> {
     pathToFileURL(path).href,
   ];
   const source = `import ${JSON.stringify(throwingModule)}; import application from ${JSON.stringify(target)};`;
-  await attempt(path, "failed to load", RUN_REMEDY, () =>
+  await withConfigError(path, "failed to load", RUN_REMEDY, () =>
     import(moduleUrl(source)).catch((error: unknown) => {
       if (error === LINKED_SENTINEL) return;
       const lacksExport = String(error).includes(`${target}' does not provide an export`);
@@ -61,14 +67,19 @@ function moduleUrl(source: string): string {
 }
 
 function requireFile(path: string): Promise<void> {
-  return attempt(path, "cannot be read", "the path of a JavaScript or TypeScript module", () => {
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-      throw new Error("no such file");
-    }
-  });
+  return withConfigError(
+    path,
+    "cannot be read",
+    "the path of a JavaScript or TypeScript module",
+    () => {
+      if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
+        throw new Error("no such file");
+      }
+    },
+  );
 }
 
-async function attempt<T>(
+async function withConfigError<T>(
   path: string,
   what: string,
   remedy: string,

@@ -40,11 +40,11 @@ export async function explainRefusal(
   // `otherHistory` means that the two nodes belong to separately bootstrapped clusters. If only the
   // peer has an origin, the peer's cluster is the established one. This node must have lost its
   // data and bootstrapped again.
-  const isNewerLineage =
+  const wasBootstrappedAgain =
     refusal.code === "otherHistory" &&
     !hasOrigin &&
     (await findMembersWithOrigin(config, dialer)).includes(peer);
-  if (refusal.code !== "wrongIncarnation" && !isNewerLineage) return null;
+  if (refusal.code !== "wrongIncarnation" && !wasBootstrappedAgain) return null;
   return lostDataError(
     config,
     `is not the data directory that ${peer} has on record for this member`,

@@ -1,7 +1,7 @@
 /** What `quorate/node` exports on Node.js versions before 24, which cannot load the SQLite binding. */
 import { checkClusterOptions } from "./check-options.ts";
 import type { ClusterOptions, DaemonCluster } from "./cluster-types.ts";
-import { startDaemons, WITHOUT_FAULTS } from "./start-daemons.ts";
+import { startDaemons, FAULT_METHOD_STUBS } from "./start-daemons.ts";
 
 export { ApplicationError } from "../kv/application-error.ts";
 
@@ -12,7 +12,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Daemon
   // These nodes are always daemons, but fault injection still requires the option `daemons`.
   // Without that option, a newer Node.js runs the nodes in this process and cannot inject faults,
   // and a test should behave the same on both.
-  return options.daemons === true ? cluster : { ...cluster, ...WITHOUT_FAULTS };
+  return options.daemons === true ? cluster : { ...cluster, ...FAULT_METHOD_STUBS };
 }
 
 export function startNode(): Promise<never> {

@@ -6,7 +6,7 @@ import { claimPorts, type PortClaim } from "@quorate/wire/net";
 import { createKeyOnThread } from "../security/issue-on-thread.ts";
 import { checkClusterOptions } from "./check-options.ts";
 import type { ClusterOptions, DaemonCluster, TestCluster } from "./cluster-types.ts";
-import { startDaemons, WITHOUT_FAULTS } from "./start-daemons.ts";
+import { startDaemons, FAULT_METHOD_STUBS } from "./start-daemons.ts";
 import type { RunningNode } from "./start-node.ts";
 import { startNode } from "./start-node.ts";
 
@@ -30,7 +30,7 @@ export async function startCluster(
   const size = options.size ?? 3;
   const portClaim = await claimPorts(2 * size);
   try {
-    return { ...(await startEmbedded(options, portClaim)), ...WITHOUT_FAULTS };
+    return { ...(await startEmbedded(options, portClaim)), ...FAULT_METHOD_STUBS };
   } catch (error) {
     portClaim.release();
     throw error;

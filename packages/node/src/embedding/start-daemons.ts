@@ -8,7 +8,7 @@ import { KeeperLink } from "./keeper-link.ts";
  * Stubs for the fault injection methods of a cluster that was started without `daemons`. Each
  * rejects.
  */
-export const WITHOUT_FAULTS: object = Object.fromEntries(
+export const FAULT_METHOD_STUBS: object = Object.fromEntries(
   ["leader", "kill", "restart", "pause", "resume", "partition", "heal"].map((name) => [
     name,
     () => Promise.reject(new Error(`${name}() needs startCluster({ daemons: true })`)),

@@ -13,7 +13,7 @@ import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
-import { beginLineage } from "../kv/snapshot/restored-state.ts";
+import { resetForRestoredCluster } from "../kv/snapshot/restored-state.ts";
 import { assert } from "../raft/index.ts";
 import type { InitialState } from "../storage/directory/waiting-directory.ts";
 
@@ -104,7 +104,7 @@ export class BackupLoader {
     }
     // Use at least 1, because index 0 would mean that there is no snapshot.
     const [index, term] = [Math.max(1, header.index), Math.max(1, header.term)];
-    beginLineage(state, revision, index);
+    resetForRestoredCluster(state, revision, index);
     const { unrecordedSinceMs: fromMs } = this.#plan;
     if (fromMs !== undefined) {
       // The backup has no record of certificates that were issued after it. Keep accepting those

@@ -61,7 +61,7 @@ export interface WaitingAssembly {
  * Wires up a node that has no data yet, and is waiting to form or join a cluster. The caller runs
  * the node, and must close its port before restarting it as a member.
  */
-export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
+export function assembleWaitingNode(options: WaitingOptions): WaitingAssembly {
   const { identity, clock, security, initialCluster } = options;
   const node = new WaitingNode({
     ...options,

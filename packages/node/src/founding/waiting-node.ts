@@ -23,8 +23,8 @@ import {
   checkReservation,
   withReservation,
 } from "./reservations.ts";
-import type { IntakeProgress } from "./restore-intake.ts";
-import { RestoreIntake } from "./restore-intake.ts";
+import type { ReceiveProgress } from "./backup-receiver.ts";
+import { BackupReceiver } from "./backup-receiver.ts";
 import { PollLoop } from "./poll-loop.ts";
 import type {
   DirectoryPlan,
@@ -68,7 +68,7 @@ const WAITING_FOR_RESTORE =
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
   readonly #loop: PollLoop;
-  readonly #intake: RestoreIntake;
+  readonly #backupReceiver: BackupReceiver;
   readonly #outcome = Promise.withResolvers<WaitOutcome>();
   #record: WaitingRecord;
   #waitReason: WaitingReason = "init";
@@ -81,14 +81,14 @@ export class WaitingNode {
     this.#options = options;
     this.#loop = new PollLoop(clock, () => this.#pollCluster().catch((error) => this.#fail(error)));
     const onBug = (error: unknown): void => this.#fail(error);
-    this.#intake = new RestoreIntake({ ...options, stage: directory.stage, onBug });
+    this.#backupReceiver = new BackupReceiver({ ...options, stage: directory.stage, onBug });
     this.#record = directory.record ?? {
       incarnation: randomHex(random, 32),
       suffix: randomHex(random, 6),
       reservations: [],
     };
     if (directory.record === null) directory.save(this.#record);
-    this.#noteRestore();
+    this.#waitForRestoreIfReserved();
   }
 
   /**
@@ -142,13 +142,13 @@ export class WaitingNode {
 
   stop(): void {
     this.#loop.stop();
-    void this.#intake.stop();
+    void this.#backupReceiver.stop();
   }
 
   /** Stops, and resolves once nothing is being written to the directory. */
   close(): Promise<void> {
     this.stop();
-    return this.#intake.stop();
+    return this.#backupReceiver.stop();
   }
 
   /** A member has dialed this node from `address`. */
@@ -176,7 +176,7 @@ export class WaitingNode {
    * Accepts a chunk of a backup. `quorate init --from` must first have reserved this node for
    * restoring that backup.
    */
-  upload(request: UploadRequest): IntakeProgress | Pick<ErrorReply, "code" | "message"> {
+  upload(request: UploadRequest): ReceiveProgress | Pick<ErrorReply, "code" | "message"> {
     const [reservation] = this.#record.reservations;
     if (
       !this.#checkStillWaiting() ||
@@ -188,7 +188,11 @@ export class WaitingNode {
         message: `${this.#options.name} is not reserved for this restore`,
       };
     }
-    const progress = this.#intake.accept(originOf(reservation), reservation.restore, request);
+    const progress = this.#backupReceiver.accept(
+      originOf(reservation),
+      reservation.restore,
+      request,
+    );
     return typeof progress === "string" ? { code: "invalid", message: progress } : progress;
   }
 
@@ -228,7 +232,7 @@ export class WaitingNode {
     const refusal = this.#checkSize(request) ?? checkReservation(reservations, request);
     if (refusal !== null) return refusal;
     this.#save({ ...this.#record, reservations: withReservation(reservations, request) });
-    this.#noteRestore();
+    this.#waitForRestoreIfReserved();
     return null;
   }
 
@@ -237,7 +241,7 @@ export class WaitingNode {
     return refuseForMemory({ ...restore, keys: 0 }, this.#options.memoryLimitBytes);
   }
 
-  #noteRestore(): void {
+  #waitForRestoreIfReserved(): void {
     const { restore } = this.#record.reservations[0] ?? {};
     if (restore === undefined) return;
     for (const { address } of restore.addresses) this.#options.search.learn(address);

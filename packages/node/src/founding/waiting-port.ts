@@ -14,7 +14,7 @@ import { CONNECTION_REQUEST_ID, isClientRequest } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import type { NativeClients } from "../api/native/native-clients.ts";
 import { LOGIN_DEADLINE_MS } from "../api/native/request-gate.ts";
-import { RequestIntake } from "../api/native/request-intake.ts";
+import { RequestAdmission } from "../api/native/request-admission.ts";
 import type { Owner } from "../budget/shares.ts";
 import { blankHello } from "../membership/node-hello.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -101,14 +101,14 @@ export class WaitingPort {
     const deadline =
       owner.kind === "stranger" ? clock.after(LOGIN_DEADLINE_MS, () => connection.close()) : null;
     const memory = clients.add(connection, owner);
-    const admission = new RequestIntake({
+    const admission = new RequestAdmission({
       clock,
       connection,
       memory,
       readScheduler: clients.readScheduler,
       // Backpressure: replies are built at once, so stop reading requests while too many reply
       // bytes are unread.
-      isHolding: () => connection.queuedBytes > UNREAD_MAX_BYTES,
+      isReadingBlocked: () => connection.queuedBytes > UNREAD_MAX_BYTES,
       checkLargeFrame: () => this.#checkAccess(connection, { type: "Upload" }),
       refuse: (requestId, refusal) => {
         const { code, message = code } = refusal;

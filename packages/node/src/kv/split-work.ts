@@ -15,7 +15,7 @@ import { TransactionRun } from "./transaction/transaction-run.ts";
  * budget of one part.
  */
 const PART_WORK = TURN_WORK / 4;
-const SWEPT_PER_STEP = 64;
+const CHANGES_FREED_PER_STEP = 64;
 /**
  * The CPU cost of writing a long key, in work units (ports/work.ts). Writes that exceed the budget
  * of one part are staged: made incrementally, and hidden from readers until all are done.
@@ -118,7 +118,7 @@ export class SplitWork {
     const endWork = versions.work + PART_WORK;
     this.#sweepBacklog += changes;
     while (this.#sweepBacklog > 0 && versions.work < endWork) {
-      const count = Math.min(this.#sweepBacklog, SWEPT_PER_STEP);
+      const count = Math.min(this.#sweepBacklog, CHANGES_FREED_PER_STEP);
       this.#sweepBacklog = versions.sweep(count, retainFrom) ? this.#sweepBacklog - count : 0;
     }
   }

@@ -47,7 +47,7 @@ const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
  */
 export class WorkEstimate {
   readonly #state: KvState;
-  readonly #scanEndWork: number;
+  readonly #measureUntilWork: number;
   /** The revision that the transaction starts from. */
   #revision = 0;
   /*
@@ -73,7 +73,7 @@ export class WorkEstimate {
    */
   constructor(state: KvState, scanWork: number) {
     this.#state = state;
-    this.#scanEndWork = state.versions.work + scanWork;
+    this.#measureUntilWork = state.versions.work + scanWork;
     this.#allowsLargeDeletes = hasFeature(state, "largeRevisions");
     this.#deletesLeft = this.#allowsLargeDeletes
       ? state.versions.keyCount
@@ -209,10 +209,10 @@ export class WorkEstimate {
     const part = {
       range: selection,
       moment: { revision, sub: Infinity },
-      endWork: this.#scanEndWork,
+      endWork: this.#measureUntilWork,
     };
     const isMeasured =
-      versions.work < this.#scanEndWork &&
+      versions.work < this.#measureUntilWork &&
       visitUntil(versions, part, (version) => {
         bytes += versions.bytesOf(version);
         return ++count <= LIMITS.scannedKeys.value;

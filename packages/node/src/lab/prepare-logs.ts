@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
-import { preparedEntry } from "../model/stepped/cluster-start.ts";
+import { initialLogEntry } from "../model/stepped/cluster-start.ts";
 
 /** A cluster's initial logs, for reproducing a figure of the Raft paper. */
 export interface PreparedLogs {
@@ -43,7 +43,11 @@ export async function prepareLogs({
       onFailure: reject,
     });
     const entries = log.map((term, at) =>
-      preparedEntry(at + 1, term, at + 1 === largeIndex ? RAFT_DEFAULTS.appendEntriesMaxBytes : 0),
+      initialLogEntry(
+        at + 1,
+        term,
+        at + 1 === largeIndex ? RAFT_DEFAULTS.appendEntriesMaxBytes : 0,
+      ),
     );
     storage.persist(
       { sequence: 1, hardState: { currentTerm, votedFor: null, commitIndex }, entries },

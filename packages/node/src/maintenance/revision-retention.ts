@@ -171,7 +171,7 @@ function freedBytesOf(store: OldVersions, version: number): number {
  * The most changes that one `findCutoff` call examines, which takes about 10 ms. Clients cannot
  * write this many changes between two calls, so the scan always catches up.
  */
-const STEP_CHANGES = 131_072;
+const CHANGES_PER_CALL_MAX = 131_072;
 
 /** The bytes attributed to the change that created `version`. */
 type SizeOf = (store: OldVersions, version: number) => number;
@@ -211,7 +211,7 @@ class CutoffFinder {
     const continues = last?.start === start && last.bytes < excessBytes;
     const scan = continues ? last : { start, next: start, bytes: 0 };
     this.#unfinishedScans.set(store, scan);
-    const end = Math.min(changes.end, scan.next + STEP_CHANGES);
+    const end = Math.min(changes.end, scan.next + CHANGES_PER_CALL_MAX);
     for (; scan.bytes < excessBytes && scan.next < end; scan.next++) {
       scan.bytes += this.#sizeOf(store, changes.versionAt(scan.next));
     }

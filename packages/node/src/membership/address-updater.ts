@@ -58,7 +58,7 @@ export class AddressUpdater {
       return;
     }
     if (before.role === "leader" && before.configuration !== view.configuration) {
-      this.#keepChosenAddresses(before, view);
+      this.#keepOperatorAddresses(before, view);
     }
     this.#configurationIndex = view.configurationIndex;
     const nowMs = this.#node.clock.nowMs();
@@ -72,7 +72,7 @@ export class AddressUpdater {
    * address before the member moves, while the member still advertises the old one. So that member
    * is not checked again until it restarts.
    */
-  #keepChosenAddresses(before: RaftView, view: RaftView): void {
+  #keepOperatorAddresses(before: RaftView, view: RaftView): void {
     const { roster } = this.#node;
     const members = allMembers(view.configuration);
     for (const id of allMembers(before.configuration)) {

@@ -49,7 +49,7 @@ export class CopyCheck {
     return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
   }
 
-  received(from: NodeId, message: RaftMessage): void {
+  onMessage(from: NodeId, message: RaftMessage): void {
     this.#acknowledgements.note(from, message, this.#node.driver.live);
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) {
       this.#persistPeerIdentity(from);

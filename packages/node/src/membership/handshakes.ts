@@ -28,7 +28,7 @@ const PEERS_FOR_CLIENTS_MAX = 16;
  * With this many epochs, it omits the peers, so that it fits in a frame. A cluster that has had so
  * many leaders has an origin.
  */
-const EPOCHS_BESIDE_PEERS_MAX = 32;
+const OMIT_PEERS_AT_EPOCH_COUNT = 32;
 
 interface HandshakeCallbacks {
   /**
@@ -239,7 +239,7 @@ export class Handshakes {
       this.#node.transport.recheck((peer) => (peer.from === from ? forkRefusal : null));
       return false;
     }
-    this.#copyCheck.received(from, message);
+    this.#copyCheck.onMessage(from, message);
     return true;
   }
 
@@ -334,7 +334,7 @@ export class Handshakes {
     const knownIncarnations = allMembers(driver.view().configuration).flatMap(
       (id) => this.#expectedIncarnation(id) ?? [],
     );
-    const peersMax = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
+    const peersMax = epochs.length < OMIT_PEERS_AT_EPOCH_COUNT ? PEERS_FOR_CLIENTS_MAX : 0;
     return trimToFit({
       ...ownHello,
       epochs,

@@ -75,7 +75,7 @@ export class JoinHandler {
     // Whether the original `member` is back, so that `learner` is no longer needed. A provisional
     // learner (one that no operator has confirmed) is then always removed. Any other is removed
     // only if `member` has the same address.
-    const displaces = (member: NodeId, learner: NodeId): boolean =>
+    const makesRedundant = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||
         addressIn(configuration, member) === addressIn(configuration, learner));
@@ -83,7 +83,9 @@ export class JoinHandler {
       (learner) =>
         nameOfMember(learner) !== learner &&
         this.#isSilent(learner) &&
-        membersWithSameName(learner, configuration).some((member) => displaces(member, learner)),
+        membersWithSameName(learner, configuration).some((member) =>
+          makesRedundant(member, learner),
+        ),
     );
     if (id !== undefined) void this.#propose({ kind: "remove", id });
   }

@@ -29,7 +29,7 @@ export interface NodeDirectory extends Storage {
    */
   peerIdentity(id: NodeId): PeerBoot | null;
   /** Durable when `done` is called. */
-  rememberPeer(id: NodeId, start: PeerBoot, done: () => void): void;
+  rememberPeer(id: NodeId, peerBoot: PeerBoot, done: () => void): void;
   /**
    * From now on, releases that do not support this store level (data format version) refuse to open
    * the directory.

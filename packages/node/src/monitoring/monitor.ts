@@ -18,7 +18,7 @@ import { registerState } from "./state-metrics.ts";
  * Minimum interval between two renderings of the metrics. More frequent scrapes share one result,
  * so that scraping cannot overload the node.
  */
-const RENDER_PAUSE_MS = 100;
+const RENDER_INTERVAL_MIN_MS = 100;
 
 export interface MonitorOptions {
   readonly clusterId: string;
@@ -125,7 +125,7 @@ export class Monitor {
 
   async #render(): Promise<string> {
     const { clock } = this.#options;
-    const pauseMs = Math.max(0, this.#lastRenderedAtMs + RENDER_PAUSE_MS - clock.nowMs());
+    const pauseMs = Math.max(0, this.#lastRenderedAtMs + RENDER_INTERVAL_MIN_MS - clock.nowMs());
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     this.#nextRendering = null;
     this.#lastRenderedAtMs = clock.nowMs();

@@ -1,5 +1,5 @@
 import type { AppendEntries, AppendEntriesReply, LogIndex, NodeId } from "@quorate/wire";
-import { requireAgreement } from "./contradiction.ts";
+import { assertAgreesWithCommitted } from "./contradiction.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, recordLeaderContact, isPlausibleLeader } from "./raft-state.ts";
 
@@ -16,10 +16,13 @@ export const UNAPPLIED_MAX_BYTES: number = 32 * 1024 * 1024;
  */
 export function handleAppendEntries(state: RaftState, from: NodeId, request: AppendEntries): void {
   if (!isPlausibleLeader(state, from, request.leaderId) || !isWellFormed(state, request)) return;
-  requireAgreement(state, from, { index: request.prevLogIndex, term: request.prevLogTerm });
+  assertAgreesWithCommitted(state, from, {
+    index: request.prevLogIndex,
+    term: request.prevLogTerm,
+  });
   for (const entry of request.entries) {
     if (entry.index > state.commitIndex) break;
-    requireAgreement(state, from, entry);
+    assertAgreesWithCommitted(state, from, entry);
   }
   becomeFollower(state, request.leaderId);
   recordLeaderContact(state);

@@ -14,7 +14,11 @@ export class ContradictionError extends Error {
  * @throws ContradictionError if the leader's `entry` conflicts with this server's committed
  * entries.
  */
-export function requireAgreement(state: RaftState, leaderId: NodeId, entry: EntryId): void {
+export function assertAgreesWithCommitted(
+  state: RaftState,
+  leaderId: NodeId,
+  entry: EntryId,
+): void {
   if (agreesWithCommitted(state, entry)) return;
   throw new ContradictionError(
     `entry ${entry.index}@${entry.term} of ${leaderId} contradicts the committed log`,

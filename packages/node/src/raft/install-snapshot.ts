@@ -1,6 +1,6 @@
 import type { InstallSnapshot, InstallSnapshotReply, LogIndex, NodeId } from "@quorate/wire";
 import { assert } from "./assert.ts";
-import { requireAgreement } from "./contradiction.ts";
+import { assertAgreesWithCommitted } from "./contradiction.ts";
 import { advanceCommitIndex } from "./leader.ts";
 import type { SnapshotPoint } from "./output.ts";
 import { entrySizeBytes } from "./raft-log.ts";
@@ -26,7 +26,7 @@ export function handleInstallSnapshot(
 ): void {
   if (!isPlausibleLeader(state, from, message.leaderId) || !isWellFormed(message)) return;
   const { lastIncludedIndex: index, lastIncludedTerm: term } = message;
-  requireAgreement(state, from, { index, term });
+  assertAgreesWithCommitted(state, from, { index, term });
   becomeFollower(state, message.leaderId);
   recordLeaderContact(state);
   if (logCoversSnapshot(state, message)) acknowledgeInstalled(state, from, message);

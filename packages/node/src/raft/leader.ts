@@ -13,7 +13,7 @@ import { sendHeartbeat, tickAnnouncements } from "./replication.ts";
 /** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) progress.silentTicks += 1;
-  const lacksMajority = isCutOff(state);
+  const lacksMajority = isLeaderWithoutQuorum(state);
   if (lacksMajority) {
     abortReads(state);
   } else if (!isQuorumActive(state, leader)) {
@@ -53,7 +53,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
  * - When an old trace is replayed. Only then is `revision`, the version of the core's behavior,
  * below 3.
  */
-export function isCutOff(state: RaftState): boolean {
+export function isLeaderWithoutQuorum(state: RaftState): boolean {
   const { leader, config, revision } = state;
   if (config.plainElections !== true || config.leaseReads || revision < 3) return false;
   return leader !== null && !isQuorumActive(state, leader);

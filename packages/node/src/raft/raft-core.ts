@@ -28,7 +28,7 @@ import { acknowledgeChunk, compactLog, installSnapshot, wouldCompact } from "./i
 import {
   advanceCommitIndex,
   deferFollowerTimeout,
-  isCutOff,
+  isLeaderWithoutQuorum,
   handleFollowerDown,
   tickLeader,
 } from "./leader.ts";
@@ -210,7 +210,7 @@ export class RaftCore implements LiveView {
    * committed.
    */
   propose(data: Uint8Array): ProposeResult {
-    if (isCutOff(this.#state)) return { kind: "notLeader", leaderId: null };
+    if (isLeaderWithoutQuorum(this.#state)) return { kind: "notLeader", leaderId: null };
     const state = this.#state;
     const { leader } = state;
     if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
@@ -422,7 +422,7 @@ export class RaftCore implements LiveView {
       role: state.role,
       currentTerm: state.currentTerm,
       votedFor: state.votedFor,
-      leaderId: isCutOff(state) ? null : state.leaderId,
+      leaderId: isLeaderWithoutQuorum(state) ? null : state.leaderId,
       commitIndex: state.commitIndex,
       lastApplied: state.lastApplied,
       firstLogIndex: log.firstIndex,

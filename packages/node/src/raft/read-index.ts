@@ -10,7 +10,7 @@ import { abortReads } from "./raft-state.ts";
  * round trips: one to the leader, the heartbeat round already in flight, and the round that
  * confirms this read.
  */
-const FORWARDED_READ_ELECTIONS = 3;
+const FORWARDED_READ_ELECTION_TIMEOUTS = 3;
 
 /**
  * Starts a read for this server's clients, and forwards it to the leader if necessary (Diss. §6.4).
@@ -33,7 +33,7 @@ export function requestRead(state: RaftState): RequestId {
 export function tickForwardedReads(state: RaftState): void {
   for (const [requestId, read] of state.forwardedReads) {
     read.elapsedTicks += 1;
-    if (read.elapsedTicks < FORWARDED_READ_ELECTIONS * state.config.electionTicks) continue;
+    if (read.elapsedTicks < FORWARDED_READ_ELECTION_TIMEOUTS * state.config.electionTicks) continue;
     state.forwardedReads.delete(requestId);
     state.outbox.abortedReads.push(requestId);
   }

@@ -48,7 +48,7 @@ export function handlePreVote(state: RaftState, from: NodeId, request: PreVote):
 function preVoteRefusal(state: RaftState, from: NodeId, request: PreVote): Refusal | null {
   if (request.candidateId !== from) return "wrongSender";
   if (request.term <= state.currentTerm) return "termReached";
-  return hasRecentLeader(state) ? "hearsLeader" : logRefusal(state, request);
+  return hasRecentLeader(state) ? "hearsLeader" : checkCandidateLog(state, request);
 }
 
 /**
@@ -67,9 +67,9 @@ export function handleRequestVote(state: RaftState, from: NodeId, request: Reque
 
 function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refusal | null {
   if (request.candidateId !== from) return "wrongSender";
-  if (state.votedFor === from) return logRefusal(state, request);
+  if (state.votedFor === from) return checkCandidateLog(state, request);
   if (state.votedFor !== null) return "alreadyVoted";
-  return isBoundByLease(state, request) ? "hearsLeader" : logRefusal(state, request);
+  return isBoundByLease(state, request) ? "hearsLeader" : checkCandidateLog(state, request);
 }
 
 /**
@@ -95,7 +95,7 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
  * entries to disk damage, `voteFloor` is where its log ended before, and the candidate's log must
  * be at least as up to date as that too.
  */
-function logRefusal(state: RaftState, request: PreVote | RequestVote): Refusal | null {
+function checkCandidateLog(state: RaftState, request: PreVote | RequestVote): Refusal | null {
   const last = { index: request.lastLogIndex, term: request.lastLogTerm };
   if (!state.log.isUpToDate(last)) return "logBehind";
   const meetsFloor = state.voteFloor === null || isAsUpToDate(last, state.voteFloor);

@@ -4,7 +4,7 @@ import { decodeCommand } from "../kv/commands/command-codec.ts";
 import { borrowApplication } from "../kv/application-copy.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { TURN_WORK } from "../ports/work.ts";
-import { collectDropped } from "../kv/memory/dropped-memory.ts";
+import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Chunks, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import type { RecoveredState } from "../raft/index.ts";
@@ -58,7 +58,7 @@ export class CopyWriter {
    *
    * @throws the error of the last attempt, once. The next call starts another.
    */
-  sizeOrStart(): number | null {
+  getSizeOrStartWriting(): number | null {
     const failure = this.#failure;
     this.#failure = null;
     if (failure !== null) throw failure;
@@ -89,7 +89,7 @@ export class CopyWriter {
   async #write(): Promise<void> {
     const { sealedData, application, log } = this.#options;
     // Garbage-collects the store that the node had as a member, before a second one is built.
-    collectDropped();
+    forceGarbageCollection();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
     const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));

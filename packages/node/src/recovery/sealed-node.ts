@@ -115,7 +115,7 @@ export class SealedNode {
   async #readCopy({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
     const { sealedData, copyWriter } = this.#options;
     try {
-      const sizeBytes = copyWriter.sizeOrStart();
+      const sizeBytes = copyWriter.getSizeOrStartWriting();
       const hasDataAtOffset = offset < (sizeBytes ?? 0);
       const data = hasDataAtOffset
         ? await sealedData.readCopy(offset, CHUNK_BYTES)

@@ -5,9 +5,9 @@ import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand, ListedChange } from "../kv/commands/kv-command.ts";
 import { memberText } from "./member-events.ts";
 
-const SHOWN_MAX_BYTES = 40;
+const PREVIEW_MAX_BYTES = 40;
 const COMMAND_MAX_BYTES = 120;
-const TEXT_MAX_UNITS = 240;
+const TEXT_MAX_LENGTH = 240;
 const LISTED_MAX = 6;
 
 /** Summarizes a log entry in one human-readable line. */
@@ -16,7 +16,7 @@ export function describeEntry({ index, term, kind, data }: LogEntry): DescribedE
     index,
     term,
     kind: kindLabel,
-    text: startOfText(text, TEXT_MAX_UNITS).toWellFormed(),
+    text: startOfText(text, TEXT_MAX_LENGTH).toWellFormed(),
   });
   if (kind === "noop") return describeAs("noop", `no-op: term ${term} begins`);
   if (kind === "configuration") {
@@ -97,5 +97,5 @@ function stepText(step: ListedChange | Operation): string {
 }
 
 function preview(bytes: Uint8Array): string {
-  return visibleStart(bytes, SHOWN_MAX_BYTES);
+  return visibleStart(bytes, PREVIEW_MAX_BYTES);
 }

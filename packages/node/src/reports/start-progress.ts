@@ -44,7 +44,7 @@ const LABELS: Readonly<Record<StartPart, string>> = {
 const PARTS = ["log", "snapshot"] as const satisfies readonly StartPart[];
 
 /** Bytes of each part. */
-type Bytes = Readonly<Record<StartPart, number>>;
+type BytesByPart = Readonly<Record<StartPart, number>>;
 
 /**
  * Reports startup progress to any command that waits for this node. The node does not listen yet
@@ -57,7 +57,7 @@ export class StartProgress {
   readonly #clock: Clock;
   readonly #path: string;
   readonly #bytesRead: Record<StartPart, number> = { log: 0, snapshot: 0 };
-  #totals: Bytes | null = null;
+  #totals: BytesByPart | null = null;
   #percent = 0;
   /**
    * The number of updates so far, written as `moves`. It makes the file change even while the
@@ -91,7 +91,7 @@ export class StartProgress {
   end(ownsDirectory: boolean): void {
     this.#timer.cancel();
     if (ownsDirectory || this.#hasWritten) {
-      attempt(() => rmSync(this.#path, { force: true }), undefined);
+      tryOrDefault(() => rmSync(this.#path, { force: true }), undefined);
     }
   }
 
@@ -128,7 +128,7 @@ export class StartProgress {
       moves: this.#updateCount,
     };
     // Fails silently if the disk is full or the directory does not exist yet.
-    const isWritten = attempt(() => this.#replace(JSON.stringify(fields)), false);
+    const isWritten = tryOrDefault(() => this.#replace(JSON.stringify(fields)), false);
     this.#hasWritten ||= isWritten;
   }
 
@@ -144,9 +144,11 @@ export class StartProgress {
     }
   }
 
-  #measure(): Bytes {
+  #measure(): BytesByPart {
     const folder = join(this.#directory, SNAPSHOTS_FOLDER);
-    const names = attempt(() => readdirSync(folder), []).filter((name) => name.endsWith(".snap"));
+    const names = tryOrDefault(() => readdirSync(folder), []).filter((name) =>
+      name.endsWith(".snap"),
+    );
     const sizes = names.map((name) => sizeOf(join(folder, name)));
     const snapshot = Math.max(0, ...sizes);
     return { log: sizeOf(join(this.#directory, DATABASE_FILE)), snapshot };
@@ -154,7 +156,7 @@ export class StartProgress {
 }
 
 /** At most 99: startup is complete only when the node replies. */
-function percentOf(read: Bytes, totals: Bytes): number {
+function percentOf(read: BytesByPart, totals: BytesByPart): number {
   let doneCost = 0;
   let totalCost = 0;
   for (const part of PARTS) {
@@ -165,12 +167,12 @@ function percentOf(read: Bytes, totals: Bytes): number {
 }
 
 function sizeOf(path: string): number {
-  return attempt(() => statSync(path).size, 0);
+  return tryOrDefault(() => statSync(path).size, 0);
 }
 
-function attempt<Result>(read: () => Result, otherwise: Result): Result {
+function tryOrDefault<Result>(action: () => Result, otherwise: Result): Result {
   try {
-    return read();
+    return action();
   } catch {
     return otherwise;
   }

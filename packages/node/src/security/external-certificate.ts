@@ -62,7 +62,7 @@ export async function checkExternalCertificate(
     throw fileError(certFile, `does not lead to a root CA in ${caFile.path}`, remedy);
   }
   const fileOf = (each: X509Certificate): TlsFile => (trusted.includes(each) ? caFile : certFile);
-  for (const each of [leaf, ...issuers]) checkTimes(fileOf(each), each, nowMs);
+  for (const each of [leaf, ...issuers]) checkValidityPeriod(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
     ca: trusted.map(String),
     // Put currently valid certificates first. The chain may have several certificates for the same
@@ -199,7 +199,7 @@ function isRoot(certificate: X509Certificate): boolean {
   return certificate.checkIssued(certificate);
 }
 
-function checkTimes(file: TlsFile, certificate: X509Certificate, nowMs: number): void {
+function checkValidityPeriod(file: TlsFile, certificate: X509Certificate, nowMs: number): void {
   const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (fromMs <= nowMs && nowMs < toMs) return;
   const what = isAuthority(certificate) ? "a CA" : "a certificate";

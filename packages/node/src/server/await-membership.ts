@@ -3,10 +3,10 @@ import { formatAddress, systemStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
-import { assembleWaiting } from "../founding/founding-assembly.ts";
+import { assembleWaitingNode } from "../founding/founding-assembly.ts";
 import type { WaitOutcome } from "../founding/waiting-node.ts";
 import type { AnyApplication } from "../kv/application.ts";
-import { collectDropped } from "../kv/memory/dropped-memory.ts";
+import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { CopyWriter } from "../recovery/copy-writer.ts";
@@ -77,12 +77,12 @@ export async function awaitMembership(
   await using resources = new AsyncDisposableStack();
   // Collect garbage on return. A restore may have left a whole store in memory, and the member is
   // about to load that state again from disk.
-  resources.defer(collectDropped);
+  resources.defer(forceGarbageCollection);
   resources.defer(() => directory.close());
   const security = createPortSecurity(config, dependencies);
   resources.defer(() => security.close());
   const limitBytes = memoryLimitBytes();
-  const waiting = assembleWaiting({
+  const waiting = assembleWaitingNode({
     ...config,
     security,
     identity: createIdentity(config, {}),

@@ -33,7 +33,7 @@ const LOCALHOST = /(?:^|\.)localhost\.?$/iu;
  * The node's host name does not resolve to this machine. Unlike a wrong IP address, this may be
  * temporary.
  */
-export class OwnNameError extends ListenError {
+export class OwnHostNameError extends ListenError {
   constructor(why: string, address: Address) {
     super(Object.assign(new Error(why), { code: "EADDRNOTAVAIL" }), address);
   }
@@ -88,7 +88,7 @@ export class ListenByName {
     this.#options = options;
   }
 
-  /** @throws ListenError; an {@link OwnNameError} if the name never resolved to this machine. */
+  /** @throws ListenError; an {@link OwnHostNameError} if the name never resolved to this machine. */
   async open(): Promise<void> {
     const { address, listen, stack } = this.#options;
     if (isIP(address.host) !== 0) {
@@ -97,7 +97,7 @@ export class ListenByName {
     }
     const deadlineMs = stack.nowMs() + WAIT_MS;
     for (let why = await this.#tryName(); why !== null; why = await this.#tryName()) {
-      if (stack.nowMs() >= deadlineMs) throw new OwnNameError(why, address);
+      if (stack.nowMs() >= deadlineMs) throw new OwnHostNameError(why, address);
       this.#warn(`cannot listen at ${formatAddress(address)} yet: ${why}; retrying`);
       await new Promise<void>((resolve) => stack.after(RETRY_MS, resolve));
     }

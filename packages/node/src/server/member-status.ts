@@ -28,7 +28,7 @@ import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts"
  * Refusal messages are truncated to this length, in UTF-16 code units. It is the limit for any
  * string in a protocol message.
  */
-const REFUSAL_MAX_UNITS = 512;
+const REFUSAL_MAX_LENGTH = 512;
 
 /** Number of most recent log entries that a status describes. */
 const LOG_TAIL_ENTRIES = 256;
@@ -90,7 +90,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     storageLoss: disk.loss,
     storageShortage: disk.loss ?? disk.shortage()?.what ?? null,
     retired: node.handshakes.isRetired,
-    exclusion: exclusion === null ? null : describeRefusal(exclusion).slice(0, REFUSAL_MAX_UNITS),
+    exclusion: exclusion === null ? null : describeRefusal(exclusion).slice(0, REFUSAL_MAX_LENGTH),
     origin: view.origin?.id ?? null,
     replaces: view.origin?.replaces ?? [],
     sessions: store.sessionCount,
@@ -129,7 +129,7 @@ function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): M
   const voting = new Set([...voters, ...votersOutgoing]);
   const isIncoming = (id: NodeId): boolean =>
     votersOutgoing.length > 0 && voters.includes(id) && !votersOutgoing.includes(id);
-  const etcdOf = (id: NodeId): Pick<MemberStatus, "etcdUrl"> => {
+  const etcdUrlField = (id: NodeId): Pick<MemberStatus, "etcdUrl"> => {
     const etcdUrl = handshakes.etcdUrlOf(id);
     return etcdUrl === undefined ? {} : { etcdUrl };
   };
@@ -139,7 +139,7 @@ function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): M
     voter: voting.has(id),
     role: memberRole(view.configuration, id),
     ...(isIncoming(id) ? { incoming: true as const } : {}),
-    ...etcdOf(id),
+    ...etcdUrlField(id),
     ...(voters.includes(id) && isProvisional(id, view.configuration)
       ? { provisional: true as const }
       : {}),
@@ -176,7 +176,7 @@ function contactStatus(contact: PeerContact): ContactStatus {
     connected,
     lastContactMs: lastContactMs === null ? null : Math.round(lastContactMs),
     roundTripMs: roundTripMs === null ? null : roundMs(roundTripMs),
-    refusal: refusal === null ? null : refusal.slice(0, REFUSAL_MAX_UNITS),
+    refusal: refusal === null ? null : refusal.slice(0, REFUSAL_MAX_LENGTH),
     ...(refusalCode === undefined ? {} : { refusalCode }),
   };
 }

@@ -201,7 +201,7 @@ export class NodeAssembly implements ServiceDependencies {
     this.proposer = new Proposer(this.driver, this.clusterClock, store, this.wallMs);
     this.access = new AccessControl(this);
     this.forwarder = new Forwarder(this);
-    this.backups = new BackupRequests(this, (run) => this.#guarded(run));
+    this.backups = new BackupRequests(this, (run) => this.#callApplication(run));
     this.recovery = new RecoveryHandler(this, options.sealing);
     this.router = new RequestRouter(this);
     this.service = new NodeService(this);
@@ -285,7 +285,9 @@ export class NodeAssembly implements ServiceDependencies {
     return buildStatus(this, {
       uptimeMs: Math.round(this.clock.nowMs() - this.#startedMs),
       residentBytes: this.#options.residentBytes(),
-      applicationHash: hashesApplication ? this.#guarded(() => this.store.applicationHash()) : null,
+      applicationHash: hashesApplication
+        ? this.#callApplication(() => this.store.applicationHash())
+        : null,
     });
   }
 
@@ -553,7 +555,7 @@ export class NodeAssembly implements ServiceDependencies {
    * Runs code that calls the application (a user-defined state machine). Returns null if it threw,
    * which stops the node.
    */
-  #guarded<Result>(run: () => Result): Result | null {
+  #callApplication<Result>(run: () => Result): Result | null {
     return this.#options.boundary === undefined ? run() : this.#options.boundary.run(run);
   }
 

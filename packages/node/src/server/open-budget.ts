@@ -12,7 +12,7 @@ import type { Log } from "../reports/log.ts";
 const WARN_EVERY_MS = 10_000;
 
 /** Creates the memory budget that all ports of a node share, from startup to shutdown. */
-export function openBudget(
+export function createMemoryBudget(
   { storeLimits = STORE_LIMITS }: NodeConfig,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): MemoryBudget {

@@ -77,7 +77,7 @@ async function findNameInCluster(config: NodeConfig, machine: Machine): Promise<
   const label = firstLabel(ownHostname);
   const matchByName = [
     members.filter((member) => hostOf(member) === ownHostname),
-    members.filter((member) => isShortFormOf(hostOf(member), ownHostname)),
+    members.filter((member) => isEitherShortFormOfOther(hostOf(member), ownHostname)),
     members.filter(({ id }) => [ownHostname, label].includes(id.toLowerCase())),
   ].find((found) => found.length === 1)?.[0];
   if (matchByName !== undefined) return matchByName.id;
@@ -121,7 +121,7 @@ function firstLabel(host: string): string {
  * Whether one host name is the other with a domain appended. True for `a` and `a.example`, false
  * for `a.east` and `a.west`.
  */
-function isShortFormOf(one: string, other: string): boolean {
+function isEitherShortFormOfOther(one: string, other: string): boolean {
   return one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 

@@ -45,12 +45,12 @@ import { FailureBoundary } from "./failure-boundary.ts";
 import { handOver } from "./hand-over.ts";
 import { type ListenByName, createPort } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
-import { openBudget } from "./open-budget.ts";
+import { createMemoryBudget } from "./open-budget.ts";
 import { openDirectory } from "./open-directory.ts";
 import { type OpenEtcd, openEtcd } from "./open-etcd.ts";
 import { monitoredNode, type OpenMonitor, openMonitor } from "./open-monitor.ts";
 import { withOwnName } from "./own-name.ts";
-import { StartingState } from "./starting-state.ts";
+import { StartupSnapshotLoader } from "./startup-snapshot-loader.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemRandom } from "./system-random.ts";
 import { takesContext } from "../kv/apply-signature.ts";
@@ -129,7 +129,7 @@ export async function startServer(
   const log = limitedLog(dependencies.log ?? silentLogger(), clock);
   // Open the TLS files first, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
-  const budget = openBudget(config, { clock, log });
+  const budget = createMemoryBudget(config, { clock, log });
   let monitor: OpenMonitor | null = null;
   let etcd: OpenEtcd | null = null;
   try {
@@ -170,9 +170,9 @@ async function openAndServe(
   dependencies.monitor?.enter({ kind: "loading" });
   dependencies.etcd?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
-  warnIfContextIsWithheld(application, log);
+  warnIfApplyGetsNoContext(application, log);
   const store = new KvStateMachine(application, clock);
-  const snapshotLoader = new StartingState(store, clock, log);
+  const snapshotLoader = new StartupSnapshotLoader(store, clock, log);
   let isDirectoryOpen = false;
   try {
     const storage = await openDirectory(config, onFailure, {
@@ -299,7 +299,7 @@ export class QuorateServer {
         this.halt(error);
         dependencies.onReplaced?.(error);
       },
-      sealing: this.#sealingFor(dependencies),
+      sealing: this.#createSealOptions(dependencies),
       trace: this.#trace,
       meter: this.#monitor?.meter,
       createCore: (...args) => this.#trace.createCore(...args),
@@ -399,7 +399,7 @@ export class QuorateServer {
     onReplaced?.(error);
   }
 
-  #sealingFor({ onSealed }: ServerDependencies): SealOptions | undefined {
+  #createSealOptions({ onSealed }: ServerDependencies): SealOptions | undefined {
     if (onSealed === undefined) return undefined;
     const { nodeId: name, dataDirectory } = this.#config;
     // Deferred, so that the reply to the seal request is sent first.
@@ -524,7 +524,7 @@ export class QuorateServer {
   }
 }
 
-function warnIfContextIsWithheld(application: { readonly apply: object } | null, log: Log): void {
+function warnIfApplyGetsNoContext(application: { readonly apply: object } | null, log: Log): void {
   if (application === null || takesContext(application.apply)) return;
   log.warn(
     { code: "application" },

@@ -17,7 +17,7 @@ export function errorReply(
     requestId,
     code,
     outcome,
-    message: describeLoss(node, code) ?? message ?? describeRefusal(code, leaderId),
+    message: describeLostFiles(node, code) ?? message ?? describeRefusal(code, leaderId),
     leaderId,
     // Prefer the address at which the peer was reached: the configured one may be out of date.
     leaderAddress:
@@ -34,7 +34,7 @@ export function errorReply(
  * The message for a `noLeader` error from a node that has lost its data files, and therefore
  * follows no leader. Clients try another node, or report this message.
  */
-function describeLoss(
+function describeLostFiles(
   { identity, disk }: ServiceDependencies,
   code: Refusal["code"],
 ): string | null {

@@ -43,7 +43,7 @@ interface Revocable {
   recheck(): Refusal | null;
 }
 
-export type GuardedWatch = OpenWatch & Revocable;
+export type RevocableWatch = OpenWatch & Revocable;
 
 /** A stream of a node's status and events. It sends nothing before `start`. */
 export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end"> & Revocable;
@@ -144,7 +144,7 @@ export class NodeService {
     request: WatchRequest,
     { caller }: RequestContext,
     sink: WatchSink,
-  ): GuardedWatch | Refusal {
+  ): RevocableWatch | Refusal {
     const watch = this.#authorize(request, caller) ?? this.#watches.open(request, sink);
     return "code" in watch ? watch : this.#revocable(watch, watch.request, caller);
   }

@@ -28,7 +28,7 @@ const LEASE_ID_BYTES = 64;
  * The size assumed for a reply when estimating it would cost as much as building it. The real size
  * is charged to the memory budget later.
  */
-const UNKNOWN_BYTES = 256 * 1024;
+const ASSUMED_REPLY_BYTES = 256 * 1024;
 
 type Condition<Request> = boolean | ((request: Request) => boolean);
 type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
@@ -104,7 +104,7 @@ interface Traits<Request, Copy = Request> {
 type SharedTraits = Traits<unknown, never>;
 
 /** The default traits: a small request that may change state, and has a small reply. */
-const CONTROL: SharedTraits = {
+const DEFAULT_TRAITS: SharedTraits = {
   action: null,
   carriesPassword: false,
   audit: "ifAdministrative",
@@ -122,10 +122,10 @@ const CONTROL: SharedTraits = {
   growsStore: false,
   work: null,
 };
-const READ: SharedTraits = { ...CONTROL, isReadOnly: true };
-const LARGE_READ: SharedTraits = { ...READ, replyBytes: () => UNKNOWN_BYTES };
+const READ: SharedTraits = { ...DEFAULT_TRAITS, isReadOnly: true };
+const LARGE_READ: SharedTraits = { ...READ, replyBytes: () => ASSUMED_REPLY_BYTES };
 const LEASE_READ: SharedTraits = { ...READ, usesLeadersStore: true, reservesReply: "ifForwarded" };
-const WRITE: SharedTraits = { ...CONTROL, usesLeadersStore: true };
+const WRITE: SharedTraits = { ...DEFAULT_TRAITS, usesLeadersStore: true };
 
 const pendingBytesWithFrame = (_request: unknown, bodyBytes: number): number =>
   REQUEST_BYTES + bodyBytes;
@@ -196,7 +196,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     isEssential: true,
   },
   Apply: {
-    ...CONTROL,
+    ...DEFAULT_TRAITS,
     pendingBytes: pendingBytesWithFrame,
     replyBytes: (_request, store) => store.applicationCost.replyBytes,
     work: (_request, _estimate, store) => store.applicationCost.commandWork,
@@ -230,7 +230,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
       request.keysAfter === undefined
         ? request
         : { ...request, keysAfter: new Uint8Array(request.keysAfter) },
-    replyBytes: ({ keys }) => (keys ? UNKNOWN_BYTES : 0),
+    replyBytes: ({ keys }) => (keys ? ASSUMED_REPLY_BYTES : 0),
     isScan: ({ keys }) => keys,
   },
   Leases: {
@@ -242,19 +242,19 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
 
   // These four are essential because deletes depend on them. To delete keys, a client needs a
   // session, and needs `Status` to find the leader.
-  OpenSession: { ...CONTROL, isEssential: true },
-  KeepSession: { ...CONTROL, isEssential: true },
-  CloseSession: { ...CONTROL, isEssential: true },
+  OpenSession: { ...DEFAULT_TRAITS, isEssential: true },
+  KeepSession: { ...DEFAULT_TRAITS, isEssential: true },
+  CloseSession: { ...DEFAULT_TRAITS, isEssential: true },
   Status: { ...READ, isEssential: true },
   Subscribe: READ,
-  Cancel: CONTROL,
-  EnableForwarding: CONTROL,
+  Cancel: DEFAULT_TRAITS,
+  EnableForwarding: DEFAULT_TRAITS,
 
-  Authenticate: { ...CONTROL, carriesPassword: true },
-  ActAs: CONTROL,
+  Authenticate: { ...DEFAULT_TRAITS, carriesPassword: true },
+  ActAs: DEFAULT_TRAITS,
   ReadAccess: LARGE_READ,
   ChangeAccess: {
-    ...CONTROL,
+    ...DEFAULT_TRAITS,
     carriesPassword: ({ changes }) =>
       changes.some((change) => "password" in change && change.password !== null),
     auditDetail: ({ changes }) => changesText(changes),
@@ -262,26 +262,26 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   },
 
   ChangeMembers: {
-    ...CONTROL,
+    ...DEFAULT_TRAITS,
     auditDetail: membersChangeText,
     pendingBytes: pendingBytesWithFrame,
   },
-  MoveLeader: { ...CONTROL, auditDetail: ({ target }) => `to ${target ?? "any voter"}` },
-  FinishUpgrade: { ...CONTROL, auditDetail: ({ dryRun }) => (dryRun ? "dry run" : null) },
-  Found: { ...CONTROL, audit: "folded" },
-  Upload: { ...CONTROL, audit: "folded" },
-  Join: { ...CONTROL, audit: "folded" },
-  Recover: { ...CONTROL, audit: "folded" },
+  MoveLeader: { ...DEFAULT_TRAITS, auditDetail: ({ target }) => `to ${target ?? "any voter"}` },
+  FinishUpgrade: { ...DEFAULT_TRAITS, auditDetail: ({ dryRun }) => (dryRun ? "dry run" : null) },
+  Found: { ...DEFAULT_TRAITS, audit: "folded" },
+  Upload: { ...DEFAULT_TRAITS, audit: "folded" },
+  Join: { ...DEFAULT_TRAITS, audit: "folded" },
+  Recover: { ...DEFAULT_TRAITS, audit: "folded" },
   ReadCopy: { ...LARGE_READ, audit: "folded" },
 
   OpenBackup: { ...READ, audit: "folded" },
   ReadBackup: LARGE_READ,
-  CloseBackup: { ...CONTROL, isEssential: true },
+  CloseBackup: { ...DEFAULT_TRAITS, isEssential: true },
   ReadEntries: LARGE_READ,
 
-  SetFaults: CONTROL,
-  ExpireTimer: CONTROL,
-  AimFault: { ...CONTROL, auditDetail: ({ fault }) => fault?.kind ?? "remove all" },
+  SetFaults: DEFAULT_TRAITS,
+  ExpireTimer: DEFAULT_TRAITS,
+  AimFault: { ...DEFAULT_TRAITS, auditDetail: ({ fault }) => fault?.kind ?? "remove all" },
   ReadLog: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
   ReadTrace: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
   Measure: READ,

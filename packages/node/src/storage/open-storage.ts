@@ -14,7 +14,7 @@ import type { DirectoryListener } from "./contracts/directory-listener.ts";
 import { DirectoryGuard } from "./failures/directory-guard.ts";
 import { DirectoryLock, lockedError, readLock } from "./directory/directory-lock.ts";
 import { findSnapshots } from "./snapshot/find-snapshots.ts";
-import { OpeningSnapshot } from "./snapshot/opening-snapshot.ts";
+import { SnapshotPrefetcher } from "./snapshot/snapshot-prefetcher.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
 import { SqliteStorage } from "./sqlite-storage.ts";
 import type { OpenedDirectory } from "./sqlite-storage.ts";
@@ -130,7 +130,7 @@ async function readDirectory(
   const folder = join(guard.directory, SNAPSHOTS_FOLDER);
   // A large snapshot is slow to read, so start on it before the database confirms that it is the
   // current one.
-  const snapshot = new OpeningSnapshot(folder, listener);
+  const snapshot = new SnapshotPrefetcher(folder, listener);
   const reading = readDatabase(
     worker,
     (point) => void snapshot.open(point),

@@ -22,7 +22,7 @@ const LOG_RESERVE_FILE = `${DATABASE_FILE}${UNFINISHED_SUFFIX}${RESERVE_FILE}`;
  * The log gets a reserve only with this much free space, so that the reserve does not itself cause
  * a shortage.
  */
-const LOG_RESERVE_FROM_BYTES = 3 * RESERVE_BYTES;
+const LOG_RESERVE_MIN_FREE_BYTES = 3 * RESERVE_BYTES;
 const BTRFS_TYPE = 0x9123683e;
 
 /** The space on the file system of the snapshots. */
@@ -105,7 +105,7 @@ export class DataVolume implements Volume {
       if (!shouldExist) return;
       await this.#fill(path);
       const { logFreeBytes = 0 } = (await this.#measureSpace()) ?? {};
-      if (logFreeBytes > LOG_RESERVE_FROM_BYTES) await this.#fill(logPath);
+      if (logFreeBytes > LOG_RESERVE_MIN_FREE_BYTES) await this.#fill(logPath);
     };
     this.#disk.run("reserving space", change, () => {
       this.#isChangingReserve = false;

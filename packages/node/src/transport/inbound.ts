@@ -6,7 +6,7 @@ import { ConnectionError } from "@quorate/wire/net";
 export const BULK_CAPABILITY = "bulk";
 
 /** The connections that peers dialed: per peer, one for messages and one for snapshots. */
-export class Inbound {
+export class InboundConnections {
   readonly #connections = new Map<string, Connection>();
   readonly #failedDialRounds = new WeakMap<Connection, number>();
 
@@ -19,13 +19,13 @@ export class Inbound {
     for (const other of this.connectionsFrom(from)) {
       if (other.remoteHello.bootId === bootId) continue;
       this.#connections.delete(keyOf(other));
-      end(other, `${from} connected from another process`);
+      destroyWithReason(other, `${from} connected from another process`);
     }
     const key = keyOf(connection);
     const older = this.#connections.get(key);
     this.#connections.set(key, connection);
     if (older === undefined) return;
-    end(older, `${connection.remoteHello.from} opened a newer connection`);
+    destroyWithReason(older, `${connection.remoteHello.from} opened a newer connection`);
   }
 
   isCurrent(connection: Connection): boolean {
@@ -76,7 +76,7 @@ export class Inbound {
 
   /** Closes the connections from `id`. */
   closeFrom(id: NodeId, why: string): void {
-    for (const connection of this.connectionsFrom(id)) end(connection, why);
+    for (const connection of this.connectionsFrom(id)) destroyWithReason(connection, why);
   }
 
   close(): void {
@@ -90,7 +90,7 @@ export class Inbound {
   }
 }
 
-function end(connection: Connection, message: string): void {
+function destroyWithReason(connection: Connection, message: string): void {
   connection.destroy(new ConnectionError("closed", connection.remoteAddress, { message }));
 }
 

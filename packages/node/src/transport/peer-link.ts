@@ -49,7 +49,7 @@ export interface PeerLinkOptions {
   /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
   /** The identity of the peer process that was last admitted; null if the peer has never connected. */
-  readonly start: () => PeerBoot | null;
+  readonly currentPeerBoot: () => PeerBoot | null;
   /** Validates the Hello that the dialed node replied with. */
   readonly validate: (hello: Hello) => HelloRefused | null;
   readonly limits: PeerLinkLimits;
@@ -386,7 +386,7 @@ export class PeerLink {
    * started from a copy of its data directory.
    */
   #isCurrentPeerProcess({ remoteHello }: Connection): boolean {
-    return isSameServer(remoteHello, this.#options.start());
+    return isSameServer(remoteHello, this.#options.currentPeerBoot());
   }
 
   /** A handshake needs both directions, so a dial on a cut link could only time out. */

@@ -7,7 +7,7 @@ import { AddressCandidates } from "./address-candidates.ts";
 
 export interface PeerOptions extends Omit<
   PeerLinkOptions,
-  "peer" | "hello" | "candidates" | "start"
+  "peer" | "hello" | "candidates" | "currentPeerBoot"
 > {
   readonly id: NodeId;
   readonly addresses: PeerAddresses;
@@ -96,7 +96,7 @@ export class Peer {
       ...this.#options,
       candidates: this.#candidates,
       peer: id,
-      start: () => this.#lastAdmittedIdentity,
+      currentPeerBoot: () => this.#lastAdmittedIdentity,
       hello: () => helloTo(id, bulk),
       limits: bulk ? { ...limits, queueMaxBytes: bulkMaxBytes } : limits,
       events: bulk ? NO_EVENTS : events,

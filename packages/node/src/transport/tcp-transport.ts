@@ -16,7 +16,7 @@ import { assert } from "../raft/index.ts";
 import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
 import { describeRefusal, isFromCopy } from "./copy-refusal.ts";
-import { Inbound } from "./inbound.ts";
+import { InboundConnections } from "./inbound.ts";
 import { LinkFaultInjector } from "./link-fault-injector.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 import type { CutDirections, PeerLink } from "./peer-link.ts";
@@ -113,7 +113,7 @@ export interface PeerContact {
 export class TcpTransport implements Transport {
   readonly #options: TcpTransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #inbound = new Inbound();
+  readonly #inbound = new InboundConnections();
   readonly #faults: LinkFaultInjector;
   /**
    * Delays every incoming message by `messageDelayMs`, independently of injected faults. Null if

@@ -19,7 +19,7 @@ function lease(): LeaderLease {
 
 /** Ticks up to `toMs`, so that the loop never seems late. */
 function tickTo(one: LeaderLease, toMs: number, fromMs = 0): void {
-  for (let ms = fromMs; ms <= toMs; ms += 10) one.ticked(ms);
+  for (let ms = fromMs; ms <= toMs; ms += 10) one.onTick(ms);
 }
 
 // Rules: 48
@@ -27,12 +27,12 @@ test("LeaderLease: starts when the heartbeat round is sent, not when it is ackno
   const one = lease();
   one.observe({ ...LEADING, round: 1 }, 100);
   tickTo(one, 150);
-  assert.equal(one.holds(150), false, "nobody has echoed it");
+  assert.equal(one.isValid(150), false, "nobody has echoed it");
   one.observe({ ...LEADING, round: 2 }, 150);
   one.observe({ ...LEADING, round: 2, confirmedRound: 1 }, 160);
   tickTo(one, 320, 160);
-  assert.equal(one.holds(100 + LEASE_MS - 1), true);
-  assert.equal(one.holds(100 + LEASE_MS), false);
+  assert.equal(one.isValid(100 + LEASE_MS - 1), true);
+  assert.equal(one.isValid(100 + LEASE_MS), false);
 });
 
 test("LeaderLease: each acknowledged heartbeat round renews the lease", () => {
@@ -41,8 +41,8 @@ test("LeaderLease: each acknowledged heartbeat round renews the lease", () => {
   one.observe({ ...LEADING, round: 2 }, 150);
   one.observe({ ...LEADING, round: 3, confirmedRound: 2 }, 200);
   tickTo(one, 370);
-  assert.equal(one.holds(150 + LEASE_MS - 1), true);
-  assert.equal(one.holds(150 + LEASE_MS), false);
+  assert.equal(one.isValid(150 + LEASE_MS - 1), true);
+  assert.equal(one.isValid(150 + LEASE_MS), false);
 });
 
 // Rules: 48
@@ -51,11 +51,11 @@ test("LeaderLease: ends when the leader steps down, and does not carry over to a
   one.observe({ ...LEADING, round: 1 }, 0);
   one.observe({ ...LEADING, round: 1, confirmedRound: 1 }, 10);
   tickTo(one, 10);
-  assert.equal(one.holds(10), true);
+  assert.equal(one.isValid(10), true);
   one.observe({ ...LEADING, role: "follower" }, 10);
-  assert.equal(one.holds(10), false);
+  assert.equal(one.isValid(10), false);
   one.observe({ ...LEADING, currentTerm: 5 }, 10);
-  assert.equal(one.holds(10), false);
+  assert.equal(one.isValid(10), false);
 });
 
 test("LeaderLease: starting a leadership transfer disables the lease for the rest of the term (rule 48)", () => {
@@ -63,10 +63,10 @@ test("LeaderLease: starting a leadership transfer disables the lease for the res
   one.observe({ ...LEADING, round: 1, transferTarget: "n2" }, 0);
   one.observe({ ...LEADING, round: 2, confirmedRound: 2 }, 10);
   tickTo(one, 10);
-  assert.equal(one.holds(10), false, "the target may still campaign, and voters obey it");
+  assert.equal(one.isValid(10), false, "the target may still campaign, and voters obey it");
   one.observe({ ...LEADING, currentTerm: 4, round: 1 }, 10);
   one.observe({ ...LEADING, currentTerm: 4, round: 1, confirmedRound: 1 }, 10);
-  assert.equal(one.holds(10), true);
+  assert.equal(one.isValid(10), true);
 });
 
 // Rules: 48
@@ -74,9 +74,9 @@ test("LeaderLease: an event loop stall invalidates the lease", () => {
   const one = lease();
   one.observe({ ...LEADING, round: 1 }, 0);
   one.observe({ ...LEADING, round: 1, confirmedRound: 1 }, 0);
-  one.ticked(10);
-  assert.equal(one.holds(70), true);
-  assert.equal(one.holds(71), false, "late by more than a heartbeat");
-  one.ticked(80);
-  assert.equal(one.holds(80), false, "and what was known before is not relied on");
+  one.onTick(10);
+  assert.equal(one.isValid(70), true);
+  assert.equal(one.isValid(71), false, "late by more than a heartbeat");
+  one.onTick(80);
+  assert.equal(one.isValid(80), false, "and what was known before is not relied on");
 });

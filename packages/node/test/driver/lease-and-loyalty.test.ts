@@ -93,8 +93,8 @@ function leaseMs({ heartbeatTicks, electionTicks }: Timing): number {
   lease.observe(leads, 0);
   lease.observe({ ...leads, confirmedRound: 1 }, 0);
   for (let ms = 0; ; ms++) {
-    lease.ticked(ms);
-    if (!lease.holds(ms)) return ms;
+    lease.onTick(ms);
+    if (!lease.isValid(ms)) return ms;
   }
 }
 

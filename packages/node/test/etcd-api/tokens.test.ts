@@ -7,7 +7,12 @@ import {
   retireClusterKey,
   rotateClusterKey,
 } from "@quorate/wire/pki";
-import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
+import {
+  DAY_MS,
+  revocationList,
+  issueTestCertificate,
+  TODAY_MS,
+} from "@quorate/testkit/outside-ca";
 import { TOKEN_IDLE_MS, TOKEN_LIFETIME_MS, Tokens } from "../../src/api/etcd/tokens/tokens.ts";
 import type { TlsCredentials } from "../../src/security/tls-identity.ts";
 
@@ -51,14 +56,14 @@ test("an auth token is accepted only if signed with a member's certificate from 
     assert.equal(n1.check(signer.issue()), null);
   }
 
-  const root = await sign({ name: "root", isCa: true });
+  const root = await issueTestCertificate({ name: "root", isCa: true });
   const signedAs = async (uri: string, issuer = root) => {
-    const { cert, key } = await sign({ name: "n1", issuer, uris: [uri] });
+    const { cert, key } = await issueTestCertificate({ name: "n1", issuer, uris: [uri] });
     return nodeWith({ ca: [root.cert], cert: issuer === root ? cert : cert + issuer.cert, key });
   };
   const own = await signedAs("quorate://test/node/n1");
-  const intermediate = await sign({ name: "team", issuer: root, isCa: true });
-  const noCa = await sign({ name: "alice", issuer: root });
+  const intermediate = await issueTestCertificate({ name: "team", issuer: root, isCa: true });
+  const noCa = await issueTestCertificate({ name: "alice", issuer: root });
   assert.deepEqual(
     own.check((await signedAs("quorate://test/node/n1", intermediate)).issue()),
     ALICE,
@@ -108,8 +113,12 @@ test("an auth token survives a cluster key rotation, and becomes invalid when th
 });
 
 test("a cached auth token becomes invalid when the trusted CA expires", async () => {
-  const root = await sign({ name: "root", isCa: true, days: [-1, 1] });
-  const own = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
+  const root = await issueTestCertificate({ name: "root", isCa: true, days: [-1, 1] });
+  const own = await issueTestCertificate({
+    name: "n1",
+    issuer: root,
+    uris: ["quorate://test/node/n1"],
+  });
   const n1 = nodeWith({ ...own, ca: [root.cert] });
   n1.state.nowMs += DAY_MS - 1;
   const token = n1.issue();

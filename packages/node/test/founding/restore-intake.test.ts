@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { refuseForMemory } from "@quorate/wire/founding";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
-import { RestoreIntake } from "../../src/founding/restore-intake.ts";
+import { BackupReceiver } from "../../src/founding/backup-receiver.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 import { StagedRestore } from "../../src/storage/directory/staged-restore.ts";
 import { DirectoryGuard } from "../../src/storage/failures/directory-guard.ts";
@@ -14,7 +14,7 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
   const directory = temporaryFolder(t);
   const stage = new StagedRestore(new DirectoryGuard(directory));
   const log = { debug: () => undefined, info: () => undefined, warn: () => undefined };
-  const intake = new RestoreIntake({
+  const intake = new BackupReceiver({
     stage,
     clock: systemClock,
     log,

@@ -6,7 +6,7 @@ import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import { Trace } from "../../../sim/src/machine/trace.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import { SimStreams } from "../../../sim/src/network/sim-streams.ts";
-import { CALM_STREAMS } from "../../../sim/src/network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../../../sim/src/network/stream-faults.ts";
 
 /** The simulator's sockets and time without a cluster, for tests of connections. */
 export class SimulatedNetwork {
@@ -15,7 +15,7 @@ export class SimulatedNetwork {
     this.scheduler,
     new SeededRandom("network"),
     { trace: new Trace(this.scheduler, null), coverage: new Coverage() },
-    { ...CALM_STREAMS, windowBytes: 4_000_000 },
+    { ...HEALTHY_STREAMS, windowBytes: 4_000_000 },
   );
 
   get nowMs(): number {

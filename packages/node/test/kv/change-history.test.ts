@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HistoryCursor, Principal, RecordedChange } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, LIMITS } from "@quorate/wire";
-import { Authors, AUTHORS_MAX } from "../../src/kv/state/authors.ts";
+import { Authors, AUTHOR_TABLE_CAPACITY } from "../../src/kv/state/authors.ts";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { wallClockOf } from "../../src/kv/commands/time-codec.ts";
@@ -258,13 +258,13 @@ test("history: an arbitrary cursor returns no keys outside the requested range",
 });
 
 test("key history: when the table of authors is full, deleted users are evicted and their ids are never reused", () => {
-  assert.ok(AUTHORS_MAX > LIMITS.users.value);
+  assert.ok(AUTHOR_TABLE_CAPACITY > LIMITS.users.value);
   const authors = new Authors();
   const numberOf = (name: string) =>
     authors.numberOf({ name }, { hasUser: (one) => one === "ann" });
   const [ann, first] = [numberOf("ann"), numberOf("gone")];
-  for (let count = 0; count < 2 * AUTHORS_MAX; count++) numberOf(`job-${count}`);
-  assert.equal(authors.list().length, AUTHORS_MAX);
+  for (let count = 0; count < 2 * AUTHOR_TABLE_CAPACITY; count++) numberOf(`job-${count}`);
+  assert.equal(authors.list().length, AUTHOR_TABLE_CAPACITY);
   assert.deepEqual([authors.nameOf(ann), authors.nameOf(first)], ["ann", null]);
   assert.notEqual(numberOf("gone"), first);
 });

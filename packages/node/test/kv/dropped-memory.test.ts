@@ -7,8 +7,8 @@ const MODULE = new URL("../../src/kv/memory/dropped-memory.ts", import.meta.url)
 test("noteDropped: dropped buffers are garbage-collected even in a process that allocates nothing", () => {
   const program = `
     import { setTimeout as pause } from "node:timers/promises";
-    import { noteDropped, takeOverCollections } from ${JSON.stringify(MODULE)};
-    takeOverCollections();
+    import { noteDropped, enableManualGc } from ${JSON.stringify(MODULE)};
+    enableManualGc();
     for (let round = 0; round < 2; round++) {
       const dropped = new WeakRef(new SharedArrayBuffer(2 ** 25));
       await pause(1);
@@ -25,8 +25,8 @@ test("when a buffer is dropped during incremental GC marking, an additional garb
     import { constants, PerformanceObserver } from "node:perf_hooks";
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";
     import { setFlagsFromString } from "node:v8";
-    import { noteDropped, takeOverCollections } from ${JSON.stringify(MODULE)};
-    takeOverCollections();
+    import { noteDropped, enableManualGc } from ${JSON.stringify(MODULE)};
+    enableManualGc();
     const seen = new Set();
     new PerformanceObserver((list) => {
       for (const { detail } of list.getEntries()) seen.add(detail.kind);

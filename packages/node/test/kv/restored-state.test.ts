@@ -5,13 +5,13 @@ import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvState } from "../../src/kv/state/kv-state.ts";
 import { KvSnapshot } from "../../src/kv/snapshot/kv-snapshot.ts";
-import { beginLineage } from "../../src/kv/snapshot/restored-state.ts";
+import { resetForRestoredCluster } from "../../src/kv/snapshot/restored-state.ts";
 
 const FIRST = 1_800_000_000_000_000;
 const KEY = Uint8Array.of(1);
 
 function restored(state: KvState): KvStateMachine {
-  beginLineage(state, FIRST, 9);
+  resetForRestoredCluster(state, FIRST, 9);
   const snapshot = new KvSnapshot(state, null, () => undefined);
   const store = new KvStateMachine();
   const restorer = store.restore();

@@ -3,15 +3,25 @@ import { createPrivateKey } from "node:crypto";
 import { test } from "node:test";
 
 import type { CertificateAndKey, CertificateOptions } from "@quorate/testkit/outside-ca";
-import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
+import {
+  DAY_MS,
+  revocationList,
+  issueTestCertificate,
+  TODAY_MS,
+} from "@quorate/testkit/outside-ca";
 import { checkTlsMaterial } from "../../src/security/tls-material.ts";
 import { WatchedFiles } from "./watched-files.ts";
 
 const N1 = "quorate://prod/node/n1";
-const root = await sign({ name: "root", isCa: true });
-const middle = await sign({ name: "middle", isCa: true, issuer: root, days: [-1, 1000] });
+const root = await issueTestCertificate({ name: "root", isCa: true });
+const middle = await issueTestCertificate({
+  name: "middle",
+  isCa: true,
+  issuer: root,
+  days: [-1, 1000],
+});
 const nodeWith = (wanted: Partial<CertificateOptions> = {}): Promise<CertificateAndKey> =>
-  sign({ name: "n1", issuer: root, uris: [N1], days: [-1, 365], ...wanted });
+  issueTestCertificate({ name: "n1", issuer: root, uris: [N1], days: [-1, 365], ...wanted });
 const node = await nodeWith();
 
 function filesOf({ cert, key }: CertificateAndKey, more = {}): Record<string, string> {
@@ -76,7 +86,7 @@ test("external CA: a node warns of upcoming expiry, except for a fresh short-liv
   const warningsOf = (files: Record<string, string>): Promise<string[]> =>
     checkTlsMaterial(new WatchedFiles(t, files).config, TODAY_MS);
   assert.deepEqual(await warningsOf(filesOf(await nodeWith({ days: [-1, 1] }))), []);
-  const ca = await sign({ name: "ca", isCa: true, days: [-900, 179] });
+  const ca = await issueTestCertificate({ name: "ca", isCa: true, days: [-900, 179] });
   const leaf = await nodeWith({ issuer: ca, days: [-300, 29] });
   const more = { "tls-ca": ca.cert, "tls-crl": await revocationList(ca, [], [-30, 6]) };
   assert.match(
@@ -86,10 +96,10 @@ test("external CA: a node warns of upcoming expiry, except for a fresh short-liv
 });
 
 test("external CA: a node does not start with TLS files that its peers would refuse, and says why", async (t) => {
-  const stranger = await sign({ name: "root", isCa: true });
+  const stranger = await issueTestCertificate({ name: "root", isCa: true });
   const below = await nodeWith({ issuer: middle });
   const chained = { ...below, cert: below.cert + middle.cert };
-  const expiredCa = await sign({ name: "old", isCa: true, days: [-9, -1] });
+  const expiredCa = await issueTestCertificate({ name: "old", isCa: true, days: [-9, -1] });
   const locked = { type: "pkcs8", format: "pem", cipher: "aes-128-cbc", passphrase: "x" } as const;
   const encrypted = createPrivateKey(node.key).export(locked).toString();
   const garbled = "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n";

@@ -4,7 +4,12 @@ import { test } from "node:test";
 import { plainSerial } from "@quorate/wire";
 import { systemStack } from "@quorate/wire/net";
 import type { CertificateAndKey } from "@quorate/testkit/outside-ca";
-import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
+import {
+  DAY_MS,
+  revocationList,
+  issueTestCertificate,
+  TODAY_MS,
+} from "@quorate/testkit/outside-ca";
 import { checkExternalCertificate } from "../../src/security/external-certificate.ts";
 import { OpenConnections, type TrackedConnection } from "../../src/security/open-connections.ts";
 import { RevocationList } from "../../src/security/revocation-list.ts";
@@ -12,10 +17,15 @@ import { trialHandshake } from "../../src/security/trial-handshake.ts";
 import { TrustCheck } from "../../src/security/trust-check.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
-const root = await sign({ name: "root", isCa: true, serial: "01" });
-const middle = await sign({ name: "middle", isCa: true, issuer: root, serial: "02" });
+const root = await issueTestCertificate({ name: "root", isCa: true, serial: "01" });
+const middle = await issueTestCertificate({
+  name: "middle",
+  isCa: true,
+  issuer: root,
+  serial: "02",
+});
 const leafOf = (issuer: CertificateAndKey, serial: string): Promise<CertificateAndKey> =>
-  sign({ name: "leaf", issuer, serial });
+  issueTestCertificate({ name: "leaf", issuer, serial });
 
 function derOf(pem: string): Buffer {
   return Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
@@ -57,8 +67,8 @@ test("revocation: a CRL affects only its own CA's certificates, exactly as in a 
 });
 
 test("revocation: two CAs that share a name or a key each revoke only their own certificates", async () => {
-  const namesake = await sign({ name: "root", isCa: true });
-  const renamed = await sign({ name: "renamed", isCa: true, key: root.key });
+  const namesake = await issueTestCertificate({ name: "root", isCa: true });
+  const renamed = await issueTestCertificate({ name: "renamed", isCa: true, key: root.key });
   for (const other of [namesake, renamed]) {
     const [ours, theirs] = [await leafOf(root, "07"), await leafOf(other, "07")];
     const crl = [await revocationList(root, []), await revocationList(other, [theirs])];
@@ -89,7 +99,7 @@ test("revocation: a CRL's signer is recognized with each common signature algori
   ] as const;
   for (const [{ privateKey }, algorithm] of cases) {
     const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
-    const ca = await sign({ name: "ca", isCa: true, issuer: root, key });
+    const ca = await issueTestCertificate({ name: "ca", isCa: true, issuer: root, key });
     const list = new RevocationList(await revocationList(ca, [], [-1, 1], algorithm));
     const signers = [ca, root].map(({ cert }) => list.isSignedBy(new X509Certificate(cert)));
     assert.deepEqual(signers, [true, false], algorithm.name);
@@ -126,7 +136,7 @@ test("revocation: different notations of a serial number normalize to the same v
 
 /** Another certificate for the name and key of `middle`. */
 function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<CertificateAndKey> {
-  return sign({ name: "middle", isCa: true, issuer, key: middle.key, days });
+  return issueTestCertificate({ name: "middle", isCa: true, issuer, key: middle.key, days });
 }
 
 const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
@@ -139,13 +149,18 @@ test("trust: a revoked CA stays untrusted even if it has a second certificate th
     assert.equal(accepts([leaf], [root, twin, middle], MIDDLE_REVOKED), false, "in tls-ca");
     assert.equal(accepts([leaf, twin], [root, middle], MIDDLE_REVOKED), false, "presented");
   }
-  const expiredRoot = await sign({ name: "root", isCa: true, key: root.key, days: [-9, -2] });
+  const expiredRoot = await issueTestCertificate({
+    name: "root",
+    isCa: true,
+    key: root.key,
+    days: [-9, -2],
+  });
   assert.equal(accepts([leaf], [expiredRoot, middle], []), false);
   assert.equal(accepts([leaf], [expiredRoot, root, middle], []), true);
 });
 
 test("trust: a revoked CA does not regain trust by being cross-signed by its own subordinate CA", async () => {
-  const below = await sign({ name: "below", isCa: true, issuer: middle });
+  const below = await issueTestCertificate({ name: "below", isCa: true, issuer: middle });
   const cas = [root, middle, below, await twinOfMiddle([-1, 9], below)];
   const leaf = await leafOf(middle, "07");
   assert.equal(accepts([leaf], cas, []), true);
@@ -197,7 +212,10 @@ test("trust: an issuer without basicConstraints is accepted exactly when a TLS h
   const roots = ["version1", "keyCertSign", "netscapeCa"] as const;
   for (const instead of [...roots, "nothing", "digitalSignature", undefined] as const) {
     const wanted = { name: "old", ...(instead === undefined ? {} : { instead }) };
-    const [own, issued] = [await sign(wanted), await sign({ ...wanted, issuer: root })];
+    const [own, issued] = [
+      await issueTestCertificate(wanted),
+      await issueTestCertificate({ ...wanted, issuer: root }),
+    ];
     const cases = [
       [own, [own], roots.some((each) => each === instead)],
       [own, [root], false],
@@ -215,7 +233,11 @@ test("trust: an issuer without basicConstraints is accepted exactly when a TLS h
 });
 
 test("trust: a node's chain lists the currently valid CA certificate first and omits expired certificates", async () => {
-  const leaf = await sign({ name: "n1", issuer: middle, uris: ["quorate://test/node/n1"] });
+  const leaf = await issueTestCertificate({
+    name: "n1",
+    issuer: middle,
+    uris: ["quorate://test/node/n1"],
+  });
   const [expired, next] = [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])];
   const chain = leaf.cert + expired.cert + next.cert + middle.cert;
   const files = [

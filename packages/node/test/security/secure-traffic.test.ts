@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 import { serializeClusterKey } from "@quorate/wire/pki";
 import type { CertificateAndKey } from "@quorate/testkit/outside-ca";
-import { revocationList, sign } from "@quorate/testkit/outside-ca";
+import { revocationList, issueTestCertificate } from "@quorate/testkit/outside-ca";
 import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
@@ -57,12 +57,16 @@ test("in a TLS-only cluster, a restarted member catches up from a snapshot even 
 
 test("external CA: a new revocation list closes connections with revoked certificates and refuses reconnects", async (t) => {
   const [config] = await localConfigs(t, 1);
-  const root = await sign({ name: "root", isCa: true });
-  const node = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
-  const other = await sign({ name: "other", isCa: true });
+  const root = await issueTestCertificate({ name: "root", isCa: true });
+  const node = await issueTestCertificate({
+    name: "n1",
+    issuer: root,
+    uris: ["quorate://test/node/n1"],
+  });
+  const other = await issueTestCertificate({ name: "other", isCa: true });
   const [alice, bob] = [
-    await sign({ name: "alice", issuer: root, serial: "02" }),
-    await sign({ name: "bob", issuer: other, serial: "02" }),
+    await issueTestCertificate({ name: "alice", issuer: root, serial: "02" }),
+    await issueTestCertificate({ name: "bob", issuer: other, serial: "02" }),
   ];
   const listsWith = async (...revoked: CertificateAndKey[]): Promise<string> =>
     (await revocationList(root, revoked)) + (await revocationList(other, []));

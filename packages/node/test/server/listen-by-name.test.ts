@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Listener } from "@quorate/wire/net";
 import { dial, HostResolver, listen } from "@quorate/wire/net";
-import { ListenByName, OwnNameError } from "../../src/server/listen-by-name.ts";
+import { ListenByName, OwnHostNameError } from "../../src/server/listen-by-name.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { clientHello } from "./raw-client.ts";
 
@@ -88,9 +88,9 @@ test("listen by hostname: startup waits while the name does not resolve, or reso
   await scene.requireReachable("127.0.0.1");
 });
 
-test("listen by hostname: a name that does not resolve for 30 s causes one warning and an OwnNameError", async (t) => {
+test("listen by hostname: a name that does not resolve for 30 s causes one warning and an OwnHostNameError", async (t) => {
   const scene = new ListenFixture(t);
-  const failed = assert.rejects(scene.port.open(), OwnNameError);
+  const failed = assert.rejects(scene.port.open(), OwnHostNameError);
   await scene.run(32_000);
   await failed;
   assert.equal(scene.lines.length, 1);

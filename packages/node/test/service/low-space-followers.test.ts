@@ -55,9 +55,9 @@ test("a leader throttles replication to a follower that is low on disk space, bu
     assert.equal(leader.outbound("n3", APPEND), isSent ? APPEND : null);
     assert.notEqual(leader.outbound("n3", { ...APPEND, entries: [] }), null);
     node.driver.view = () => ({ ...view, firstLogIndex: 1 });
-    assert.equal(leader.needSnapshotOf(17 * MIB), !isSent);
+    assert.equal(leader.wouldNewSnapshotHelp(17 * MIB), !isSent);
     assert.equal(
-      leader.needSnapshotOf(18 * MIB),
+      leader.wouldNewSnapshotHelp(18 * MIB),
       false,
       "the log is kept for a snapshot that does not fit",
     );

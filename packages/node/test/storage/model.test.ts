@@ -10,7 +10,7 @@ import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import type { HardState, PersistBatch, SnapshotSwitch } from "../../src/raft/index.ts";
 import { StorageError } from "../../src/storage/index.ts";
-import { CALM_DISK } from "../../../sim/src/disk/sim-storage.ts";
+import { HEALTHY_DISK } from "../../../sim/src/disk/sim-storage.ts";
 import { makeSimulationFolder } from "../../../sim/src/disk/simulation-folder.ts";
 import { SqliteDirectory } from "../../../sim/src/disk/sqlite-directory.ts";
 import { SqliteSimStorage } from "../../../sim/src/disk/sqlite-sim-storage.ts";
@@ -112,7 +112,7 @@ class DiskRun {
         process,
         scheduler: this.#scheduler,
         random: this.#random,
-        speed: () => CALM_DISK,
+        speed: () => HEALTHY_DISK,
         coverage: this.coverage,
         onSyncStarted: () => {},
         onFailure: () => {

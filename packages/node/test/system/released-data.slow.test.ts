@@ -5,7 +5,7 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { until } from "@quorate/testkit/eventually";
 import { QUORATED } from "@quorate/testkit/quorated";
 import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
-import { releasedLibrary, RELEASES, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES_0_1, testWith } from "@quorate/testkit/released-programs";
 
 const FLAGS = ["--snapshot-log-bytes=4096", "--trailing-entries=10"];
 const TIMEOUT_MS = 30_000;
@@ -86,7 +86,7 @@ async function surviveUpgrade(t: TestContext, programs: ReleasedPrograms): Promi
   assert.equal((await today.get("after")).found?.version, 2);
 }
 
-for (const release of RELEASES) {
+for (const release of RELEASES_0_1) {
   testWith(
     release,
     "nodes of an older release serve the current client, and their data survives a crash and an upgrade",

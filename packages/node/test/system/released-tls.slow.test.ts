@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { QuorateClient } from "@quorate/client/lib";
 import { Daemon } from "@quorate/testkit/daemon";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
-import { releasedLibrary, RELEASES, testWith } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES_0_1, testWith } from "@quorate/testkit/released-programs";
 import { securityOf, withCertificate } from "../security/secure-servers.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 
-for (const release of RELEASES) {
+for (const release of RELEASES_0_1) {
   testWith(
     release,
     "a node with a TLS certificate falls back to plaintext to replicate with a node of an older release",

@@ -228,7 +228,7 @@ export class ApplicationFaults {
         onReplaced();
         this.#startAll();
         this.#testbed.after(this.#random.between(500, 800), () =>
-          this.#checkHealth(delayedPrograms),
+          this.#queryAllStatuses(delayedPrograms),
         );
       }
       for (const [first, ...otherStreams] of heldStreams) {
@@ -247,7 +247,7 @@ export class ApplicationFaults {
    * The programs ask every node for its status, and so connect to nodes that they would not
    * otherwise use yet.
    */
-  #checkHealth(programs: readonly SimProgram[]): void {
+  #queryAllStatuses(programs: readonly SimProgram[]): void {
     for (const program of programs) {
       for (const endpoint of this.#targets.cluster.endpoints) {
         program.run(() => resultOrError(program.client.status(endpoint)));

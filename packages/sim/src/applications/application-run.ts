@@ -7,7 +7,7 @@ import { PermitLedger } from "../checkers/permit-ledger.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";
 import { SimPermitUser } from "../clients/sim-permit-user.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyHolder } from "./busy-holder.ts";
 import { CommandLedger } from "./command-ledger.ts";
@@ -15,7 +15,7 @@ import { Deployment } from "./deployment.ts";
 import { checkOutages } from "./outage-check.ts";
 import { SimApplication } from "./sim-application.ts";
 import { SimCache } from "./sim-cache.ts";
-import { SimCommander } from "./sim-commander.ts";
+import { SimCommandClient } from "./sim-command-client.ts";
 import { SimMirrorUser } from "./sim-mirror-user.ts";
 import { SimQuerier } from "./sim-querier.ts";
 import { SimServices } from "./sim-services.ts";
@@ -23,9 +23,9 @@ import { SimWriter } from "./sim-writer.ts";
 import { checkSlowMember } from "./slow-member.ts";
 import type { Testbed } from "../machine/testbed.ts";
 import { checkTightBudget } from "./tight-budget.ts";
-import { ValueUsers } from "./value-users.ts";
+import { ValueWorkload } from "./value-workload.ts";
 
-type Writer = SimWriter | SimCommander;
+type Writer = SimWriter | SimCommandClient;
 
 const LIVENESS_LIMIT_MS = 30_000;
 /**
@@ -65,20 +65,20 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
     program("w2", cluster.endpoints.slice(-1), false),
     program("w3", mixedEndpoints),
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
-  writers.push(new SimCommander(program("a1"), commands));
+  writers.push(new SimCommandClient(program("a1"), commands));
   const querier = new SimQuerier(program("q1"), commands);
   const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => locks));
   const permitUsers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
-  const values = new ValueUsers(testbed, cluster, [
+  const values = new ValueWorkload(testbed, cluster, [
     program("v1"),
     program("v2", cluster.endpoints, false),
   ]);
   await requireProgress(testbed, writers, [...lockers, ...permitUsers], 1);
 
-  testbed.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(testbed, plan, {
     cluster,
     deployments,
@@ -228,15 +228,15 @@ function deploy(
 async function requireProgress(
   testbed: Testbed,
   writers: readonly Writer[],
-  lockers: readonly (SimLockUser | SimPermitUser | SimQuerier)[],
+  otherUsers: readonly (SimLockUser | SimPermitUser | SimQuerier)[],
   turns: number,
 ): Promise<void> {
   const writeGoals = writers.map(({ writes }) => writes + 1);
-  const turnGoals = lockers.map((locker) => locker.turns + turns);
+  const turnGoals = otherUsers.map((locker) => locker.turns + turns);
   const laggingPrograms = (): string[] =>
     [
       ...writers.filter(({ writes }, at) => writes < (writeGoals[at] ?? 0)),
-      ...lockers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
+      ...otherUsers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
     ].map(({ program }) => program.name);
   requireInvariant(
     await testbed.runUntil(() => laggingPrograms().length === 0, LIVENESS_LIMIT_MS),

@@ -7,7 +7,7 @@ import type { Testbed } from "../machine/testbed.ts";
 
 const TTL_MS = 10_000;
 const BLOCK_MS = 500;
-const NOTICE_LIMIT_MS = 1500;
+const DETECT_DELETION_LIMIT_MS = 1500;
 /** Longer than the client's connect timeout. */
 const LONG_BLOCK_MS = 1100;
 const CONNECT_LIMIT_MS = 30 * LONG_BLOCK_MS;
@@ -51,7 +51,7 @@ export async function checkBusyHolder(
   unblock();
   program.run(() => program.client.delete(lock.key));
   requireInvariant(
-    await testbed.runUntil(() => lock.signal.aborted, NOTICE_LIMIT_MS),
+    await testbed.runUntil(() => lock.signal.aborted, DETECT_DELETION_LIMIT_MS),
     "Locks Exclude",
     () => "a holder does not learn that its key was deleted",
   );

@@ -7,7 +7,7 @@ import { simAddress } from "../network/sim-fabric.ts";
 import { SimNode } from "../machine/sim-node.ts";
 import type { Testbed } from "../machine/testbed.ts";
 import { AppliedChanges } from "./applied-changes.ts";
-import { forkLineage, MemberData } from "../disk/sim-volume.ts";
+import { forkInvariantChecker, MemberData } from "../disk/sim-volume.ts";
 import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
@@ -104,7 +104,7 @@ export class Deployment {
     this.#lineage.endedAtMs = this.#testbed.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name, lineage);
     const copies = data.map((one) => one.copy());
-    forkLineage(copies);
+    forkInvariantChecker(copies);
     this.#install(copies);
   }
 

@@ -2,7 +2,7 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import type { AppliedChanges } from "./applied-changes.ts";
 
 /**
- * The key prefix of the simulated client programs in value-users.ts. The prefixes and keys below
+ * The key prefix of the simulated client programs in value-workload.ts. The prefixes and keys below
  * are relative to it.
  */
 export const VALUES = "values/";

@@ -32,13 +32,15 @@ export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNod
   if (leader === null || leader === newNode || !voters.includes(newNode.id)) return;
   const { streams } = cluster;
   const administrator = streams === null ? null : new SimAdministrator(cluster, streams);
-  if (administrator !== null) await tryAddresses(administrator, newNode, leader);
+  if (administrator !== null) await checkAddressChanges(administrator, newNode, leader);
   const paused = await pauseMinority(cluster, leader, newNode);
   // Expect a refusal only with an odd number of voters. With an even number the removal is safe,
   // because the majority shrinks.
-  if (voters.length % 2 === 1) await tryRemoval(cluster, administrator, leader, newNode.id);
+  if (voters.length % 2 === 1) {
+    await checkRemovalIsRefused(cluster, administrator, leader, newNode.id);
+  }
   if (administrator !== null) {
-    await tryWrongAddress(administrator, newNode, leader);
+    await checkForcedWrongAddress(administrator, newNode, leader);
     cluster.coverage.add("wrongAddressesCorrected");
   }
   for (const node of paused) node.resume();
@@ -88,7 +90,7 @@ async function requireReply(
   );
 }
 
-function moveTo(id: NodeId, address: string): ChangeAttempt["change"] {
+function addressChange(id: NodeId, address: string): ChangeAttempt["change"] {
   return { kind: "updateAddress", id, address };
 }
 
@@ -96,24 +98,28 @@ function moveTo(id: NodeId, address: string): ChangeAttempt["change"] {
  * Checks which new addresses a member may be given. In the simulated network, the host name
  * `n1.other` is an alias of `n1`.
  */
-async function tryAddresses(
+async function checkAddressChanges(
   administrator: SimAdministrator,
   { id }: SimNode,
   leader: SimNode,
 ): Promise<void> {
-  // First make sure that the leader's recorded address is right. `tryWrongAddress` later gives the
+  // First make sure that the leader's recorded address is right. `checkForcedWrongAddress` later gives the
   // member a wrong address and restarts both nodes. They can reconnect only if the member knows the
   // leader's address.
-  const toOwnAddress = moveTo(leader.id, simAddress(leader.id));
+  const toOwnAddress = addressChange(leader.id, simAddress(leader.id));
   await requireReply(administrator, { change: toOwnAddress }, "done");
-  const toLeaderAddress = moveTo(id, `${leader.id}.other:7001`);
+  const toLeaderAddress = addressChange(id, `${leader.id}.other:7001`);
   await requireReply(administrator, { change: toLeaderAddress, force: true }, "invalid");
-  await requireReply(administrator, { change: moveTo(id, UNREACHABLE_ADDRESS) }, "quorumAtRisk");
-  await requireReply(administrator, { change: moveTo(id, `${id}.other:7001`) }, "done");
+  await requireReply(
+    administrator,
+    { change: addressChange(id, UNREACHABLE_ADDRESS) },
+    "quorumAtRisk",
+  );
+  await requireReply(administrator, { change: addressChange(id, `${id}.other:7001`) }, "done");
 }
 
 /** A removal that would leave too few responding voters must be refused. */
-async function tryRemoval(
+async function checkRemovalIsRefused(
   cluster: SimCluster,
   administrator: SimAdministrator | null,
   leader: SimNode,
@@ -141,19 +147,23 @@ async function tryRemoval(
   cluster.coverage.add("quorumsKept");
 }
 
-async function tryWrongAddress(
+async function checkForcedWrongAddress(
   administrator: SimAdministrator,
   member: SimNode,
   leader: SimNode,
 ): Promise<void> {
   await requireReply(
     administrator,
-    { change: moveTo(member.id, UNREACHABLE_ADDRESS), force: true },
+    { change: addressChange(member.id, UNREACHABLE_ADDRESS), force: true },
     "done",
   );
   // After the restart, the leader knows only the member's wrong address. The two still reconnect,
   // because the member dials the leader.
   for (const node of [leader, member]) node.crash(true, node.disk.unsyncedBatches);
   for (const node of [leader, member]) node.start();
-  await requireReply(administrator, { change: moveTo(member.id, simAddress(member.id)) }, "done");
+  await requireReply(
+    administrator,
+    { change: addressChange(member.id, simAddress(member.id)) },
+    "done",
+  );
 }

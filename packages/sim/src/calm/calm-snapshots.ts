@@ -11,7 +11,7 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
  * The isolated leader appends `trailingEntries` plus this many entries. (`trailingEntries` is how
  * many entries a log keeps after a snapshot.)
  */
-const TAIL_ENTRIES = 12;
+const EXTRA_UNREPLICATED_ENTRIES = 12;
 /** The largest value written here, which keeps entries within the size that simulations allow. */
 const VALUE_MAX_BYTES = 3900;
 /** Time limit for each step, in an otherwise idle cluster. */
@@ -41,7 +41,7 @@ export async function forceSnapshotConflict(
   cluster.block([oldLeader], otherNodes);
   cluster.block(otherNodes, [oldLeader]);
   const writer = new Writer(cluster, plan);
-  writer.write(oldLeader, plan.raft.trailingEntries + TAIL_ENTRIES, 0);
+  writer.write(oldLeader, plan.raft.trailingEntries + EXTRA_UNREPLICATED_ENTRIES, 0);
   if (plan.membershipChangeGapMeanUs !== null) addLearner(oldLeader, cluster.addNode());
   const successor = (): SimNode | null => {
     const leader = cluster.leader();

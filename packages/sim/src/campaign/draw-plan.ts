@@ -5,9 +5,9 @@ import {
   SESSION_TTL_MIN_MS,
 } from "@quorate/node/internal/kv/commands/kv-command";
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
-import { CALM_DISK } from "../disk/sim-storage.ts";
+import { HEALTHY_DISK } from "../disk/sim-storage.ts";
 import { CALM_NETWORK } from "../network/sim-network.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 import type { NetworkFaults } from "../network/sim-network.ts";
 import type { DiskSpeed } from "../disk/sim-storage.ts";
@@ -173,12 +173,12 @@ function drawNetwork(random: SeededRandom, picker: FaultPicker): NetworkFaults {
 
 function drawStreams(random: SeededRandom, picker: FaultPicker): StreamFaults {
   return {
-    ...CALM_STREAMS,
+    ...HEALTHY_STREAMS,
     latencyMeanUs: random.pick([150, 1_000, 8_000]),
     arrivalGridUs: random.pick([1, 100, 2_000]),
     bytesPerMs: random.pick([200, 5_000, 100_000]),
     segmentMaxBytes: random.pick([700, 1_460, 64 * 1024]),
-    windowBytes: picker.pick("smallWindow", [1_500, 6_000], CALM_STREAMS.windowBytes),
+    windowBytes: picker.pick("smallWindow", [1_500, 6_000], HEALTHY_STREAMS.windowBytes),
     resetChance: picker.pick("streamReset", [0.0005, 0.005], 0),
     oddReadChance: picker.pick("oddRead", [0.05, 0.5, 0.9], 0),
     slowReaderChance: picker.pick("slowReader", [0.05, 0.3], 0),
@@ -188,7 +188,7 @@ function drawStreams(random: SeededRandom, picker: FaultPicker): StreamFaults {
 
 function drawDisk(random: SeededRandom, picker: FaultPicker): DiskSpeed {
   return {
-    ...CALM_DISK,
+    ...HEALTHY_DISK,
     syncMeanUs: random.pick([100, 1_000, 10_000]),
     slowSyncChance: picker.pick("slowDisk", [0.002, 0.02], 0),
     slowSyncMaxUs: random.pick([100_000, 800_000]),

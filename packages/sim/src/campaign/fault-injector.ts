@@ -72,13 +72,13 @@ export class FaultInjector {
 
   #scheduleNext(actions: readonly (() => void)[], gapMeanUs: number): void {
     if (actions.length === 0) return;
-    this.#later(gapMeanUs, () => {
+    this.#afterRandomDelay(gapMeanUs, () => {
       this.#random.pick(actions)();
       this.#scheduleNext(actions, gapMeanUs);
     });
   }
 
-  #later(meanUs: number, action: () => void): void {
+  #afterRandomDelay(meanUs: number, action: () => void): void {
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), () => {
       if (this.#isActive) action();
     });
@@ -87,7 +87,7 @@ export class FaultInjector {
   #crash(node: SimNode | null): void {
     if (node === null) return;
     this.#cluster.crash(node);
-    this.#later(DOWN_MEAN_US, () => this.#cluster.start(node));
+    this.#afterRandomDelay(DOWN_MEAN_US, () => this.#cluster.start(node));
   }
 
   /** Crashes all nodes at once. */
@@ -99,7 +99,9 @@ export class FaultInjector {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("pauses");
     node.pause();
-    this.#later(this.#random.pick([PAUSE_MEAN_US, SHORT_PAUSE_MEAN_US]), () => node.resume());
+    this.#afterRandomDelay(this.#random.pick([PAUSE_MEAN_US, SHORT_PAUSE_MEAN_US]), () =>
+      node.resume(),
+    );
   }
 
   /** Cuts `side` off from all other nodes: in both directions, or only outbound. */
@@ -141,7 +143,7 @@ export class FaultInjector {
     cluster.coverage.add(kind);
     cluster.block(left, right);
     if (kind !== "oneWayPartitions") cluster.block(right, left);
-    this.#later(PARTITION_MEAN_US, () => {
+    this.#afterRandomDelay(PARTITION_MEAN_US, () => {
       cluster.trace.record("join", null, name);
       cluster.unblock(left, right);
       if (kind !== "oneWayPartitions") cluster.unblock(right, left);
@@ -157,7 +159,7 @@ export class FaultInjector {
       this.#cluster.coverage.add("disksFull");
       disk.trouble.isFull = true;
     }
-    this.#later(DISK_TROUBLE_MEAN_US, () => {
+    this.#afterRandomDelay(DISK_TROUBLE_MEAN_US, () => {
       for (const { id, disk } of filled) {
         this.#cluster.trace.record("full", id, 0);
         disk.trouble.isFull = false;
@@ -182,7 +184,7 @@ export class FaultInjector {
     this.#cluster.trace.record("read-only", id, 1);
     this.#cluster.coverage.add("readOnlyDisks");
     disk.trouble.isReadOnly = true;
-    this.#later(DISK_TROUBLE_MEAN_US, () => {
+    this.#afterRandomDelay(DISK_TROUBLE_MEAN_US, () => {
       this.#cluster.trace.record("read-only", id, 0);
       disk.trouble.isReadOnly = false;
     });
@@ -203,7 +205,7 @@ export class FaultInjector {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("clockStalls");
     node.pause(true);
-    this.#later(PAUSE_MEAN_US, () => node.resume());
+    this.#afterRandomDelay(PAUSE_MEAN_US, () => node.resume());
   }
 
   /**

@@ -107,15 +107,15 @@ export async function simulate(
     );
   }
   const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
-  const runGuarded = (): Promise<SimulationFailure | null> =>
+  const runCatchingFailure = (): Promise<SimulationFailure | null> =>
     catchFailure(cluster.trace, async () => {
       await run(cluster, plan, random, options.parts?.createClient);
       // Surface any unhandled rejections from the last events.
       if (cluster.streams !== null) await cluster.promises.throwIfRejected();
     });
   const failure = await (cluster.streams === null
-    ? runGuarded()
-    : runExclusively(cluster.promises, runGuarded));
+    ? runCatchingFailure()
+    : runExclusively(cluster.promises, runCatchingFailure));
   const result = collectResult(seed, cluster, failure);
   // `result` was collected above, so events caused by the disposal cannot change it.
   cluster.dispose();

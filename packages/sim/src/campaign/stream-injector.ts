@@ -70,7 +70,7 @@ export class StreamInjector {
 
   #injectLater(): void {
     if (this.#actions.length === 0 || this.#clients.length === 0) return;
-    this.#later(this.#gapMeanUs, () => {
+    this.#afterRandomDelay(this.#gapMeanUs, () => {
       this.#random.pick(this.#actions)();
       this.#injectLater();
     });
@@ -99,10 +99,10 @@ export class StreamInjector {
         isOver: () => !this.#isActive,
       });
     };
-    this.#later(ACTIVE_MEAN_US, action, random);
+    this.#afterRandomDelay(ACTIVE_MEAN_US, action, random);
   }
 
-  #later(meanUs: number, action: () => void, random: SeededRandom = this.#random): void {
+  #afterRandomDelay(meanUs: number, action: () => void, random: SeededRandom = this.#random): void {
     this.#cluster.scheduler.schedule(1 + random.exponential(meanUs), () => {
       if (this.#isActive) action();
     });
@@ -111,7 +111,7 @@ export class StreamInjector {
   #pause(client: SimLibraryClient): void {
     if (client.process.isPaused) return;
     this.#cluster.coverage.add("clientPauses");
-    this.#later(PAUSE_MEAN_US, client.pause());
+    this.#afterRandomDelay(PAUSE_MEAN_US, client.pause());
   }
 
   /** Opens more connections than a node accepts, none of which sends a handshake. */
@@ -134,6 +134,6 @@ export class StreamInjector {
     const targets = this.#random.shuffle(nodes).slice(0, this.#random.between(1, nodes.length));
     const direction = this.#random.pick(["requests", "answers", "both"] as const);
     coverage.add("clientCuts");
-    this.#later(CUT_MEAN_US, client.cut(this.#streams, targets, direction));
+    this.#afterRandomDelay(CUT_MEAN_US, client.cut(this.#streams, targets, direction));
   }
 }

@@ -9,7 +9,7 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 /** The client's name in traces. It is "prompt" because it reads promptly after a write. */
-const NAME = "prompt";
+const CLIENT_NAME = "prompt";
 /** Mean time from a write's acknowledgement to the read. */
 const READ_DELAY_MEAN_US = 50;
 /**
@@ -64,9 +64,14 @@ export class ReadBackClient {
     const node = this.#node;
     scheduler.schedule(1 + this.#random.exponential(READ_DELAY_MEAN_US), () => {
       const { history } = checker;
-      const operation: Operation = { client: NAME, key, command: null, floor: history.floor };
+      const operation: Operation = {
+        client: CLIENT_NAME,
+        key,
+        command: null,
+        floor: history.floor,
+      };
       const isBehind = (node.view()?.commitIndex ?? operation.floor) < operation.floor;
-      trace.record("read", node.id, NAME);
+      trace.record("read", node.id, CLIENT_NAME);
       this.#sendRead(node, key, (appliedIndex, value) => {
         if (isBehind) coverage.add("readsBehindWrites");
         history.readAnswered(operation, appliedIndex, value);
@@ -90,11 +95,11 @@ function createLibraryRead(
   const libraryRandom = random.fork("library");
   let boots = 0;
   const client = new QuorateClient(
-    { endpoints: cluster.nodes.map(({ id }) => simAddress(id)), clientName: NAME },
+    { endpoints: cluster.nodes.map(({ id }) => simAddress(id)), clientName: CLIENT_NAME },
     {
-      stack: new SimStack(streams, NAME, process),
+      stack: new SimStack(streams, CLIENT_NAME, process),
       random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
-      newBootId: () => `${NAME}-${boots++}`,
+      newBootId: () => `${CLIENT_NAME}-${boots++}`,
     },
   );
   return (node, key, onReply) => {

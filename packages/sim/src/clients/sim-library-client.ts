@@ -159,7 +159,10 @@ export class SimLibraryClient {
     const { checker, coverage, scheduler } = this.#cluster;
     const { history } = checker;
     // The history checker identifies a command by its encoding without the `ifRevision` condition.
-    const operation = this.#operation(change.key, encodeCommand({ ...change, ifRevision: null }));
+    const operation = this.#beginOperation(
+      change.key,
+      encodeCommand({ ...change, ifRevision: null }),
+    );
     history.registerUnique(operation, this.#lastExpiredSession);
     const sentUs = scheduler.nowUs;
     try {
@@ -169,11 +172,11 @@ export class SimLibraryClient {
         const options = { ifRevision };
         const { index, created, revision } = await this.#client.put(key, change.value, options);
         if (ifRevision !== null) coverage.add("conditionsMet");
-        history.uniqueAcknowledged(operation, index, created);
+        history.uniqueChangeAcknowledged(operation, index, created);
         this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       } else {
         const { index, deleted, revision } = await this.#client.delete(key);
-        history.uniqueAcknowledged(operation, index, deleted);
+        history.uniqueChangeAcknowledged(operation, index, deleted);
         this.#highestSeenRevision = Math.max(this.#highestSeenRevision, revision);
       }
       coverage.add("writesAcknowledged");
@@ -227,7 +230,7 @@ export class SimLibraryClient {
     const { checker, coverage } = this.#cluster;
     const key = this.#drawReadKey();
     const isStale = this.#random.chance(0.2);
-    const operation = this.#operation(key, null);
+    const operation = this.#beginOperation(key, null);
     const revisionBefore = this.#highestSeenRevision;
     try {
       const consistency = isStale ? "stale" : "linearizable";
@@ -252,7 +255,7 @@ export class SimLibraryClient {
    * Traces the start of an operation, and describes it for the history checker. `floor` is the
    * highest log index that any client has seen so far: only a stale read may return an older state.
    */
-  #operation(key: Uint8Array, command: Uint8Array | null): Operation {
+  #beginOperation(key: Uint8Array, command: Uint8Array | null): Operation {
     const { checker, trace } = this.#cluster;
     trace.record(command === null ? "read" : "write", this.name, key);
     return { client: this.name, key, command, floor: checker.history.floor };

@@ -43,7 +43,7 @@ export class SimLibraryWatcher {
   }
 
   start(): void {
-    this.#begin(this.#plan.configuration.voters);
+    this.#startClientAndWatches(this.#plan.configuration.voters);
   }
 
   /**
@@ -53,7 +53,9 @@ export class SimLibraryWatcher {
    */
   settle(): void {
     this.stop();
-    this.#begin(this.#cluster.nodes.filter(({ isRunning }) => isRunning).map(({ id }) => id));
+    this.#startClientAndWatches(
+      this.#cluster.nodes.filter(({ isRunning }) => isRunning).map(({ id }) => id),
+    );
   }
 
   stop(): void {
@@ -67,7 +69,7 @@ export class SimLibraryWatcher {
     return this.#checkers.every((checker) => checker.hasDeliveredUpTo(revision));
   }
 
-  #begin(nodes: readonly string[]): void {
+  #startClientAndWatches(nodes: readonly string[]): void {
     this.#clientCount += 1;
     const name = `${this.#name}-${this.#clientCount}`;
     const process = new SimProcess(this.#cluster.scheduler, 1, () => undefined);

@@ -20,7 +20,7 @@ export class SimPermitUser {
   readonly program: SimProgram;
   /** How many times its tasks have acquired a permit or the lock. */
   turns = 0;
-  readonly #ledger: () => PermitLedger;
+  readonly #currentLedger: () => PermitLedger;
   readonly #stop = new AbortController();
 
   /**
@@ -29,7 +29,7 @@ export class SimPermitUser {
    */
   constructor(program: SimProgram, ledger: () => PermitLedger) {
     this.program = program;
-    this.#ledger = ledger;
+    this.#currentLedger = ledger;
     program.run(async () => {
       await Promise.all(Array.from({ length: TASKS }, () => this.#runTask()));
       await program.client.close();
@@ -52,7 +52,7 @@ export class SimPermitUser {
 
   async #acquireAndRelease(): Promise<void> {
     const { client, random } = this.program;
-    const ledger = this.#ledger();
+    const ledger = this.#currentLedger();
     const work = (holding: Holding): Promise<void> => this.#hold(ledger, holding);
     const options = { ttlMs: TTL_MS, signal: this.#stop.signal };
     const semaphore = client.semaphore(`${PERMITS_PREFIX}pool`, random.pick(LIMITS));
@@ -75,14 +75,14 @@ export class SimPermitUser {
     this.turns += 1;
     world.trace.record("permit", name, holding.token);
     world.coverage.add("permitsTaken");
-    if (ledger === this.#ledger()) ledger.onAcquired(name, holding);
+    if (ledger === this.#currentLedger()) ledger.onAcquired(name, holding);
     await this.program.sleep(random.exponential(random.pick(MEAN_HOLD_TIMES_MS)));
   }
 
   /** Deletes the key of a holder or a waiter, as an operator might. */
   async #evict(): Promise<void> {
     const { client, random } = this.program;
-    const ledger = this.#ledger();
+    const ledger = this.#currentLedger();
     if (ledger.keys.length === 0) return;
     const key = random.pick(ledger.keys);
     ledger.beforeEviction(key);

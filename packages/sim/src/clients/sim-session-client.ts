@@ -48,7 +48,7 @@ export class SimSessionClient {
   readonly #concurrency: number;
   readonly #workload: StoreWorkload;
   /** Whether this client uses the etcd-style store features, such as transactions and leases. */
-  readonly #isStoreUser: boolean;
+  readonly #usesStoreFeatures: boolean;
   #isActive = true;
   #sessionId: number | null = null;
   #serial = 0;
@@ -64,7 +64,7 @@ export class SimSessionClient {
     this.#concurrency = random.pick([1, 2, IN_FLIGHT_MAX]);
     const { model } = cluster.checker.history.store;
     this.#workload = new StoreWorkload(random.fork("store"), model, plan);
-    this.#isStoreUser = plan.store !== null;
+    this.#usesStoreFeatures = plan.store !== null;
   }
 
   start(): void {
@@ -148,12 +148,12 @@ export class SimSessionClient {
     this.#cluster.trace.record("change key", node.id, this.#name);
     this.#after(LATENCY_MEAN_US, () => {
       node.proposeInSession(change.command, change.session, (outcome) => {
-        this.#settle(change, outcome);
+        this.#handleOutcome(change, outcome);
       });
     });
   }
 
-  #settle(change: Change, outcome: ProposalOutcome<KvResult>): void {
+  #handleOutcome(change: Change, outcome: ProposalOutcome<KvResult>): void {
     if (outcome.kind !== "applied") {
       if (!change.isOver && outcome.kind === "notApplied") this.#sendAgain(change);
       return;
@@ -169,7 +169,7 @@ export class SimSessionClient {
         coverage.add("duplicatesAnswered");
         if (result.kind === "txnAnswer") coverage.add("transactionsRepeated");
       }
-      checker.history.changeAcknowledged(
+      checker.history.sessionChangeAcknowledged(
         { sessionId, serial, highestSeenIndex: change.floor },
         index,
         result,
@@ -214,7 +214,7 @@ export class SimSessionClient {
   }
 
   #drawCommand(sessionId: number): KeyChange | StoreChange {
-    if (this.#isStoreUser) return this.#workload.change();
+    if (this.#usesStoreFeatures) return this.#workload.change();
     const key = Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
     if (this.#random.chance(0.2)) return { kind: "delete", key };
     const text = `${this.#name}-${sessionId}-${this.#serial}`;

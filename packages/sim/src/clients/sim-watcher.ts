@@ -8,7 +8,7 @@ import type { SimWatch } from "./sim-watch.ts";
 import { StoreWorkload } from "./store-workload.ts";
 
 /** Mean time until the watcher moves to another node, as if it had lost its connection. */
-const STAY_MEAN_US = 300_000;
+const MEAN_TIME_PER_NODE_US = 300_000;
 /**
  * Choices for the mean time that the watcher takes to read a message. Most watchers are fast, and
  * some are slow.
@@ -44,7 +44,7 @@ export class SimWatcher {
   start(): void {
     // Any node, even one that is down or cut off.
     this.#open(this.#random.pick(this.#cluster.nodes));
-    this.#cluster.scheduler.schedule(1 + this.#random.exponential(STAY_MEAN_US), () => {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(MEAN_TIME_PER_NODE_US), () => {
       if (this.#isActive) this.start();
     });
   }

@@ -7,7 +7,7 @@ import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 import type { CopySite } from "./copy-site.ts";
 import { installImage } from "./copy-site.ts";
-import { forkLineage } from "../disk/sim-volume.ts";
+import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
 /** Long enough for every peer to record a restarted node's boot number (its count of starts). */
 export const SETTLE_MS = 2500;
@@ -74,11 +74,11 @@ export async function revert(site: CopySite): Promise<void> {
   // Make one follower miss the writes. It cannot detect the revert, and so would accept the
   // victim's vote.
   const lagging = random.pick(peers.filter((peer) => peer !== site.leadingHost));
-  const witnesses = peers.filter((peer) => peer !== lagging);
+  const upToDatePeers = peers.filter((peer) => peer !== lagging);
   const image = victim.data.copy();
   if (random.chance(0.2)) await restartAll(site, [victim]);
   const healVictim = site.partition(lagging, [victim]);
-  const healOthers = site.partition(lagging, witnesses);
+  const healOthers = site.partition(lagging, upToDatePeers);
   await site.write(random.between(1, 12));
 
   victim.crash(random.chance(0.7));
@@ -88,7 +88,7 @@ export async function revert(site: CopySite): Promise<void> {
   const allowParticipation = site.forbidParticipation(victim, image);
   // Usually cut the victim off briefly from the peers that can detect the revert. Their replies
   // then arrive late, but before the victim's connection attempts time out.
-  testbed.after(random.pick([0, 550, 550, 550]), site.partition(victim, witnesses));
+  testbed.after(random.pick([0, 550, 550, 550]), site.partition(victim, upToDatePeers));
   victim.start();
   await site.untilRefused(victim);
   healOthers();
@@ -134,7 +134,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   heals.push(site.partition(leader, [victim]));
   const logEnd = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
   installImage(victim, image);
-  forkLineage(followers.map(({ data }) => data));
+  forkInvariantChecker(followers.map(({ data }) => data));
   healVictim();
   victim.start();
   await site.untilHealthy(followers);
@@ -211,7 +211,7 @@ async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
   for (const host of members) host.crash();
   const originals = new Map(members.map((host) => [host, host.volume]));
   for (const host of members) installImage(host, host.data);
-  forkLineage(members.map(({ data }) => data));
+  forkInvariantChecker(members.map(({ data }) => data));
   for (const host of members) host.start();
   await site.untilHealthy();
   // Each election lengthens the log and raises the term, so that a copy could win the originals' votes.
@@ -231,15 +231,15 @@ function advanceBootNumber({ identity }: MemberData, count: number): void {
   for (let left = count; left > 0; left--) identity.recordBoot();
 }
 
-/** Restarts `hosts` one by one. After each restart, waits until the nodes in `working` are healthy. */
+/** Restarts `hosts` one by one. After each restart, waits until the nodes in `expectedHealthy` are healthy. */
 export async function restartAll(
   site: CopySite,
   hosts: readonly SimNode[],
-  working: readonly SimNode[] = site.members,
+  expectedHealthy: readonly SimNode[] = site.members,
 ): Promise<void> {
   for (const host of hosts) {
     await site.restart(host);
-    await site.untilHealthy(working);
+    await site.untilHealthy(expectedHealthy);
   }
   await site.testbed.runFor(SETTLE_MS);
 }

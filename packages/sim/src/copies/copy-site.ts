@@ -15,7 +15,7 @@ export class CopySite extends SimSite {
   readonly random: SeededRandom = this.testbed.random.fork("copies");
   /** The hosts that run the members. A clone is not one of them. */
   readonly members: SimNode[] = [...this.hosts];
-  #machines = 0;
+  #addedMachineCount = 0;
 
   get leadingHost(): SimNode {
     const leader = this.members.find((host) => host.status()?.role === "leader");
@@ -29,8 +29,8 @@ export class CopySite extends SimSite {
 
   /** Adds a machine with the configuration of `host` and a blank disk, without starting it. */
   addMachineLike({ settings: { name, initialCluster } }: SimNode): SimNode {
-    this.#machines += 1;
-    return this.addHost({ name, initialCluster, machine: `${name}-vm${this.#machines}` });
+    this.#addedMachineCount += 1;
+    return this.addHost({ name, initialCluster, machine: `${name}-vm${this.#addedMachineCount}` });
   }
 
   /** Kills the process or cuts the power, and starts the host again. */

@@ -14,7 +14,7 @@ function awaitCallback(call: (onDone: () => void) => void): Promise<void> {
  * The added entries start after this index. It is far beyond the few entries in the log of a
  * cluster that has had no writes.
  */
-const FIRST_INDEX = 1000;
+const BASE_INDEX = 1000;
 const TERM = 1000;
 
 /**
@@ -33,11 +33,11 @@ export async function addKeys(directory: string, keyCount: number): Promise<void
   const { snapshot } = storage.recovered;
   const store = new KvStateMachine();
   const term = TERM;
-  const index = FIRST_INDEX + keyCount;
+  const index = BASE_INDEX + keyCount;
   for (let number = 0; number < keyCount; number++) {
     const key = Buffer.from(`key-${number}`);
     const data = encodeCommand({ kind: "put", key, value: VALUE });
-    store.apply({ index: FIRST_INDEX + number + 1, term, kind: "command", data });
+    store.apply({ index: BASE_INDEX + number + 1, term, kind: "command", data });
   }
   const writer = storage.snapshots.create(index, term);
   const state = store.snapshot();

@@ -54,14 +54,14 @@ export class SimDirectory implements NodeDirectory {
     return this.#options.identity.peer(id);
   }
 
-  rememberPeer(id: NodeId, start: PeerBoot, done: () => void): void {
+  rememberPeer(id: NodeId, peerBoot: PeerBoot, done: () => void): void {
     const requestNumber = ++this.#requestCount;
     this.#options.afterSync(() => {
       // Simulated syncs can complete out of order. The real storage thread writes in request order,
       // so skip this write if a later one has completed.
       if (requestNumber > (this.#lastWrittenRequest.get(id) ?? 0)) {
         this.#lastWrittenRequest.set(id, requestNumber);
-        this.#options.identity.remember(id, start);
+        this.#options.identity.rememberPeer(id, peerBoot);
       }
       done();
     });

@@ -60,7 +60,7 @@ export class SimIdentity {
   }
 
   /** Records the identity of a peer's process. The record is durable immediately. */
-  remember(id: NodeId, start: PeerBoot): void {
+  rememberPeer(id: NodeId, start: PeerBoot): void {
     this.#peers.set(id, start);
   }
 }

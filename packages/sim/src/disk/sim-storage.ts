@@ -16,7 +16,7 @@ export interface DiskSpeed {
 }
 
 /** A disk without slow syncs. */
-export const CALM_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSyncMaxUs: 1 };
+export const HEALTHY_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSyncMaxUs: 1 };
 
 /** Interval between retries of a write on a full disk, as in the real storage. */
 export const FULL_RETRY_MS = 500;

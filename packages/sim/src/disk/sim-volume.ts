@@ -28,7 +28,7 @@ export class MemberData {
   checker: ClusterChecker;
   /**
    * True for a copied directory that still shares the original's `checker`, until
-   * {@link forkLineage} gives it its own.
+   * {@link forkInvariantChecker} gives it its own.
    */
   sharesOriginalChecker: boolean;
 
@@ -77,7 +77,7 @@ export class MemberData {
  * reuse terms and indexes that the originals used after the copy was taken. A shared checker would
  * report that as a Raft violation.
  */
-export function forkLineage(members: readonly MemberData[]): void {
+export function forkInvariantChecker(members: readonly MemberData[]): void {
   const checker = members[0]?.checker.fork(new Map(members.map(({ id, disk }) => [id, disk])));
   assert(checker !== undefined, "a lineage without members");
   for (const data of members) [data.checker, data.sharesOriginalChecker] = [checker, false];
@@ -201,7 +201,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
     this.sealedData = null;
     assert(this.#observer !== null, "only a node with auto-join creates its own data");
     this.member = new MemberData(plan, this.#observer.findChecker(plan));
-    for (const [id, row] of plan.peers ?? []) this.member.identity.remember(id, row);
+    for (const [id, row] of plan.peers ?? []) this.member.identity.rememberPeer(id, row);
     if (plan.restored !== undefined) this.stage.moveTo(this.member, plan.restored);
     this.#onWritten();
   }

@@ -95,7 +95,7 @@ export class SqliteDirectory {
   }
 
   /** Records that it was opened, and that any damage was detected. */
-  opened(): void {
+  markOpened(): void {
     this.#isCorrupted = false;
   }
 

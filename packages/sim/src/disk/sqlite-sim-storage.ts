@@ -140,7 +140,7 @@ export class SqliteSimStorage implements CrashableStorage {
     };
     const { contents, recovered } = collector.result();
     this.#requireMatchesModel(contents, recovered);
-    directory.opened();
+    directory.markOpened();
     if (context.random.chance(SECOND_PROCESS_CHANCE)) {
       requireNoSecondProcess(directory);
       context.coverage.add("secondProcessesRefused");

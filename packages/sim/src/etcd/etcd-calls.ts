@@ -4,7 +4,12 @@ import { EtcdError } from "@quorate/wire/etcd";
 import type { StoreChange } from "@quorate/node/internal/kv/commands/kv-command";
 import type { Testbed } from "../machine/testbed.ts";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { toTxnAnswer, toRangeRequest, toStepAnswer, toTxnRequest } from "./etcd-messages.ts";
+import {
+  toModelTxnResult,
+  toRangeRequest,
+  toModelOperationResult,
+  toTxnRequest,
+} from "./etcd-messages.ts";
 import type { FrontEnd } from "./front-end.ts";
 import type { SimCall } from "./sim-call.ts";
 import type { WriteLedger } from "./write-ledger.ts";
@@ -49,9 +54,9 @@ export class CheckedCall {
 
   async write(change: StoreChange): Promise<EtcdError | null> {
     const { ledger, testbed } = this.#context;
-    const checkSlots = this.#frontEnd.beginWrite();
+    const checkSessionSlotLeak = this.#frontEnd.beginWrite();
     const write = ledger.begin(this.#client, change, (session) => {
-      checkSlots(session);
+      checkSessionSlotLeak(session);
       if (this.#call.deadlineMs === null) this.#context.onExecuted(this.#frontEnd);
     });
     if (write === null) return null;
@@ -160,7 +165,7 @@ export class CheckedCall {
     const step = compare.length + failure.length === 0 && success.length === 1 ? success[0] : null;
     const asTxnAnswer = (response: Partial<etcd.ResponseOp>): object => ({
       succeeded: true,
-      responses: [toStepAnswer(response)],
+      responses: [toModelOperationResult(response)],
     });
     if (step?.kind === "put") {
       return toReply(await this.#call.unary("Put", step), (responsePut) =>
@@ -171,7 +176,7 @@ export class CheckedCall {
       const response = await this.#call.unary("DeleteRange", step);
       return toReply(response, (responseDeleteRange) => asTxnAnswer({ responseDeleteRange }));
     }
-    return toReply(await this.#call.unary("Txn", toTxnRequest(transaction)), toTxnAnswer);
+    return toReply(await this.#call.unary("Txn", toTxnRequest(transaction)), toModelTxnResult);
   }
 
   #checkBranch(transaction: Transaction, revision: number, reply: etcd.TxnResponse | null): void {

@@ -52,17 +52,20 @@ function toCompare({ key, rangeEnd, result, target, operand }: Compare): etcd.In
  * Converts an etcd transaction response to the shape that the reference model returns. The model
  * holds keys and values as text, but this function leaves them as bytes.
  */
-export function toTxnAnswer({ succeeded, responses }: Omit<etcd.TxnResponse, "header">): object {
-  return { succeeded, responses: responses.map(toStepAnswer) };
+export function toModelTxnResult({
+  succeeded,
+  responses,
+}: Omit<etcd.TxnResponse, "header">): object {
+  return { succeeded, responses: responses.map(toModelOperationResult) };
 }
 
-export function toStepAnswer({
+export function toModelOperationResult({
   responsePut = null,
   responseDeleteRange = null,
   responseRange = null,
   responseTxn = null,
 }: Partial<etcd.ResponseOp>): object {
-  if (responseTxn !== null) return { kind: "txn", ...toTxnAnswer(responseTxn) };
+  if (responseTxn !== null) return { kind: "txn", ...toModelTxnResult(responseTxn) };
   if (responsePut !== null) return { kind: "put", prevKv: responsePut.prevKv };
   const { header: _header, ...fields } = responseDeleteRange ?? responseRange ?? {};
   return { kind: responseRange === null ? "deleteRange" : "range", ...fields };

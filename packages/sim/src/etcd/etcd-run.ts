@@ -8,7 +8,7 @@ import { Deployment } from "../applications/deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import type { EtcdContext } from "./etcd-calls.ts";
 import { checkRevision } from "./etcd-calls.ts";
 import { FrontEnd } from "./front-end.ts";
@@ -49,7 +49,7 @@ export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<v
   const phase = { isOver: false };
   native.run(() => runNativeClient(native, context, phase));
 
-  testbed.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(testbed, plan, {
     cluster,
     deployments: [],
@@ -67,12 +67,12 @@ export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<v
   const areIdle = (): boolean => frontEnds().every((one) => isUp(one) && one.openCalls === 0);
   await requireEventually(testbed, areIdle, "Liveness", "a call never ends");
   for (const client of clients) client.connect(null);
-  for (const frontEnd of frontEnds()) await probe(context, frontEnd);
-  const holdsNothing = ({ node }: FrontEnd): boolean =>
+  for (const frontEnd of frontEnds()) await checkServesWrites(context, frontEnd);
+  const hasFreedResources = ({ node }: FrontEnd): boolean =>
     node.budget.usedBytes === 0 && node.assembly.status().clientConnections === 0;
   await requireEventually(
     testbed,
-    () => frontEnds().every(holdsNothing),
+    () => frontEnds().every(hasFreedResources),
     "Nothing Leaks",
     "a node holds memory or a forwarding connection, although all clients have left",
   );
@@ -141,7 +141,7 @@ async function runNativeClient(
 }
 
 /** Checks that a healthy front end serves consecutive writes, and reuses its session for them. */
-async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
+async function checkServesWrites(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
   const { testbed, ledger } = context;
   const { id } = frontEnd.node;
   const client = new SimEtcdClient(`probe of ${id}`, context);
@@ -161,10 +161,10 @@ async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
   for (let left = PROBE_WRITES; left > 0; left--) await write();
   // Check session reuse only if the writes were quick. If an election delayed them, the session may
   // have expired, and the front end was right to open another.
-  const isUndisturbed = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
+  const wereWritesQuick = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
   const newSessions = ledger.sessionsOpened - sessionsBefore;
   requireInvariant(
-    !isUndisturbed || newSessions < PROBE_WRITES / 2,
+    !wereWritesQuick || newSessions < PROBE_WRITES / 2,
     "Nothing Leaks",
     () => `${id} opened ${newSessions} sessions for ${PROBE_WRITES} consecutive writes`,
   );
@@ -175,7 +175,11 @@ async function requireEventually(
   testbed: Testbed,
   isDone: () => boolean,
   invariant: Invariant,
-  what: string,
+  failureMessage: string,
 ): Promise<void> {
-  requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), invariant, () => what);
+  requireInvariant(
+    await testbed.runUntil(isDone, LIVENESS_LIMIT_MS),
+    invariant,
+    () => failureMessage,
+  );
 }

@@ -75,17 +75,18 @@ export class WriteLedger {
    */
   recordAck(write: Write, revision: number, answer: object | null): void {
     write.state = "acknowledged";
-    const point = write.logPosition === null ? null : this.store.model.stateAt(write.logPosition);
-    const expected = expectedAnswer(point?.outcome ?? null);
+    const stateAfterWrite =
+      write.logPosition === null ? null : this.store.model.stateAt(write.logPosition);
+    const expected = expectedAnswer(stateAfterWrite?.outcome ?? null);
     requireInvariant(
-      point?.outcome?.kind === "done" &&
+      stateAfterWrite?.outcome?.kind === "done" &&
         // A retry gets the original revision, whatever has been written since.
-        point.revision === revision &&
+        stateAfterWrite.revision === revision &&
         (answer === null || isDeepStrictEqual(toPlain(answer), expected)),
       "Acknowledged Writes Survive",
       () =>
         `${write.name} returned ${JSON.stringify(toPlain(answer))} at revision ${revision}; ` +
-        `the model has ${JSON.stringify(point)}`,
+        `the model has ${JSON.stringify(stateAfterWrite)}`,
     );
   }
 

@@ -2,7 +2,7 @@ import { InitError } from "@quorate/wire/founding";
 import type { SeededRandom } from "@quorate/wire/random";
 import { majorityOf } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { CompetingRestores } from "./competing-restores.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SIM_AUTO_REPLACE_MS } from "./host-group.ts";
@@ -105,7 +105,7 @@ class FoundingFaults {
     const site = this.#site;
     const random = this.#random;
     site.testbed.streams.faults = {
-      ...CALM_STREAMS,
+      ...HEALTHY_STREAMS,
       latencyMeanUs: random.pick([150, 3000, 20_000]),
       resetChance: random.pick([0, 0, 0.01]),
     };

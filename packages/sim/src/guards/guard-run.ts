@@ -7,7 +7,7 @@ import { resultOrError } from "../clients/sim-program.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { Testbed } from "../machine/testbed.ts";
-import { deviceOf, GuardSite, MIB } from "./guard-site.ts";
+import { deviceOf, DiskFaultHarness, MIB } from "./disk-fault-harness.ts";
 
 export type DiskFault =
   | "foreignFile"
@@ -15,7 +15,7 @@ export type DiskFault =
   | "stuckMember"
   | "lostSnapshots"
   | "slowSnapshots";
-type Scenario = (site: GuardSite, random: SeededRandom) => Promise<void>;
+type Scenario = (harness: DiskFaultHarness, random: SeededRandom) => Promise<void>;
 
 /** The longest that a bulk load may delay another client's small write. */
 const SMALL_WRITE_MS = 2500;
@@ -30,82 +30,85 @@ const LOG_MAX_BYTES = 4.5 * SNAPSHOT_LOG_DEFAULT_BYTES;
  * Another program's file leaves a follower enough disk space for its log, but not for a snapshot.
  * Then another member crashes.
  */
-const foreignFile: Scenario = async (site, random) => {
-  const { testbed, client } = site;
-  const [leader, healthyFollower, lowOnSpace] = site.leaderAndFollowers;
-  await site.requireSuccess("a load", site.write("data/", 8 * MIB));
-  await site.requireSuccess("a load", site.write("spare/", 2 * MIB));
+const foreignFile: Scenario = async (harness, random) => {
+  const { testbed, client } = harness;
+  const [leader, healthyFollower, lowOnSpace] = harness.leaderAndFollowers;
+  await harness.requireSuccess("a load", harness.write("data/", 8 * MIB));
+  await harness.requireSuccess("a load", harness.write("spare/", 2 * MIB));
   const freeBytes = random.between(2, 7) * MIB;
-  site.fillDisk(lowOnSpace, freeBytes);
+  harness.fillDisk(lowOnSpace, freeBytes);
   await testbed.runFor(2000);
-  await site.requireSuccess(
+  await harness.requireSuccess(
     "a load",
-    site.write("spare/", random.pick([0, 0.25, 0.7]) * freeBytes),
+    harness.write("spare/", random.pick([0, 0.25, 0.7]) * freeBytes),
   );
-  await site.deleteAndCompact("spare/");
+  await harness.deleteAndCompact("spare/");
   await testbed.runFor(3000);
-  if (random.chance(0.3)) await restart(site, lowOnSpace);
+  if (random.chance(0.3)) await restart(harness, lowOnSpace);
   const failed = random.pick([leader, healthyFollower]);
   failed.crash();
-  await site.requireSuccess("a delete that a majority can store", client.delete("data/0"));
-  await site.requireSuccess("a read", client.get("data/1"));
+  await harness.requireSuccess("a delete that a majority can store", client.delete("data/0"));
+  await harness.requireSuccess("a read", client.get("data/1"));
   failed.start();
   deviceOf(lowOnSpace).otherProgramsBytes = 0;
-  await site.requireHealthy();
+  await harness.requireHealthy();
 };
 
 /** Keys or their old revisions outgrow some of the disks. */
-const smallDisks: Scenario = async (site, random) => {
-  const smallDiskNodes = site.leaderAndFollowers.slice(random.below(3));
+const smallDisks: Scenario = async (harness, random) => {
+  const smallDiskNodes = harness.leaderAndFollowers.slice(random.below(3));
   for (const node of smallDiskNodes) deviceOf(node).capacityBytes = random.between(20, 28) * MIB;
-  await site.requireSuccess("a load", site.write("data/", 2 * MIB));
-  await site.testbed.runFor(2000);
-  const load = site.write("spare/", random.between(10, 30) * MIB, random.pick([4, Infinity]));
+  await harness.requireSuccess("a load", harness.write("data/", 2 * MIB));
+  await harness.testbed.runFor(2000);
+  const load = harness.write("spare/", random.between(10, 30) * MIB, random.pick([4, Infinity]));
   if (smallDiskNodes.length === 1) {
-    await site.requireSuccess("a load that a majority can store", load);
-  } else await site.awaitWithin("the load ends", resultOrError(load));
-  if (random.chance(0.5)) await restart(site, random.pick(site.leaderAndFollowers));
-  await site.deleteAndCompact("spare/");
-  await site.requireHealthy();
+    await harness.requireSuccess("a load that a majority can store", load);
+  } else await harness.awaitWithin("the load ends", resultOrError(load));
+  if (random.chance(0.5)) await restart(harness, random.pick(harness.leaderAndFollowers));
+  await harness.deleteAndCompact("spare/");
+  await harness.requireHealthy();
 };
 
 /** One member cannot write: its disk is full or stalled, or its data directory is deleted. */
-const stuckMember: Scenario = async (site, random) => {
-  const stuck = random.pick(site.leaderAndFollowers);
+const stuckMember: Scenario = async (harness, random) => {
+  const stuck = random.pick(harness.leaderAndFollowers);
   const cause = random.pick(["full", "stalled", "deleted"]);
-  if (cause === "full") site.fillDisk(stuck, 0);
+  if (cause === "full") harness.fillDisk(stuck, 0);
   else if (cause === "stalled") stuck.stallDisk(30_000);
   else deviceOf(stuck).deleteFiles();
-  await site.testbed.runFor(3000);
-  await site.requireSuccess("a load that a majority can store", site.write("data/", 10 * MIB));
-  await site.testbed.runFor(10_000);
-  await site.requireReply(stuck);
+  await harness.testbed.runFor(3000);
+  await harness.requireSuccess(
+    "a load that a majority can store",
+    harness.write("data/", 10 * MIB),
+  );
+  await harness.testbed.runFor(10_000);
+  await harness.requireReply(stuck);
   if (cause === "deleted") return;
   deviceOf(stuck).otherProgramsBytes = 0;
-  await site.requireHealthy();
+  await harness.requireHealthy();
 };
 
 /** A clean-up job deletes the snapshots of some members, which may be idle. */
-const lostSnapshots: Scenario = async (site, random) => {
-  await site.requireSuccess("a load", site.write("data/", MIB));
-  await site.testbed.runFor(2000);
-  for (const node of site.leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
-  await site.testbed.runFor(500);
-  if (random.chance(0.5)) await site.requireSuccess("a put", site.client.put("later", ""));
-  const devices = site.leaderAndFollowers.slice(random.below(3)).map(deviceOf);
+const lostSnapshots: Scenario = async (harness, random) => {
+  await harness.requireSuccess("a load", harness.write("data/", MIB));
+  await harness.testbed.runFor(2000);
+  for (const node of harness.leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
+  await harness.testbed.runFor(500);
+  if (random.chance(0.5)) await harness.requireSuccess("a put", harness.client.put("later", ""));
+  const devices = harness.leaderAndFollowers.slice(random.below(3)).map(deviceOf);
   for (const device of devices) device.setSnapshotLost(true);
-  await site.requireWithin(
+  await harness.requireWithin(
     "new snapshots",
     () => devices.every((one) => !one.isSnapshotLost),
     5000,
   );
-  await site.requireHealthy();
+  await harness.requireHealthy();
 };
 
 /** A bulk load grows the log faster than some members can write snapshots to compact it. */
-const slowSnapshots: Scenario = async (site, random) => {
-  const { testbed, client, leaderAndFollowers } = site;
-  await site.requireSuccess("a load", site.write("data/", 8 * MIB));
+const slowSnapshots: Scenario = async (harness, random) => {
+  const { testbed, client, leaderAndFollowers } = harness;
+  await harness.requireSuccess("a load", harness.write("data/", 8 * MIB));
   const slowNodes = random.pick([
     leaderAndFollowers,
     leaderAndFollowers.slice(0, 1),
@@ -115,7 +118,7 @@ const slowSnapshots: Scenario = async (site, random) => {
   for (const node of leaderAndFollowers) node.serving?.assembly.driver.takeSnapshot();
   const endMs = testbed.nowMs + 9000;
   const value = new Uint8Array(random.pick([12_000, 100_000]));
-  const bulk = site.program("bulk").client;
+  const bulk = harness.program("bulk").client;
   const writers = Array.from({ length: 24 }, async (_, at) => {
     while (testbed.nowMs < endMs) {
       const key = `hot/${at}`;
@@ -128,13 +131,13 @@ const slowSnapshots: Scenario = async (site, random) => {
   const load = Promise.all(writers);
   load.catch(() => undefined);
   while (testbed.nowMs < endMs) {
-    await site.awaitWithin("a small write", client.put("flag", ""), SMALL_WRITE_MS);
+    await harness.awaitWithin("a small write", client.put("flag", ""), SMALL_WRITE_MS);
     await testbed.runFor(100);
     const isBounded = leaderAndFollowers.every(({ disk }) => disk.sizeBytes() < LOG_MAX_BYTES);
     requireInvariant(isBounded, "Bounded Windows", () => "a log outgrows its allowance");
   }
-  await site.requireSuccess("the bulk load", load);
-  for (const node of leaderAndFollowers) await site.requireReply(node);
+  await harness.requireSuccess("the bulk load", load);
+  for (const node of leaderAndFollowers) await harness.requireReply(node);
 };
 
 const FAULTS: Record<DiskFault, Scenario> = {
@@ -145,7 +148,7 @@ const FAULTS: Record<DiskFault, Scenario> = {
   slowSnapshots,
 };
 
-async function restart({ testbed }: GuardSite, node: SimNode): Promise<void> {
+async function restart({ testbed }: DiskFaultHarness, node: SimNode): Promise<void> {
   node.crash();
   node.start();
   await testbed.runFor(3000);
@@ -158,16 +161,16 @@ async function restart({ testbed }: GuardSite, node: SimNode): Promise<void> {
  * member.
  * @throws InvariantViolation
  */
-export async function simulateGuards(
+export async function simulateDiskFault(
   fault: DiskFault,
   seed: number,
   parts: NodeParts = {},
 ): Promise<void> {
   const testbed = new Testbed(new SeededRandom(`${fault} ${seed}`), null, parts);
   await runExclusively(testbed.promises, async () => {
-    const site = new GuardSite(testbed);
-    site.cluster.start();
-    await site.requireHealthy();
-    await FAULTS[fault](site, testbed.random.fork("faults"));
+    const harness = new DiskFaultHarness(testbed);
+    harness.cluster.start();
+    await harness.requireHealthy();
+    await FAULTS[fault](harness, testbed.random.fork("faults"));
   });
 }

@@ -1,4 +1,7 @@
-import { assembleJoiner, assembleWaiting } from "@quorate/node/internal/founding/founding-assembly";
+import {
+  assembleJoiner,
+  assembleWaitingNode,
+} from "@quorate/node/internal/founding/founding-assembly";
 import type { WaitingNode } from "@quorate/node/internal/founding/waiting-node";
 import { ContradictionError } from "@quorate/node/internal/raft/index";
 import { CopyWriter } from "@quorate/node/internal/recovery/copy-writer";
@@ -51,7 +54,7 @@ export class AutoJoin {
       const security = new PortSecurity({ ...context, ...plaintext });
       volume.stage.afterSync = () => new Promise((resolve) => process.after(SYNC_MS, resolve));
       const sealed = this.#sealedNode(volume);
-      const waiting = assembleWaiting({ ...context, sealed, security, directory: volume });
+      const waiting = assembleWaitingNode({ ...context, sealed, security, directory: volume });
       this.waitingNode = waiting.node;
       if (!isAlive()) return;
       const listener = await waiting.listen(settings.machine, SIM_PORT);

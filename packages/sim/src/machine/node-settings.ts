@@ -26,7 +26,7 @@ import type { SimNetwork } from "../network/sim-network.ts";
 import type { SimScheduler } from "./sim-scheduler.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 import type { Trace } from "./trace.ts";
-import { CALM_DISK } from "../disk/sim-storage.ts";
+import { HEALTHY_DISK } from "../disk/sim-storage.ts";
 import type { VolumeObserver } from "../disk/sim-volume.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import type { PromiseLoop } from "./promise-loop.ts";
@@ -118,7 +118,7 @@ export const NODE_DEFAULTS: NodeTuning = {
   sessionTtlMs: SESSION_TTL_DEFAULT_MS,
   storeLimits: STORE_LIMITS,
   clockRate: 1,
-  diskSpeed: () => CALM_DISK,
+  diskSpeed: () => HEALTHY_DISK,
   turnMeanUs: () => 0,
   directory: null,
 };

@@ -18,7 +18,7 @@ import { FULL_RETRY_MS, SimStorage } from "../disk/sim-storage.ts";
 import { SqliteSimStorage } from "../disk/sqlite-sim-storage.ts";
 import type { Boot } from "./node-settings.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
-import { forkLineage } from "../disk/sim-volume.ts";
+import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
 /**
  * A member from its start to its crash: the real Raft driver, core and store, observed by its
@@ -50,7 +50,7 @@ export class RunningMember {
     this.#fullDiskChecker = new FullDiskChecker(data.id);
     const stallMs = (settings.raft.heartbeatTicks + 1) * settings.tickIntervalMs;
     this.leaseMonitor = new LeaseMonitor(data.id, stallMs, process);
-    if (data.sharesOriginalChecker) forkLineage([data]);
+    if (data.sharesOriginalChecker) forkInvariantChecker([data]);
     const { lastIncludedIndex, lastIncludedTerm } = data.disk.snapshot;
     data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
     this.storage = this.#createStorage(random.fork("disk"));

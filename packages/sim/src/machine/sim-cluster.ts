@@ -13,7 +13,7 @@ import type { NodeParts, SnapshotSettings, SimWorld, NodeSettings } from "./node
 import { SimNode } from "./sim-node.ts";
 import { SimStreams } from "../network/sim-streams.ts";
 import { SimScheduler } from "./sim-scheduler.ts";
-import { CALM_DISK } from "../disk/sim-storage.ts";
+import { HEALTHY_DISK } from "../disk/sim-storage.ts";
 import { makeSimulationFolder } from "../disk/simulation-folder.ts";
 import { SqliteDirectory } from "../disk/sqlite-directory.ts";
 import type { TornWrite } from "../disk/sim-snapshot-store.ts";
@@ -321,7 +321,7 @@ export class SimCluster implements SimWorld {
       servesEtcd: plan.store?.etcdNodeId === nodeId,
       tickIntervalMs: plan.tickIntervalMs,
       clockRate: this.#randomClockRate(),
-      diskSpeed: () => (this.#haveFaultsEnded ? CALM_DISK : plan.disk),
+      diskSpeed: () => (this.#haveFaultsEnded ? HEALTHY_DISK : plan.disk),
       turnMeanUs: () => (this.#haveFaultsEnded ? 0 : plan.loopIterationMeanUs),
       onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
       directory:

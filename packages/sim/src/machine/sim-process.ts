@@ -24,7 +24,7 @@ type LoopPhase = "timers" | "io" | "check";
 export class SimProcess implements Clock {
   readonly #scheduler: SimScheduler;
   readonly #clockRate: number;
-  readonly #afterTurn: () => void;
+  readonly #afterCallback: () => void;
   readonly #turnUs: () => number;
   readonly #deferred: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
   #state: "running" | "paused" | "dead" = "running";
@@ -37,20 +37,20 @@ export class SimProcess implements Clock {
   #turnEndUs = 0;
 
   /**
-   * `rate` is the speed of the clock: 1.1 runs 10% fast. `afterTurn` is called after each callback.
+   * `rate` is the speed of the clock: 1.1 runs 10% fast. `afterCallback` is called after each callback.
    * `turnUs` returns how long the I/O phase of the next event loop turn lasts. Events that arrive
    * during that phase are handled in the same turn.
    */
   constructor(
     scheduler: SimScheduler,
     rate: number,
-    afterTurn: () => void,
+    afterCallback: () => void,
     turnUs: () => number = () => 0,
   ) {
     assert(rate > 0, `a clock that runs at ${rate}`);
     this.#scheduler = scheduler;
     this.#clockRate = rate;
-    this.#afterTurn = afterTurn;
+    this.#afterCallback = afterCallback;
     this.#turnUs = turnUs;
   }
 
@@ -146,6 +146,6 @@ export class SimProcess implements Clock {
       return;
     }
     fn();
-    this.#afterTurn();
+    this.#afterCallback();
   }
 }

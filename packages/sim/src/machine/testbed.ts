@@ -6,7 +6,7 @@ import { PromiseLoop } from "./promise-loop.ts";
 import { SimScheduler } from "./sim-scheduler.ts";
 import { Trace } from "./trace.ts";
 import { SimStreams } from "../network/sim-streams.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import type { NodeParts, SimWorld } from "./node-settings.ts";
 import { NODE_DEFAULTS } from "./node-settings.ts";
 
@@ -34,7 +34,7 @@ export class Testbed implements SimWorld {
     this.parts = parts;
     this.random = random;
     this.trace = new Trace(this.scheduler, onEvent);
-    this.streams = new SimStreams(this.scheduler, random.fork("streams"), this, CALM_STREAMS);
+    this.streams = new SimStreams(this.scheduler, random.fork("streams"), this, HEALTHY_STREAMS);
   }
 
   get nowMs(): number {

@@ -7,7 +7,7 @@ import { SimLinks } from "./sim-links.ts";
 import type { SocketNetwork } from "./sim-socket.ts";
 import { SimSocket } from "./sim-socket.ts";
 import type { StreamFaults } from "./stream-faults.ts";
-import { CALM_STREAMS } from "./stream-faults.ts";
+import { HEALTHY_STREAMS } from "./stream-faults.ts";
 import type { Trace } from "../machine/trace.ts";
 
 /** Maximum delay before lost packets are retransmitted. */
@@ -230,7 +230,7 @@ export class SimStreams implements SocketNetwork {
 
   /** Ends all faults. A half-open connection stays so until its owner notices. */
   endFaults(): void {
-    this.faults = CALM_STREAMS;
+    this.faults = HEALTHY_STREAMS;
     this.unblockAll();
   }
 

@@ -26,7 +26,7 @@ export interface StreamFaults {
 }
 
 /** A healthy network on one machine or rack. */
-export const CALM_STREAMS: StreamFaults = {
+export const HEALTHY_STREAMS: StreamFaults = {
   latencyMinUs: 50,
   latencyMeanUs: 150,
   arrivalGridUs: 1,

@@ -7,11 +7,11 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { SimProgram } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import { simCertificate } from "../network/sim-tls.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { SimAccessAdmin, USERS } from "./sim-access-admin.ts";
 import type { UserContext } from "./sim-access-user.ts";
 import { SimAccessUser } from "./sim-access-user.ts";
-import { VerdictChecker } from "./verdict-checker.ts";
+import { AuthorizationChecker } from "./authorization-checker.ts";
 
 const CLUSTER_ID = "main";
 const FAULT_TIME_MS = 6000;
@@ -26,7 +26,7 @@ const RENEWAL_MEAN_MS = 400;
  */
 export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("permissionRuns");
-  const checker = new VerdictChecker(testbed.coverage);
+  const checker = new AuthorizationChecker(testbed.coverage);
   const issuer = testbed.random.fork("issuer").pick<Issuer>(["clusterKey", "clusterKey", "ownCa"]);
   const cluster = new Deployment(testbed, {
     name: CLUSTER_ID,
@@ -44,7 +44,7 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
     "authentication is not enabled",
   );
 
-  testbed.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  testbed.streams.faults = { ...(plan.streams ?? HEALTHY_STREAMS), slowReaderChance: 0 };
   const { programs, admin } = clients;
   const faults = new ApplicationFaults(testbed, plan, { cluster, deployments: [], programs });
   await testbed.runFor(FAULT_TIME_MS);

@@ -6,14 +6,14 @@ import { resultOrError } from "../clients/sim-program.ts";
 import type { Attempt } from "./access-timeline.ts";
 import type { RequiredAccess } from "./access-model.ts";
 import { randomKey, randomSpan, toKeys } from "./spans.ts";
-import type { VerdictChecker } from "./verdict-checker.ts";
+import type { AuthorizationChecker } from "./authorization-checker.ts";
 
 const PAUSE_MEAN_MS = 40;
 const WATCH_MEAN_MS = 800;
 
 /** State shared by all simulated users. */
 export interface UserContext {
-  readonly checker: VerdictChecker;
+  readonly checker: AuthorizationChecker;
   /** Recently granted leases, which everybody tries to use. */
   readonly leases: LeaseId[];
   /** The values whose writes were reported as not applied. */
@@ -178,7 +178,7 @@ export class SimAccessUser {
   /**
    * Sends a random lease request, or tries an admin request. The reply is not checked here, because
    * a lease's permissions depend on the keys attached to it when the request is applied. The
-   * {@link VerdictChecker} checks that from the log.
+   * {@link AuthorizationChecker} checks that from the log.
    */
   async #useLease(): Promise<void> {
     const { client, random } = this.program;

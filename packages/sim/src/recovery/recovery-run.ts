@@ -3,7 +3,7 @@ import { cancelRecovery } from "@quorate/wire/recovery";
 import { majorityOf } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
@@ -50,7 +50,7 @@ export async function simulateRecovery(
   return await runExclusively(testbed.promises, async () => {
     await site.initialize();
     const latencyMeanUs = random.pick([150, 3000, 15_000]);
-    testbed.streams.faults = { ...CALM_STREAMS, latencyMeanUs };
+    testbed.streams.faults = { ...HEALTHY_STREAMS, latencyMeanUs };
     for (const intervalMs of [40, 90]) site.addWriter(intervalMs);
     const survivors = await loseMajority(site, random);
     const faults = new RecoveryFaults(site, survivors, random, seed % 3 === 0);

@@ -27,121 +27,127 @@ export const CONTROL_REQUESTS: {
   Authenticate: (random) => ({ user: drawUser(random), password: drawPassword(random) }),
   ActAs: (random) => ({
     principal: drawPrincipal(random),
-    address: address(random),
-    issuedAtMs: random.pick([undefined, count(random)]),
+    address: drawAddress(random),
+    issuedAtMs: random.pick([undefined, drawCount(random)]),
   }),
   Status: (random) => ({
     leadWaitMs: random.pick([undefined, 1, 100]),
-    member: random.pick([undefined, node(random)]),
+    member: random.pick([undefined, drawNodeId(random)]),
   }),
   Subscribe: (random) => ({
-    resume: orNull(random, { bootId: token(random), sequence: count(random) }),
+    resume: orNull(random, { bootId: drawToken(random), sequence: drawCount(random) }),
     stateRateMaxHz: random.pick([1, 30]),
-    eventBacklogMax: count(random),
+    eventBacklogMax: drawCount(random),
   }),
   Query: (random) => ({
     query: new Uint8Array(random.pick([0, 1, 100])),
     consistency: random.pick(["linearizable", "stale"] as const),
-    maxStalenessMs: orNull(random, count(random)),
-    minIndex: count(random),
+    maxStalenessMs: orNull(random, drawCount(random)),
+    minIndex: drawCount(random),
     waitMs: random.pick([0, 1, 100]),
   }),
-  Measure: (random) => ({ durationMs: count(random) }),
-  ReadLog: (random) => ({ lastIndex: orNull(random, count(random)), count: count(random) }),
-  ReadTrace: (random) => ({ bootId: orNull(random, token(random)), position: count(random) }),
+  Measure: (random) => ({ durationMs: drawCount(random) }),
+  ReadLog: (random) => ({ lastIndex: orNull(random, drawCount(random)), count: drawCount(random) }),
+  ReadTrace: (random) => ({
+    bootId: orNull(random, drawToken(random)),
+    position: drawCount(random),
+  }),
   OpenBackup: (random) => ({
     isStale: random.chance(0.5),
     omitsHistory: random.chance(0.5) || undefined,
   }),
-  ReadBackup: (random) => ({ handle: count(random) }),
+  ReadBackup: (random) => ({ handle: drawCount(random) }),
   ReadEntries: (random) => ({
     after: orNull(random, {
-      index: count(random),
-      term: count(random),
-      revision: count(random),
-      epochNumber: count(random),
-      epochId: count(random),
+      index: drawCount(random),
+      term: drawCount(random),
+      revision: drawCount(random),
+      epochNumber: drawCount(random),
+      epochId: drawCount(random),
     }),
   }),
-  CloseBackup: (random) => ({ handle: count(random), isSaved: random.chance(0.5) }),
-  MoveLeader: (random) => ({ target: orNull(random, node(random)) }),
+  CloseBackup: (random) => ({ handle: drawCount(random), isSaved: random.chance(0.5) }),
+  MoveLeader: (random) => ({ target: orNull(random, drawNodeId(random)) }),
   FinishUpgrade: (random) => ({ dryRun: random.chance(0.5) }),
   ChangeMembers: (random) => ({
-    change: membersChange(random),
-    expectedConfigurationIndex: orNull(random, count(random)),
+    change: drawMembersChange(random),
+    expectedConfigurationIndex: orNull(random, drawCount(random)),
     force: random.chance(0.5),
     dryRun: random.chance(0.5),
   }),
   Join: (random) => ({
-    id: node(random),
-    address: address(random),
+    id: drawNodeId(random),
+    address: drawAddress(random),
     mayReplace: random.chance(0.5),
     staysLearner: random.chance(0.5),
   }),
-  SetFaults: (random) => ({ rules: drawList(random, 2, () => link(random)), ttlMs: count(random) }),
+  SetFaults: (random) => ({
+    rules: drawList(random, 2, () => drawLinkFault(random)),
+    ttlMs: drawCount(random),
+  }),
   ExpireTimer: () => ({}),
-  AimFault: (random) => ({ fault: orNull(random, aimedFault(random)), ttlMs: count(random) }),
+  AimFault: (random) => ({ fault: orNull(random, drawFault(random)), ttlMs: drawCount(random) }),
   Found: (random) => ({
     step: pickWeighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
-    ballot: 1 + count(random),
-    founders: [{ id: node(random), incarnation: token(random) }],
-    restore: random.pick([undefined, restorePlan(random)]),
+    ballot: 1 + drawCount(random),
+    founders: [{ id: drawNodeId(random), incarnation: drawToken(random) }],
+    restore: random.pick([undefined, drawRestorePlan(random)]),
   }),
   Upload: (random) => ({
-    ballot: 1 + count(random),
-    offset: count(random),
-    bytes: new Uint8Array(count(random)),
+    ballot: 1 + drawCount(random),
+    offset: drawCount(random),
+    bytes: new Uint8Array(drawCount(random)),
   }),
   Recover: (random) => ({
     step: pickWeighted<RecoverRequest["step"]>(random, { inspect: 1, seal: 1, unseal: 1 }),
-    plan: orNull(random, recoveryPlan(random)),
+    plan: orNull(random, drawRecoveryPlan(random)),
   }),
-  ReadCopy: (random) => ({ offset: count(random) }),
+  ReadCopy: (random) => ({ offset: drawCount(random) }),
 };
 
-const node = (random: SeededRandom): string => `n${random.between(1, 5)}`;
-const address = (random: SeededRandom): string => `${node(random)}.invalid:7001`;
-const token = (random: SeededRandom): string => random.pick(["a", "b"]).repeat(16);
-const count = (random: SeededRandom): number => random.pick([0, 1, 2, 1000]);
+const drawNodeId = (random: SeededRandom): string => `n${random.between(1, 5)}`;
+const drawAddress = (random: SeededRandom): string => `${drawNodeId(random)}.invalid:7001`;
+const drawToken = (random: SeededRandom): string => random.pick(["a", "b"]).repeat(16);
+const drawCount = (random: SeededRandom): number => random.pick([0, 1, 2, 1000]);
 
 function orNull<Value>(random: SeededRandom, value: Value): Value | null {
   return random.chance(0.5) ? value : null;
 }
 
-function membersChange(random: SeededRandom): MembersChange {
+function drawMembersChange(random: SeededRandom): MembersChange {
   const weights = { add: 1, promote: 1, remove: 1, replace: 1, updateAddress: 1 };
   const kind = pickWeighted<MembersChange["kind"]>(random, weights);
-  const id = node(random);
+  const id = drawNodeId(random);
   switch (kind) {
     case "add":
-      return { kind, id, address: address(random), asLearner: random.chance(0.5) };
+      return { kind, id, address: drawAddress(random), asLearner: random.chance(0.5) };
     case "promote":
     case "remove":
       return { kind, id };
     case "replace":
-      return { kind, id, withId: node(random), address: address(random) };
+      return { kind, id, withId: drawNodeId(random), address: drawAddress(random) };
     case "updateAddress":
-      return { kind, id, address: address(random) };
+      return { kind, id, address: drawAddress(random) };
   }
 }
 
-function link(random: SeededRandom): LinkFault {
+function drawLinkFault(random: SeededRandom): LinkFault {
   return {
-    peer: node(random),
+    peer: drawNodeId(random),
     direction: pickWeighted<LinkFault["direction"]>(random, { to: 1, from: 1 }),
     dropRate: random.pick([0, 0.5, 1]),
-    delayMs: count(random),
+    delayMs: drawCount(random),
   };
 }
 
-function aimedFault(random: SeededRandom): AimedFault {
+function drawFault(random: SeededRandom): AimedFault {
   const kind = pickWeighted<AimedFault["kind"]>(random, { link: 1, disk: 1, gate: 1 });
   switch (kind) {
     case "link":
-      return { kind, ...link(random), jitterMs: count(random) };
+      return { kind, ...drawLinkFault(random), jitterMs: drawCount(random) };
     case "disk": {
       const trouble = pickWeighted<DiskFault["trouble"]>(random, { slow: 1, full: 1, failing: 1 });
-      return { kind, trouble, delayMs: count(random) };
+      return { kind, trouble, delayMs: drawCount(random) };
     }
     case "gate":
       return {
@@ -149,37 +155,40 @@ function aimedFault(random: SeededRandom): AimedFault {
         action: pickWeighted<Gate["action"]>(random, { hold: 1, drop: 1, crash: 1 }),
         direction: pickWeighted<Gate["direction"]>(random, { to: 1, from: 1 }),
         message: random.pick([...GATED_CLIENT_MESSAGES, ...GATED_PEER_MESSAGES]),
-        peer: orNull(random, node(random)),
-        index: orNull(random, count(random)),
-        commit: orNull(random, count(random)),
-        term: orNull(random, count(random)),
+        peer: orNull(random, drawNodeId(random)),
+        index: orNull(random, drawCount(random)),
+        commit: orNull(random, drawCount(random)),
+        term: orNull(random, drawCount(random)),
       };
   }
 }
 
-function restorePlan(random: SeededRandom): Required<RestorePlan> {
+function drawRestorePlan(random: SeededRandom): Required<RestorePlan> {
   return {
-    backupId: token(random),
-    sizeBytes: count(random),
-    revision: count(random),
-    replaces: drawList(random, 2, () => token(random)),
-    addresses: drawList(random, 2, () => ({ id: node(random), address: address(random) })),
-    unrecordedSinceMs: count(random),
+    backupId: drawToken(random),
+    sizeBytes: drawCount(random),
+    revision: drawCount(random),
+    replaces: drawList(random, 2, () => drawToken(random)),
+    addresses: drawList(random, 2, () => ({
+      id: drawNodeId(random),
+      address: drawAddress(random),
+    })),
+    unrecordedSinceMs: drawCount(random),
   };
 }
 
-function recoveryPlan(random: SeededRandom): RecoveryPlan {
+function drawRecoveryPlan(random: SeededRandom): RecoveryPlan {
   const survivor = {
-    id: node(random),
-    name: node(random),
-    address: address(random),
-    incarnation: token(random),
-    lastLogIndex: count(random),
-    lastLogTerm: count(random),
+    id: drawNodeId(random),
+    name: drawNodeId(random),
+    address: drawAddress(random),
+    incarnation: drawToken(random),
+    lastLogIndex: drawCount(random),
+    lastLogTerm: drawCount(random),
   };
   return {
-    id: token(random),
+    id: drawToken(random),
     survivors: [survivor],
-    lost: drawList(random, 2, () => node(random)),
+    lost: drawList(random, 2, () => drawNodeId(random)),
   };
 }

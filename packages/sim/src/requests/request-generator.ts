@@ -27,7 +27,7 @@ export interface GeneratorOptions {
 const STORE_TYPES = Object.keys(STORE_REQUESTS) as StoreRequestType[];
 const CONTROL_TYPES = Object.keys(CONTROL_REQUESTS) as ControlRequestType[];
 /** How many recent writes are remembered as candidates for a retry. */
-const RETRIED_MAX = 16;
+const RETRY_CANDIDATES_MAX = 16;
 
 /**
  * Generates random client requests, covering every request type and option. The output is
@@ -65,7 +65,7 @@ export class RequestGenerator {
       ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#fields) }
       : this.oneOf(STORE_TYPES);
     if ("session" in request && request.session !== null) {
-      this.#retriable = [...this.#retriable.slice(1 - RETRIED_MAX), request];
+      this.#retriable = [...this.#retriable.slice(1 - RETRY_CANDIDATES_MAX), request];
     }
     return request;
   }

@@ -4,7 +4,7 @@ import type { ByteStream } from "@quorate/wire/net";
 import { Coverage, SeededRandom, SimProcess, SimScheduler } from "@quorate/sim";
 import { SimStack } from "../../src/network/sim-stack.ts";
 import { SimStreams } from "../../src/network/sim-streams.ts";
-import { CALM_STREAMS } from "../../src/network/stream-faults.ts";
+import { HEALTHY_STREAMS } from "../../src/network/stream-faults.ts";
 import type { StreamFaults } from "../../src/network/stream-faults.ts";
 import { Trace } from "../../src/machine/trace.ts";
 
@@ -28,7 +28,7 @@ class Pair {
       this.scheduler,
       new SeededRandom("streams"),
       { trace, coverage: this.coverage },
-      { ...CALM_STREAMS, ...faults },
+      { ...HEALTHY_STREAMS, ...faults },
     );
     const stack = new SimStack(this.streams, "n2", this.listener);
     const server = stack.createServer(

@@ -56,10 +56,10 @@ export function makeFolder(path: string, options: MakeOptions = {}): string | nu
   } catch (error) {
     if (codeOf(error) !== "ENOENT") throw error;
   }
-  const above = dirname(path);
-  const first = makeFolder(above, options) ?? above;
+  const parent = dirname(path);
+  const topmostMissing = makeFolder(parent, options) ?? parent;
   makeIfMissing(path, options);
-  return first;
+  return topmostMissing;
 }
 
 /** Like {@link makeFolder}, and syncs the parent of each folder that was missing. */
@@ -67,11 +67,11 @@ export function makeDurableFolder(
   path: string,
   options: MakeOptions & SyncOptions = {},
 ): string | null {
-  const first = makeFolder(path, options);
-  if (first === null) return null;
+  const topmostMissing = makeFolder(path, options);
+  if (topmostMissing === null) return null;
   for (let at = path; ; at = dirname(at)) {
     syncFolder(dirname(at), options);
-    if (at === first) return first;
+    if (at === topmostMissing) return topmostMissing;
   }
 }
 

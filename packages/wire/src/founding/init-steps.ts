@@ -89,7 +89,7 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
     );
     for (const [address, answer] of answers) {
       if ("status" in answer) nodes.push(answer);
-      else unreachable.set(address, describeFailure(address, deniedIfBlank(answer)));
+      else unreachable.set(address, describeFailure(address, noLeaderAsDenied(answer)));
     }
   };
   await query([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
@@ -137,7 +137,7 @@ export async function sendStep(
  * Turns a `noLeader` reply to a status request into a permission error. A node without data knows
  * no users yet, and sends that reply to everyone but the admin.
  */
-function deniedIfBlank(failure: ErrorReply | ConnectionError): ErrorReply | ConnectionError {
+function noLeaderAsDenied(failure: ErrorReply | ConnectionError): ErrorReply | ConnectionError {
   if (failure instanceof ConnectionError || failure.code !== "noLeader") return failure;
   return { ...failure, code: "permissionDenied", message: "only the admin may run quorate init" };
 }

@@ -26,10 +26,10 @@ export function refuseForMemory(
   limitBytes: number | undefined,
 ): string | null {
   const { sizeBytes, keys, applicationBytes = 0 } = backup;
-  const loadingBytes =
+  const applicationLoadBytes =
     IDLE_BYTES + SIZE_FACTOR * (sizeBytes - applicationBytes) + 2 * applicationBytes;
   const neededBytes =
-    Math.max(BASE_BYTES + SIZE_FACTOR * sizeBytes, loadingBytes) + BYTES_PER_KEY * keys;
+    Math.max(BASE_BYTES + SIZE_FACTOR * sizeBytes, applicationLoadBytes) + BYTES_PER_KEY * keys;
   if (limitBytes === undefined || neededBytes <= limitBytes) return null;
   const [needed, limit] = [Math.ceil(neededBytes / MIB), Math.floor(limitBytes / MIB)];
   return (

@@ -10,11 +10,11 @@ import { Connection, type ConnectionHandlers } from "./connection.ts";
 import { deferred } from "./deferred.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import type { KeepAliveOptions } from "./flow/keep-alive.ts";
-import { NamedDial } from "./named-dial.ts";
+import { HostNameDial } from "./host-name-dial.ts";
 import type { ByteStream, NetworkStack, SecureDial } from "./network-stack.ts";
 import { dialWithFallback, checkPlaintextFallback } from "./tls/plaintext-fallback.ts";
 import { systemStack } from "./system-stack.ts";
-import { checkNode, refusedByServer, serverRejected } from "./tls/tls-refusals.ts";
+import { checkNode, refusedHelloError, serverCertificateError } from "./tls/tls-refusals.ts";
 import type { RemoteCertificate, TlsSetup } from "./tls/tls-setup.ts";
 
 export interface DialOptions {
@@ -87,7 +87,7 @@ export function dial(options: DialOptions): Dialing {
   const { resolver } = stack;
   if (resolver === undefined || isIP(host) !== 0) return dialAt(address, options);
   const tls = options.tls === undefined ? {} : { tls: { servername: host, ...options.tls } };
-  return new NamedDial({
+  return new HostNameDial({
     address: options.address,
     host,
     stack,
@@ -224,7 +224,7 @@ function readHello(
 ): Hello | ConnectionError {
   const { address, hello, security } = options;
   const reply = decodeBody(body);
-  if (reply.type === "HelloRefused") return refusedByServer(address, reply);
+  if (reply.type === "HelloRefused") return refusedHelloError(address, reply);
   if (reply.type !== "Hello") {
     const message = `its first message was ${reply.type}, not a hello`;
     return new ConnectionError("protocol", address, { message });
@@ -250,7 +250,7 @@ function checkServer(
   const rejection =
     checkNode(certificate, security?.clusterId ?? hello.clusterId, null) ??
     (reply === null ? null : checkNode(certificate, reply.clusterId ?? "", reply.from));
-  return rejection === null ? null : serverRejected(address, rejection);
+  return rejection === null ? null : serverCertificateError(address, rejection);
 }
 
 /**

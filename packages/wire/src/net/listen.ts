@@ -182,7 +182,7 @@ class ListeningPort implements Listener {
             isMemberHost: (ip) => security?.isMemberHost?.(ip) === true,
             isOutOfSockets: () =>
               this.#sockets.size - this.#peerCount > connectionsMax + REFUSED_MAX,
-            onRejected: (error) => this.#reject(error),
+            onRejected: (error) => this.#reportRejection(error),
           });
   }
 
@@ -248,10 +248,10 @@ class ListeningPort implements Listener {
       {
         onSocket: (socket) => this.#track(socket),
         onTlsOffered: (socket, start) => this.#unauthenticated?.queueTls(socket, start),
-        onStream: (stream, socket = stream) => this.#admit(stream, socket),
+        onStream: (stream, socket = stream) => this.#beginHandshake(stream, socket),
         onHandshakeFailed: (error, socket) =>
-          this.#reject(connectionErrorFrom(error, remoteAddressOf(socket))),
-        onAcceptFailed: (error) => this.#reject(connectionErrorFrom(error, "accept")),
+          this.#reportRejection(connectionErrorFrom(error, remoteAddressOf(socket))),
+        onAcceptFailed: (error) => this.#reportRejection(connectionErrorFrom(error, "accept")),
       },
     );
   }
@@ -262,11 +262,11 @@ class ListeningPort implements Listener {
     this.#unauthenticated?.add(socket);
   }
 
-  #reject(error: ConnectionError): void {
+  #reportRejection(error: ConnectionError): void {
     this.#options.onRejected?.(error);
   }
 
-  #admit(stream: ByteStream, socket: ByteStream): void {
+  #beginHandshake(stream: ByteStream, socket: ByteStream): void {
     // The TLS handshake finished after `close` began. Destroy the stream now, since nothing would
     // close it later.
     if (this.#closing !== null) {
@@ -288,7 +288,7 @@ class ListeningPort implements Listener {
           stream.remoteCertificate?.identity ?? null,
           stream.encrypted === true,
         ),
-      onRejected: (error) => this.#reject(error),
+      onRejected: (error) => this.#reportRejection(error),
       onAccepted: (framed, hello) => {
         this.#handshakes.delete(handshake);
         const connection = this.#connect(stream, framed, hello);

@@ -1,7 +1,7 @@
 import { type Hello, PROTOCOL_VERSION } from "./hello.ts";
 import { SOFTWARE_VERSION } from "./software-version.ts";
 
-const NAME_MAX_UNITS = 64;
+const NAME_MAX_LENGTH = 64;
 
 /**
  * Builds the handshake message that a client sends first. `clusterId` and `to` are null, so any
@@ -17,7 +17,7 @@ export function clientHello(
     protocolVersion: PROTOCOL_VERSION,
     clusterId: null,
     // `toWellFormed`, because truncation may split a surrogate pair.
-    from: clientName === "" ? "client" : clientName.slice(0, NAME_MAX_UNITS).toWellFormed(),
+    from: clientName === "" ? "client" : clientName.slice(0, NAME_MAX_LENGTH).toWellFormed(),
     to: null,
     role: "client",
     incarnation: null,

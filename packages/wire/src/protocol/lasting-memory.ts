@@ -29,7 +29,7 @@ export function isLasting(bytes: Uint8Array): boolean {
 }
 
 /** Returns `bytes` if they can be retained, or else a copy. The result must not be modified. */
-export function toLasting(bytes: Uint8Array): Uint8Array {
+export function toRetainable(bytes: Uint8Array): Uint8Array {
   if (isLasting(bytes)) return bytes;
   const copy = unclearedBytes(bytes.length);
   copy.set(bytes);

@@ -7,7 +7,7 @@ import { restoreCluster } from "../founding/restore-cluster.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
 import type { PlannedSurvivor, RecoveryPlan } from "../protocol/recovery.ts";
-import { NodeCopy } from "./node-copy.ts";
+import { SurvivorBackup } from "./survivor-backup.ts";
 import type { RecoveryTarget } from "./plan-recovery.ts";
 import { settleAllOrThrow } from "./plan-recovery.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
@@ -122,7 +122,7 @@ class Recovery {
     await settleAllOrThrow(
       assessment.plan.survivors.map((one) => this.#seal(one, assessment.plan)),
     );
-    const copy = new NodeCopy(this.#caller, assessment.source.log);
+    const copy = new SurvivorBackup(this.#caller, assessment.source.log);
     this.#backupSummary = await this.#verifyAndSave(copy);
     const leader = await this.#bootstrap(assessment.plan, copy, this.#backupSummary);
     return { plan: assessment.plan, leader, copy: this.#backupSummary };
@@ -183,7 +183,7 @@ class Recovery {
     this.#recordProgress(`seal ${name}`, 1);
   }
 
-  async #verifyAndSave(copy: NodeCopy): Promise<BackupSummary> {
+  async #verifyAndSave(copy: SurvivorBackup): Promise<BackupSummary> {
     const { save } = this.#options;
     const sizeBytes = await copy.waitUntilWritten((bytes) => {
       this.#report("copying", bytes, null);
@@ -197,7 +197,7 @@ class Recovery {
 
   async #bootstrap(
     plan: RecoveryPlan,
-    copy: NodeCopy,
+    copy: SurvivorBackup,
     summary: BackupSummary,
   ): Promise<NodeStatus> {
     const { wallMs, timeoutMs, extraMs } = this.#options;

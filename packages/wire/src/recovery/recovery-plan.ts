@@ -89,16 +89,16 @@ export function isSealed({ phase }: ReachedNode): boolean {
  */
 function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | null {
   const sealed = nodes.filter(isSealed);
-  const founder = nodes.find(
+  const bootstrappedNode = nodes.find(
     (node) =>
       !isSealed(node) &&
       sealed.some(({ log }) =>
         (node.plan?.survivors ?? []).some(({ incarnation }) => incarnation === log.incarnation),
       ),
   );
-  if (founder === undefined) return null;
-  return new RecoveryError("unfinished", `recovery ${founder.plan?.id} is finishing`, [
-    `${founder.log.id} has founded the new lineage, and ${idsOf(sealed).join(", ")} will follow`,
+  if (bootstrappedNode === undefined) return null;
+  return new RecoveryError("unfinished", `recovery ${bootstrappedNode.plan?.id} is finishing`, [
+    `${bootstrappedNode.log.id} has founded the new lineage, and ${idsOf(sealed).join(", ")} will follow`,
   ]);
 }
 

@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 
 import { pemBlocks } from "../../src/net/tls/cluster-key.ts";
 import * as pki from "../../src/pki/index.ts";
-import { DAY_MS, sign, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
+import { DAY_MS, issueTestCertificate, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
 
 const first = await pki.createClusterKey("prod");
 const rotated = await pki.rotateClusterKey(first);
@@ -68,7 +68,7 @@ test("cluster key: adding or replacing a CA in the key file requires the old CA'
 
 test("cluster key: other PEM files are refused with the reason", async () => {
   const user = await pki.issueUserCertificate(first, { name: "shop" });
-  const outside = await sign({ name: "outside", isCa: true });
+  const outside = await issueTestCertificate({ name: "outside", isCa: true });
   assertRefused(user.cert + user.ca + user.key, /belongs to none of its CAs/u);
   assertRefused(JSON.stringify({ format: "quorate-credentials", ...user }), /user's credentials/u);
   assertRefused(outside.cert + outside.key, /no name quorate:\/\/CLUSTER\/admin/u);

@@ -6,12 +6,12 @@ import tls from "node:tls";
 
 import * as pki from "../../src/pki/index.ts";
 import type { CertificateAndKey } from "../../../testkit/src/outside-ca.ts";
-import { DAY_MS, sign, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
+import { DAY_MS, issueTestCertificate, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
 
 const old = await pki.createClusterKey("prod");
 const both = await pki.rotateClusterKey(old);
 const keys = { old, both, new: pki.retireClusterKey(both) };
-const bystander = await sign({ name: "bystander" });
+const bystander = await issueTestCertificate({ name: "bystander" });
 
 /** Null if whoever trusts `ca` accepts `presented` as that side, or else OpenSSL's reason. */
 async function refusal(
@@ -92,9 +92,12 @@ test("certificates: a certificate signed with a user's or a node's key is refuse
     await pki.issueNodeCertificate(old, { name: "n1" }),
   ];
   const wanted = { name: "admin", uris: ["quorate://prod/admin"] };
-  assert.equal(await refusal(old.ca, await sign({ ...wanted, issuer: old }), "client"), null);
+  assert.equal(
+    await refusal(old.ca, await issueTestCertificate({ ...wanted, issuer: old }), "client"),
+    null,
+  );
   for (const issuer of issuers) {
-    const { cert, key } = await sign({ ...wanted, issuer });
+    const { cert, key } = await issueTestCertificate({ ...wanted, issuer });
     assert.notEqual(await refusal(old.ca, { cert: cert + issuer.cert, key }, "client"), null);
   }
 });

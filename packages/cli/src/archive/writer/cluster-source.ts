@@ -18,12 +18,12 @@ import type { ArchiveSource } from "./archiver-ports.ts";
  * The timeout for a request to one particular node. It is short, because while we wait for an
  * unresponsive node, the others may compact away the entries that we need.
  */
-const OTHER_NODE_TIMEOUT_MS = 1000;
+const SINGLE_NODE_TIMEOUT_MS = 1000;
 /**
  * Extra time for reads after one has timed out, because large replies may be crossing a slow link.
  * The extra time is dropped once a reply is smaller than `SMALL_REPLY_BYTES`.
  */
-const SLOW_LINK_MS = 30_000;
+const SLOW_LINK_EXTRA_MS = 30_000;
 const SMALL_REPLY_BYTES = 65_536;
 const LEADER_SEARCH_PAUSE_MS = 5000;
 
@@ -42,13 +42,13 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       // endpoint.
       endpointProbes ??= Promise.allSettled(
         client.endpoints.map((one) =>
-          client.status(one, { signal, timeoutMs: OTHER_NODE_TIMEOUT_MS }),
+          client.status(one, { signal, timeoutMs: SINGLE_NODE_TIMEOUT_MS }),
         ),
       );
       await endpointProbes;
       const limits = { signal, timeoutMs: timeoutMs + extraMs };
       const reply = await readEntries(client, after, limits).catch((error: unknown) => {
-        if (error instanceof RequestError && error.code === "timeout") extraMs = SLOW_LINK_MS;
+        if (error instanceof RequestError && error.code === "timeout") extraMs = SLOW_LINK_EXTRA_MS;
         throw error;
       });
       if (reply.records.length < SMALL_REPLY_BYTES) extraMs = 0;
@@ -64,7 +64,7 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       }
       // Members compact their logs at different times, so another may still have the entries.
       for (const endpoint of client.endpoints) {
-        const options = { endpoint, signal, timeoutMs: OTHER_NODE_TIMEOUT_MS };
+        const options = { endpoint, signal, timeoutMs: SINGLE_NODE_TIMEOUT_MS };
         const otherNodeReply = await readEntries(client, after, options).catch((error: unknown) => {
           if (error instanceof RequestError) return reply;
           throw error;
@@ -112,7 +112,7 @@ function leaderReader(
       const reply = await readEntries(client, after, {
         endpoint,
         signal,
-        timeoutMs: OTHER_NODE_TIMEOUT_MS,
+        timeoutMs: SINGLE_NODE_TIMEOUT_MS,
       });
       if (reply.summary?.isLeader !== true) throw new Error(`${endpoint} does not lead`);
       return { endpoint, reply };

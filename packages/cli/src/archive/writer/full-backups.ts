@@ -51,7 +51,7 @@ export class FullBackups {
   constructor(ports: ArchiverPorts, folder: string, listing: LineageListing, wallMs: number) {
     this.#ports = ports;
     this.#folder = folder;
-    this.#newestBackup = listing.fulls.at(-1) ?? null;
+    this.#newestBackup = listing.fullBackups.at(-1) ?? null;
     this.#newestBackupAtMs =
       ports.clock.nowMs() - Math.abs(wallMs - (this.#newestBackup?.timeMs ?? 0));
     this.#gaplessAfterIndex = listing.gaplessAfterIndex;
@@ -95,7 +95,7 @@ export class FullBackups {
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
     const [full, lastWrittenIndex] = [this.#newestBackup, this.#lastSegmentIndex];
-    const { fulls, gaplessAfterIndex, lastSegment } = await listLineage(
+    const { fullBackups, gaplessAfterIndex, lastSegment } = await listLineage(
       target,
       this.#folder,
       verify,
@@ -103,7 +103,7 @@ export class FullBackups {
     this.recordGapThrough(
       (lastSegment?.index ?? 0) < lastWrittenIndex ? lastWrittenIndex : gaplessAfterIndex,
     );
-    const listed = fulls.find(({ name }) => name === full?.name);
+    const listed = fullBackups.find(({ name }) => name === full?.name);
     if (full === null || listed?.sizeBytes === full.sizeBytes) return;
     log("warning", `${target.location}/${full.name} is missing or damaged`);
     this.#forget(full);

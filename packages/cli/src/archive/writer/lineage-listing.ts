@@ -20,7 +20,7 @@ import type { ArchiverPorts } from "./archiver-ports.ts";
  */
 export interface LineageListing {
   /** The full backups, oldest first. */
-  readonly fulls: readonly ArchivePart[];
+  readonly fullBackups: readonly ArchivePart[];
   readonly lastSegment: ArchivePart | null;
   /**
    * After this log index, the archived segments have no gaps. Only a full backup at or after this
@@ -41,8 +41,8 @@ export async function listLineage(
   folder: string,
   verify?: (segment: ArchivePart) => Promise<boolean>,
 ): Promise<LineageListing> {
-  const fulls = await listFulls(target, folder);
-  const fullIndex = fulls.at(-1)?.index ?? Infinity;
+  const fullBackups = await listFulls(target, folder);
+  const fullIndex = fullBackups.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
   // Start one group earlier, because the index ranges of groups can overlap. After a new archiver
   // has taken over, the old one may still have started a group at an index that lies inside the new
@@ -64,7 +64,7 @@ export async function listLineage(
       logSinceBackup.bytes += segment.sizeBytes;
     }
   }
-  return { fulls, lastSegment, gaplessAfterIndex, logSinceBackup };
+  return { fullBackups, lastSegment, gaplessAfterIndex, logSinceBackup };
 }
 
 /** Reads a full backup or a segment, and checks its checksums. An unreadable one counts as damaged. */

@@ -53,7 +53,7 @@ export async function writeLineage(
   const freeSpace = (writerState: WriterState): Promise<void> =>
     deleteExpiredParts(
       ports,
-      { folder, notes: writerState, verify: (full) => isIntact(ports, full, signal) },
+      { folder, writerState, verify: (full) => isIntact(ports, full, signal) },
       signal,
     );
   const claim = await retry(ports, retryOptions, () =>
@@ -67,7 +67,7 @@ export async function writeLineage(
       [(ended) => runHeartbeat(ports, claim, ended)],
       async (stop) => {
         const resumption = await retry(ports, { ...retryOptions, signal: stop }, () =>
-          findResumption(ports, { first, folder, lastSeenPosition: claim.notes.seen }, stop),
+          findResumption(ports, { first, folder, lastSeenPosition: claim.writerState.seen }, stop),
         );
         if ("otherHistory" in resumption) return resumption.otherHistory;
         const claimedLineage = {
@@ -112,7 +112,7 @@ async function archiveClaimedLineage(
     `archiving to ${target.location}/${folder}, after revision ${from.position.revision}`,
   );
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
-  const dependencies = { folder, identity, claim, logReader, fulls: fullBackups, first, head };
+  const dependencies = { folder, identity, claim, logReader, fullBackups, first, head };
   const runRetention = async (signal: AbortSignal): Promise<never> => {
     // Verifying thousands of segments takes minutes, so it runs in the background. The archive may
     // be reported as current meanwhile.
@@ -127,7 +127,8 @@ async function archiveClaimedLineage(
         await requireLastFork(ports, claimedLineage);
         await fullBackups.recheck();
         const newestBackup = fullBackups.baseBackup;
-        const retentionContext = { folder, verify, notes: claim.notes, timeMs: logReader.timeMs };
+        const { writerState } = claim;
+        const retentionContext = { folder, verify, writerState, timeMs: logReader.timeMs };
         // If there is no usable full backup, delete only this lineage's expired data, to make room
         // for one. Older lineages are kept until that backup is stored.
         if (newestBackup === null) await deleteExpiredParts(ports, retentionContext, signal);

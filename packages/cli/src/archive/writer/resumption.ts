@@ -43,7 +43,7 @@ export async function findResumption(
   const listing = await listLineage(target, folder);
   const head = await readHeader(target, headName(folder));
   const { lastSegment } = listing;
-  const full = listing.fulls.at(-1);
+  const full = listing.fullBackups.at(-1);
   const resumeCandidates = lastSegment === null ? [] : [lastSegment];
   if (full !== undefined && full.index > (lastSegment?.index ?? 0)) resumeCandidates.push(full);
   let reply = await source.read(lastSeenPosition, signal);

@@ -48,7 +48,7 @@ function lastExpiredMark({ ageMs, marks }: WriterState, retentionMs: number): nu
 
 interface RetentionContext {
   readonly folder: string;
-  readonly notes: WriterState;
+  readonly writerState: WriterState;
   readonly verify: (full: ArchivePart) => Promise<boolean>;
 }
 
@@ -73,12 +73,12 @@ export async function deleteExpired(
   current: RetainedLineage,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clusterId, notes: writerState } = current;
+  const { clusterId, writerState } = current;
   if (lastExpiredMark(writerState, ports.retentionMs) === -1) return;
   await deleteExpiredParts(ports, current, signal);
   for await (const { name, isFolder } of ports.target.list(clusterId)) {
     if (isFolder && isPredecessor(name, current)) {
-      await deleteIfEnded(ports, `${clusterId}/${name}`, current, signal);
+      await deleteLineageIfExpired(ports, `${clusterId}/${name}`, current, signal);
     }
   }
 }
@@ -89,7 +89,7 @@ export async function deleteExpired(
  */
 export async function deleteExpiredParts(
   ports: ArchiverPorts,
-  { folder, notes: writerState, verify }: RetentionContext,
+  { folder, writerState, verify }: RetentionContext,
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;
@@ -115,7 +115,7 @@ function isPredecessor(name: string, { history: lineage, replaces }: RetainedLin
  * Deletes a superseded lineage, unless it was written to within the retention period. Recent writes
  * are possible: after a test restore, the original cluster keeps running.
  */
-async function deleteIfEnded(
+async function deleteLineageIfExpired(
   ports: ArchiverPorts,
   folder: string,
   successor: RetainedLineage,
@@ -125,8 +125,8 @@ async function deleteIfEnded(
   const beforeMs = successor.timeMs - retentionMs;
   const parts = [await readHeader(target, headName(folder)), ...(await listFulls(target, folder))];
   if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
-  const hasFulls = parts.length > 1;
-  if (hasFulls && !(await successor.verify(successor.newestBackup))) return;
+  const hasFullBackups = parts.length > 1;
+  if (hasFullBackups && !(await successor.verify(successor.newestBackup))) return;
   const deletedBackupCount = await deleteBefore(ports, folder, null, signal);
   await target.delete(headName(folder));
   for (const claim of await listClaims(target, folder)) {
@@ -153,15 +153,15 @@ async function deleteBefore(
   };
   // Compare names rather than indexes. `base` may have replaced a damaged backup at the same index,
   // and the damaged backup must be deleted too.
-  const fulls = (await listFulls(target, folder)).filter(
+  const olderBackups = (await listFulls(target, folder)).filter(
     ({ name }) => base === null || name < base.name,
   );
-  for (const { name } of fulls) await remove(name);
+  for (const { name } of olderBackups) await remove(name);
   for (const group of await listGroups(target, folder)) {
     if (group > index) break;
     for (const segment of await listSegments(target, folder, group)) {
       if (segment.index <= index) await remove(segment.name);
     }
   }
-  return fulls.length;
+  return olderBackups.length;
 }

@@ -38,7 +38,7 @@ export interface SegmentWriterContext {
   /** The claim that makes this archiver the folder's only writer. It is renewed before writes. */
   readonly claim: WriterClaim;
   readonly logReader: LogReader;
-  readonly fulls: FullBackups;
+  readonly fullBackups: FullBackups;
   /**
    * The head that the previous archiver wrote. The head is a small file that records where the
    * archive ends.
@@ -108,7 +108,7 @@ export class SegmentWriter {
     const { index } = this.#position;
     // Do not defer entries that a full backup already covers: an archived log that ends before the
     // backup would look damaged.
-    if ((this.#context.fulls.baseBackup?.index ?? 0) > index) return false;
+    if ((this.#context.fullBackups.baseBackup?.index ?? 0) > index) return false;
     return (
       last.position.index - index < DEFERRED_ENTRIES_MAX &&
       pending.every(({ isDeferrable }) => isDeferrable)
@@ -119,12 +119,12 @@ export class SegmentWriter {
     const { atMs, isRestorable } = this.#lastHeadWrite;
     return (
       this.#ports.clock.nowMs() - atMs >= HEARTBEAT_MS ||
-      isRestorable !== (this.#context.fulls.verifiedBaseBackup !== null)
+      isRestorable !== (this.#context.fullBackups.verifiedBaseBackup !== null)
     );
   }
 
   async #write(batches: readonly Batch[], isLast: boolean, signal: AbortSignal): Promise<void> {
-    const { fulls, identity } = this.#context;
+    const { fullBackups, identity } = this.#context;
     const [first, last] = [batches[0], batches.at(-1)];
     assert(first !== undefined && last !== undefined, "there is no batch to write");
     const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
@@ -141,7 +141,7 @@ export class SegmentWriter {
     // The head must name a position that can be restored. After a gap (entries that were never
     // archived), it therefore moves only once a new segment is written, or a full backup exists at
     // exactly this index.
-    const isArchived = !first.followsGap || fulls.verifiedBaseBackup?.index === header.index;
+    const isArchived = !first.followsGap || fullBackups.verifiedBaseBackup?.index === header.index;
     if (lastNonEmptyBatch !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
       await this.#writeHead(batches, signal);
     }
@@ -150,7 +150,7 @@ export class SegmentWriter {
   /** Writes the head object. Each batch must already be archived, or be deferrable. */
   async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
     const {
-      fulls: { verifiedBaseBackup },
+      fullBackups: { verifiedBaseBackup },
       identity,
       folder,
     } = this.#context;
@@ -206,7 +206,7 @@ export class SegmentWriter {
     );
     await this.#put(name, bytes, batches.at(-1), signal);
     this.#previousIndex = Math.max(this.#previousIndex, header.index);
-    this.#context.fulls.recordSegment(header.index, bytes.length);
+    this.#context.fullBackups.recordSegment(header.index, bytes.length);
   }
 
   #put(name: string, bytes: Buffer, last: Batch | undefined, signal: AbortSignal): Promise<void> {
@@ -227,7 +227,7 @@ export class SegmentWriter {
     // cluster stays at the index of its last full backup, so add one, or that backup would never
     // age.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
-    recordAge(this.#context.claim.notes, retentionMs, upToDateMs, index);
+    recordAge(this.#context.claim.writerState, retentionMs, upToDateMs, index);
     this.#lastCaughtUpAtMs = caughtUpAtMs;
     progress.upToDateAtMs = caughtUpAtMs;
     progress.revision = position.revision;

@@ -45,7 +45,7 @@ interface ClaimRecord {
 
 export class WriterClaim {
   /** The state for the next archiver, saved with each heartbeat. */
-  readonly notes: WriterState;
+  readonly writerState: WriterState;
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
   readonly #generation: number;
@@ -63,7 +63,7 @@ export class WriterClaim {
     this.#ports = ports;
     this.#folder = folder;
     this.#generation = generation;
-    this.notes = writerState;
+    this.writerState = writerState;
   }
 
   /**
@@ -89,13 +89,13 @@ export class WriterClaim {
     await target
       .create(claimName(folder, lastGeneration + 1), claim.#nextRecord(false))
       .catch(async (error: unknown) => {
-        if (isTargetFailure(error, "unreachable")) await freeSpace(claim.notes);
+        if (isTargetFailure(error, "unreachable")) await freeSpace(claim.writerState);
         throw isTargetFailure(error, "exists") ? claimConflictError(ports, folder, null) : error;
       });
     // Read the old claim again. Its holder may have woken from a pause just before our takeover,
     // and saved a newer `WriterState`.
     const rereadOldClaim = oldClaim === null ? null : await getIfExists(target, name);
-    if (rereadOldClaim !== null) Object.assign(claim.notes, parseWriterState(rereadOldClaim));
+    if (rereadOldClaim !== null) Object.assign(claim.writerState, parseWriterState(rereadOldClaim));
     await claim.renew();
     // Ignore failed deletions: old claims are harmless, and the target may forbid deleting.
     for (const generation of olderGenerations) {
@@ -109,7 +109,7 @@ export class WriterClaim {
     const { target, clock, progress } = this.#ports;
     const name = claimName(this.#folder, this.#generation);
     const renewal = this.#renewal.then(async () => {
-      const attempt = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
+      const attempt = { atMs: clock.nowMs(), epochNumber: this.writerState.seen?.epochNumber ?? 0 };
       if (this.#lastWrittenRecord !== null && !isReleased) {
         // The stored claim differs from our last write if the archive's storage was emptied,
         // replaced or reverted.
@@ -140,7 +140,7 @@ export class WriterClaim {
    * the last renewal is so old that another archiver may have taken over.
    */
   async renewIfNeeded(seen?: LineagePosition): Promise<void> {
-    const { notes: writerState } = this;
+    const { writerState } = this;
     if (seen !== undefined && seen.index > (writerState.seen?.index ?? 0)) writerState.seen = seen;
     const isRecent = this.#ports.clock.nowMs() - this.#lastRenewal.atMs < TAKEOVER_MS;
     if (!isRecent || (seen?.epochNumber ?? 0) > this.#lastRenewal.epochNumber) await this.renew();
@@ -153,7 +153,7 @@ export class WriterClaim {
       process,
       beat: this.#heartbeatCount,
       isReleased,
-      notes: this.notes,
+      notes: this.writerState,
     };
     return Buffer.from(`${JSON.stringify(record)}\n`);
   }

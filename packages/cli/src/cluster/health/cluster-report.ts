@@ -16,7 +16,7 @@ import { withVolumeNote } from "./late-volumes.ts";
 import { cutsIn, type LinkCut, partitionSides } from "./link-cuts.ts";
 import { markIfDroppedByRecovery, isQuorumLost, withoutReplaceAdvice } from "./lost-quorum.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
-import { safeLosses, votingGroups } from "./safe-losses.ts";
+import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
 /** Until it has been up this long, a node and its peers may still be connecting to each other. */
 const CONNECTED_AFTER_MS = 5000;
@@ -182,7 +182,7 @@ export function reportCluster(
     highestTerm: newest?.currentTerm ?? null,
     ...counts,
     ...mixedClusterInfo,
-    lossesSafe: safeLosses(groups, working, [...cuts, ...brokenLinks]),
+    lossesSafe: tolerableFailures(groups, working, [...cuts, ...brokenLinks]),
     isQuorumLost: isLost,
     lagging,
     brokenLinks,

@@ -3,7 +3,7 @@ import { NO_SNAPSHOT_ROOM } from "@quorate/wire";
 
 import { cannotParticipate, statusOf } from "./node-health.ts";
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { safeLosses, votingGroups } from "./safe-losses.ts";
+import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
 type QuorumInputs = Pick<ClusterReport, "members" | "nodes" | "cuts" | "lagging">;
 
@@ -21,5 +21,5 @@ export function hasCommitQuorum({ members, nodes, cuts, lagging }: QuorumInputs)
     .filter((node) => node.role !== null && !lagging.includes(node.id))
     .filter((node) => !cannotParticipate(node) || lacksOnlySnapshotSpace(node))
     .map(({ id }) => id);
-  return safeLosses(votingGroups(members), writableNodeIds, cuts) >= 0;
+  return tolerableFailures(votingGroups(members), writableNodeIds, cuts) >= 0;
 }

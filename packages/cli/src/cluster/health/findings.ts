@@ -13,7 +13,7 @@ import {
 import {
   describeMissing,
   describeNodesAs,
-  missingPhrases,
+  describeMissingByHealth,
   formatNodeNames,
   repairCommands,
 } from "./missing-nodes.ts";
@@ -30,7 +30,7 @@ import {
   statusOf,
 } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
-import { safeLosses, votingGroups } from "./safe-losses.ts";
+import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
 /** A cluster report before its health is assessed. */
 type UnassessedReport = Omit<ClusterReport, "health" | "reasons">;
@@ -108,7 +108,7 @@ export function findFaults(facts: UnassessedReport): string[] {
  */
 export function findQuorumRisks(facts: UnassessedReport): Cause[] {
   const replyingIds = statusesIn(facts).map(({ nodeId }) => nodeId);
-  const isMajorityMissing = safeLosses(votingGroups(facts.members), replyingIds) < 0;
+  const isMajorityMissing = tolerableFailures(votingGroups(facts.members), replyingIds) < 0;
   const ranks = isMajorityMissing ? { ...CAUSE_RANKS, nodesDown: 1, startFailed: 1 } : CAUSE_RANKS;
   const causes = collectFindings(facts).flatMap(({ cause }) => cause ?? []);
   return causes.toSorted((a, b) => ranks[a.code] - ranks[b.code]);
@@ -196,7 +196,10 @@ function missingNodes(
   const currentMembers = nodes.filter(({ replaced }) => replaced !== "running");
   const failed = nodes.filter((node) => node.health === "down" && node.failedOn !== undefined);
   return [
-    { reasons: missingPhrases(currentMembers, true), cause: { code: "nodesDown", text, remedy } },
+    {
+      reasons: describeMissingByHealth(currentMembers, true),
+      cause: { code: "nodesDown", text, remedy },
+    },
     ...failed.map(({ id, note }): Finding => ({
       cause: { code: "startFailed", text: `${id} did not start`, remedy: note },
     })),

@@ -42,11 +42,11 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   for (const member of members) {
     if (!byId.has(member.id)) byId.set(member.id, missingMember(member, ownClusterNodes));
   }
-  const emptyNodeIds = [...byId.values()].flatMap(({ id, waiting }) =>
+  const idsWithoutData = [...byId.values()].flatMap(({ id, waiting }) =>
     waiting === undefined ? [] : [id],
   );
   const nodes = [...byId.values()]
-    .map((node) => withoutRefusalsBy(emptyNodeIds, node))
+    .map((node) => withoutRefusalsBy(idsWithoutData, node))
     .toSorted((left, right) => left.id.localeCompare(right.id, "en", { numeric: true }));
   if (foreign.size === 0) return { members, nodes };
   return {
@@ -61,13 +61,13 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
  * does not indicate a problem with `node`.
  */
 function withoutRefusalsBy(
-  emptyNodeIds: readonly NodeId[],
+  idsWithoutData: readonly NodeId[],
   node: NodeObservation,
 ): NodeObservation {
-  if (emptyNodeIds.length === 0 || node.answer.kind !== "answered") return node;
+  if (idsWithoutData.length === 0 || node.answer.kind !== "answered") return node;
   const { status } = node.answer;
   const peers = status.peers.map((peer) =>
-    emptyNodeIds.includes(peer.id) ? { ...peer, refusal: null } : peer,
+    idsWithoutData.includes(peer.id) ? { ...peer, refusal: null } : peer,
   );
   return { ...node, answer: { ...node.answer, status: { ...status, peers } } };
 }

@@ -6,7 +6,7 @@ import type { NodeId, NodeStatus } from "@quorate/wire";
 
 import { statusOf } from "./node-health.ts";
 import type { NodeReport } from "./report-types.ts";
-import { safeLosses } from "./safe-losses.ts";
+import { tolerableFailures } from "./safe-losses.ts";
 
 /**
  * Whether the node is participating in the cluster, or a command on this machine can bring it back
@@ -39,18 +39,18 @@ export function isQuorumLost(
   // If no node answers, wrong addresses or credentials are more likely than a lost quorum.
   if (nodes.every(({ role, health }) => role === null && health !== "lost data")) return false;
   const available = nodes.filter(isRecoverable).map(({ id }) => id);
-  return safeLosses(groups, available) < 0;
+  return tolerableFailures(groups, available) < 0;
 }
 
 /**
  * Removes the advice to replace the member from a node's note. That advice is useless if the quorum
- * is lost, and misleading if nodes of several clusters have replied (`isMixed`).
+ * is lost, and misleading if nodes of several clusters have replied (`hasMixedClusters`).
  */
-export function withoutReplaceAdvice(node: NodeReport, isMixed: boolean): NodeReport {
+export function withoutReplaceAdvice(node: NodeReport, hasMixedClusters: boolean): NodeReport {
   if (node.health === "lost data") return { ...node, note: "its data is gone" };
   const mayAdviseReplace =
     node.health === "refused"
-      ? isMixed || hasWrongData(node)
+      ? hasMixedClusters || hasWrongData(node)
       : node.waiting?.needsOperator === true;
   return mayAdviseReplace ? { ...node, note: withoutRemedy(node.note) } : node;
 }

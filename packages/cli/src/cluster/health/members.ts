@@ -75,7 +75,7 @@ export function findMembers(report: ClusterReport): ReportedMembers | null {
 }
 
 /** A new member's progress towards becoming a voter, according to the leader. */
-export type Admission =
+export type PromotionProgress =
   | { readonly kind: "voter" }
   /** It is catching up. Example of `progress`: `catch-up round 2: 1200 of 3400 entries`. */
   | { readonly kind: "staging"; readonly progress: string }
@@ -84,7 +84,7 @@ export type Admission =
   | { readonly kind: "notMember" };
 
 /** The progress of a newly added member; null while there is no leader. */
-export function admissionProgress(report: ClusterReport, id: NodeId): Admission | null {
+export function promotionProgress(report: ClusterReport, id: NodeId): PromotionProgress | null {
   const leader = leaderStatus(report);
   if (leader === null) return null;
   switch (leader.members.find((member) => member.id === id)?.role) {

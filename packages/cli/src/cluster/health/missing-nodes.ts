@@ -20,7 +20,10 @@ const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
  * are paused`. With `isDetailed`, each unreachable node gets its own phrase, which includes the
  * reason.
  */
-export function missingPhrases(nodes: readonly NodeReport[], isDetailed: boolean): string[] {
+export function describeMissingByHealth(
+  nodes: readonly NodeReport[],
+  isDetailed: boolean,
+): string[] {
   return MISSING_DESCRIPTIONS.flatMap(([health, description]) => {
     const matchingNodes = nodes.filter((node) => node.health === health);
     if (matchingNodes.length === 0) return [];
@@ -37,7 +40,7 @@ export function missingPhrases(nodes: readonly NodeReport[], isDetailed: boolean
 
 /** Why nodes are missing: `n2 and n3 are down (connection refused)`. */
 export function describeMissing(nodes: readonly NodeReport[]): string | null {
-  const parts = missingPhrases(nodes, false);
+  const parts = describeMissingByHealth(nodes, false);
   return parts.length === 0 ? null : parts.join(", ");
 }
 

@@ -3,7 +3,7 @@ import type { MemberStatus, NodeId } from "@quorate/wire";
 import { type LinkCut, partitionSides } from "./link-cuts.ts";
 
 /**
- * Limits the exponential search in {@link safeLosses}, which tries every combination of lost nodes
+ * Limits the exponential search in {@link tolerableFailures}, which tries every combination of lost nodes
  * when the network is partially partitioned. With more voters than this, the search is skipped, and
  * the cluster is assumed to tolerate no loss.
  */
@@ -28,7 +28,7 @@ export function votingGroups(members: readonly MemberStatus[]): NodeId[][] {
  * has links to a majority of each voting group. A negative result means that the quorum is already
  * lost, and by how many nodes.
  */
-export function safeLosses(
+export function tolerableFailures(
   groups: readonly (readonly NodeId[])[],
   available: readonly NodeId[],
   cuts: readonly LinkCut[] = [],

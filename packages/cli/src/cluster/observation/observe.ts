@@ -126,7 +126,7 @@ export async function observeCluster(
     const options = { timeoutMs: Math.min(limitMs, leftMs) };
     direct = await observeNodes(known, (address) => client.status(address, options));
   }
-  const nodes = target.cluster === null ? await withForwarded(direct, client, target) : direct;
+  const nodes = target.cluster === null ? await addRelayedStatuses(direct, client, target) : direct;
   const report = reportCluster(nodes);
   const warning = report.mixedClusters ?? describeWorkingPredecessor(repliesOf(nodes));
   if (warning !== null) warnOfMixedClusters(warning);
@@ -148,7 +148,7 @@ function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
  * cluster is behind a load balancer, a member's own address may be unreachable from here, or may
  * belong to an unrelated cluster.
  */
-async function withForwarded(
+async function addRelayedStatuses(
   direct: readonly NodeObservation[],
   client: QuorateClient,
   { endpoints }: Target,

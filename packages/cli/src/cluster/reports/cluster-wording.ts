@@ -7,7 +7,7 @@ import { isRecovering } from "../health/missing-nodes.ts";
  * Describes how many voters are up, followed by any other count that affects the quorum. For
  * example, `3/3 up, 2 on one side` means that the largest side of a partition has 2 voters.
  */
-function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
+function describeVoterCounts({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], oldVoters] = votingGroups(members);
   const stuck = nodes.filter((node) => cannotParticipate(node) && voters.includes(node.id));
   const stuckText = stuck.every(({ health }) => health === "disk full")
@@ -28,9 +28,9 @@ function describeVotes({ up, size, together, members, nodes }: ClusterReport): s
  * Describes how many more failures the cluster tolerates, for example `2/3 up; tolerates no
  * failure`.
  */
-export function describeMargin(report: ClusterReport): string {
+export function describeFaultTolerance(report: ClusterReport): string {
   const { quorum, lossesSafe, members } = report;
-  const votes = describeVotes(report);
+  const votes = describeVoterCounts(report);
   const count = quorum === 1 ? "1 is" : `${quorum} are`;
   const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
   // A degraded cluster with full disks still commits deletes, so do not report "no quorum".
@@ -45,7 +45,9 @@ export function describeMargin(report: ClusterReport): string {
 
 /** A summary of the cluster's health, with a sign that conveys it without colour. */
 export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "✗"; text: string } {
-  const margin = [describeMargin(report), ...report.reasons].map((text) => `${text}.`).join(" ");
+  const margin = [describeFaultTolerance(report), ...report.reasons]
+    .map((text) => `${text}.`)
+    .join(" ");
   const leaderText = `leader ${report.leader?.id ?? "-"}, term ${report.term ?? "-"}`;
   switch (report.health) {
     case "healthy":

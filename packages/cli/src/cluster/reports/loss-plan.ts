@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 
 import { reportCluster } from "../health/cluster-report.ts";
 import type { ClusterReport } from "../health/report-types.ts";
-import { describeMargin } from "./cluster-wording.ts";
+import { describeFaultTolerance } from "./cluster-wording.ts";
 import { cannotParticipate } from "../health/node-health.ts";
 import type { JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
@@ -29,7 +29,7 @@ export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
     );
   }
   printer.line(
-    `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeMargin(report)}.`,
+    `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeFaultTolerance(report)}.`,
   );
   const ifLost = report.nodes
     .filter(({ role }) => role !== null)
@@ -37,7 +37,7 @@ export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
       const reportAfterLoss = withoutNode(report, id);
       const election =
         id === report.leader?.id && reportAfterLoss.lossesSafe >= 0 ? "new election; " : "";
-      printer.line(`  without ${id}: ${election}${describeMargin(reportAfterLoss)}`);
+      printer.line(`  without ${id}: ${election}${describeFaultTolerance(reportAfterLoss)}`);
       return { id, lossesSafe: reportAfterLoss.lossesSafe };
     });
   if (report.size % 2 === 0) {

@@ -27,7 +27,7 @@ async function printStatus(context: CommandContext): Promise<void> {
   });
 }
 
-async function printAuthority(context: CommandContext): Promise<void> {
+async function printCaCertificate(context: CommandContext): Promise<void> {
   const { requireClusterKey } = await import("../../access/new-credentials.ts");
   const { id, certificate } = requireClusterKey(resolveTarget(context)).signer;
   if (context.printer.format !== "json") context.printer.bytes(certificate);
@@ -57,7 +57,7 @@ export function addAuthCommand({ program, runAction }: CommandLine): void {
   auth
     .command("ca")
     .summary("print the cluster's CA certificate, which is not secret")
-    .action(() => runAction(printAuthority));
+    .action(() => runAction(printCaCertificate));
   auth
     .command("pem")
     .summary("write the credentials as PEM files, for etcd's clients")

@@ -37,7 +37,7 @@ import type { NewCredentials } from "../../access/new-credentials.ts";
 import { jsonCount } from "../../output/json.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { describeKey, exactBytes } from "../../keys/key-argument.ts";
-import { checkInput } from "../../input/input-file.ts";
+import { rejectFolderAsStdin } from "../../input/input-file.ts";
 import { askSecret } from "../../input/password.ts";
 
 const EXAMPLES = `
@@ -299,7 +299,7 @@ interface UserUpdate {
  * Commits the changes and registers the new certificate in one request. Then writes the credentials
  * file and prints the result.
  */
-async function commit(context: CommandContext, update: UserUpdate): Promise<void> {
+async function commitUserUpdate(context: CommandContext, update: UserUpdate): Promise<void> {
   const { printer } = context;
   const { user, changes, credentials, outputLines } = update;
   const records: AuthChange[] =
@@ -346,7 +346,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
     return `It may ${verb} keys that begin with ${describeKey(exactBytes(prefix, "key"))}`;
   });
   const changes = [{ kind: "addUser", user, password } as const, ...personalRoleChanges, ...grants];
-  await commit(context, {
+  await commitUserUpdate(context, {
     user,
     changes,
     credentials,
@@ -370,7 +370,7 @@ async function renewCredentials(
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
   const credentials = await newCredentials(context, user, flags);
-  await commit(context, { user, changes: [], credentials, outputLines: [] });
+  await commitUserUpdate(context, { user, changes: [], credentials, outputLines: [] });
   for (const { serial, expiresAtMs } of recordedCertificates(info)) {
     if (expiresAtMs < Date.now()) continue;
     const revoke = `quorate user revoke-certificate ${user} ${serial}`;
@@ -426,7 +426,7 @@ async function newPassword(
 }
 
 async function readPiped({ stdin }: CommandContext): Promise<string> {
-  checkInput(stdin);
+  rejectFolderAsStdin(stdin);
   const password = decodeFile(await buffer(stdin))?.replace(/[\r\n]+$/u, "");
   if (password !== undefined && !/[\r\n]/u.test(password)) return password;
   throw new CommandError("usage", "standard input must be one line of text: the password");

@@ -4,7 +4,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { runArchiveJob } from "../../restore/archive-job.ts";
 import {
-  endFlags,
+  restorePointFlags,
   noArchiveError,
   pathIn,
   pointText,
@@ -55,7 +55,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   const from = quoteForShell(pathIn(location, lineage.folder));
   throw new CommandError("checkFailed", message, {
     why: [...why, `the newest restorable point is ${pointText(newest)}`],
-    try: endFlags(newest).map((flag) => `quorate init --from ${from} ${flag}`),
+    try: restorePointFlags(newest).map((flag) => `quorate init --from ${from} ${flag}`),
   });
 }
 

@@ -47,10 +47,10 @@ archive is not encrypted. See docs/guides/backup.md.
 async function archive(context: CommandContext, text: string, flags: ArchiveFlags): Promise<void> {
   const { environment, interrupts } = context;
   const stop = interrupts.claim();
-  const abandoned = new AbortController();
-  const abandon = abandoned.signal;
+  const abandonController = new AbortController();
+  const abandon = abandonController.signal;
   stop.addEventListener("abort", () =>
-    setTimeout(() => abandoned.abort(stop.reason), STOP_GRACE_MS).unref(),
+    setTimeout(() => abandonController.abort(stop.reason), STOP_GRACE_MS).unref(),
   );
   const target = await openTarget(withHome(text), {
     environment,

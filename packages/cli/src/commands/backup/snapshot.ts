@@ -165,7 +165,7 @@ async function saveSnapshot(
   // at "failed" during the transfer, or a truncated backup would look like success.
   const { exitCode } = process;
   process.exitCode = exitCodeOf("failed");
-  const backup = await receive(context, file, flags).finally(() => {
+  const backup = await downloadBackup(context, file, flags).finally(() => {
     process.exitCode = exitCode;
   });
   const took = formatDuration(performance.now() - began);
@@ -178,7 +178,7 @@ async function saveSnapshot(
   printer.document("SnapshotSaveResult", backupFields(file, backup));
 }
 
-async function receive(
+async function downloadBackup(
   context: CommandContext,
   file: string,
   flags: SaveFlags,

@@ -112,7 +112,7 @@ async function examineDirectory(
   signal: AbortSignal,
   onPercent: (percent: number) => void,
 ): Promise<DirectoryReport> {
-  const scratch = privateFolder();
+  const scratch = createPrivateTempFolder();
   try {
     const program = fileURLToPath(import.meta.resolve("#lab"));
     const child = spawn(process.execPath, [program, job, directory, scratch], {
@@ -144,7 +144,7 @@ async function examineDirectory(
  * Creates a temporary folder that only its owner can read, because the copied log contains values
  * and password hashes.
  */
-function privateFolder(): string {
+function createPrivateTempFolder(): string {
   try {
     return mkdtempSync(join(tmpdir(), "quorate-data-"));
   } catch (cause) {

@@ -24,13 +24,15 @@ See docs/guides/upgrading.md.
 async function requireUpgradedMembers(context: CommandContext, target: Target): Promise<void> {
   const report = await observeCluster(target, context.options.timeoutMs);
   const statuses = memberStatuses(report);
-  const older = statuses.filter(({ newestFormat = null }) => newestFormat === null);
-  if (older.length === 0) return;
-  const silent = report.members.filter(({ id }) => !statuses.some(({ nodeId }) => nodeId === id));
+  const outdatedMembers = statuses.filter(({ newestFormat = null }) => newestFormat === null);
+  if (outdatedMembers.length === 0) return;
+  const unresponsiveMembers = report.members.filter(
+    ({ id }) => !statuses.some(({ nodeId }) => nodeId === id),
+  );
   throw new CommandError("failed", "nothing was changed: not every member is upgraded", {
     why: [
-      ...older.map(({ nodeId }) => `${nodeId} runs an older version`),
-      ...silent.map(({ id }) => `${id} does not reply`),
+      ...outdatedMembers.map(({ nodeId }) => `${nodeId} runs an older version`),
+      ...unresponsiveMembers.map(({ id }) => `${id} does not reply`),
     ],
     try: ["upgrade every member first: see docs/guides/upgrading.md", "quorate status"],
   });

@@ -20,7 +20,7 @@ import type { ExitReason } from "../../shell/exit-codes.ts";
 import { resolveTimeout } from "../../connection/connection-settings.ts";
 
 /** For each error code: the reason to exit with, followed by the remedies to suggest. */
-type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
+type AdviceByErrorCode = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
 const DESCRIPTION =
   "Creates the cluster out of nodes that were started with auto-join and have no data: empty, or " +
@@ -116,7 +116,7 @@ async function restore(
   } catch (error) {
     throw initFailure(
       unreadableBackup(path, error),
-      `quorate init --from ${quoteForShell(path)}${backup.pointFlag}`,
+      `quorate init --from ${quoteForShell(path)}${backup.pointInTimeFlag}`,
     );
   } finally {
     await backup.close();
@@ -142,7 +142,7 @@ export function addInitCommand({ program, runAction }: CommandLine): void {
     );
 }
 
-function failureAdvice(command: string): Failures {
+function failureAdvice(command: string): AdviceByErrorCode {
   const replaceDataAdvice = `stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`;
   return {
     unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],

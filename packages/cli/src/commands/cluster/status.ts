@@ -84,8 +84,9 @@ async function waitFor(
     );
   // `options.timeoutMs` can change during the first wait: its default is raised if the nodes report
   // that they run in slow mode (`up --slow`). So read it again, and wait for the extra time.
-  const firstMs = options.timeoutMs;
-  const finalReport = (await until(firstMs)) ?? (await until(options.timeoutMs - firstMs));
+  const initialTimeoutMs = options.timeoutMs;
+  const finalReport =
+    (await until(initialTimeoutMs)) ?? (await until(options.timeoutMs - initialTimeoutMs));
   const { timeoutMs } = options;
   const report = finalReport ?? monitor.report();
   if (isMet(report)) return;

@@ -1,7 +1,7 @@
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
-import { ARGUMENT_HELP, joinCall, printReply } from "../../keys/application-call.ts";
+import { ARGUMENT_HELP, joinNameAndArgument, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { sendRequest } from "../../target/request.ts";
 
@@ -26,6 +26,6 @@ export function addApplyCommand({ program, runAction }: CommandLine): void {
     .argument("[argument]", ARGUMENT_HELP)
     .addHelpText("after", EXAMPLES)
     .action((command: string, json: string | undefined) =>
-      runAction((context) => apply(context, joinCall(command, json))),
+      runAction((context) => apply(context, joinNameAndArgument(command, json))),
     );
 }

@@ -8,10 +8,10 @@ import type { Hints } from "../../shell/hints.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { deleteInBatches } from "../../keys/delete-in-batches.ts";
 import { parseKeyOrEmpty, formatKeyArguments } from "../../keys/key-argument.ts";
-import { isSoonCompacted } from "../../keys/soon-compacted.ts";
+import { isUndoRevisionCompacted } from "../../keys/soon-compacted.ts";
 import { sendRequest } from "../../target/request.ts";
 import {
   addRangeArguments,
@@ -127,7 +127,7 @@ async function deleteRange(
     // interrupted or fails.
     printer.note(`deleted ${revisionText}`);
     const revisionBeforeDelete = firstRevision - 1;
-    const advice = (await isSoonCompacted(context, keys, revisionBeforeDelete))
+    const advice = (await isUndoRevisionCompacted(context, keys, revisionBeforeDelete))
       ? "the earlier values are already compacted, so only an archive or a backup can bring them back"
       : undoAdvice(printer.hints, revisionBeforeDelete, bounds, flags.prefix);
     printer.note(advice);
@@ -187,7 +187,7 @@ async function printDeleted(
   deleted: number = prevKvs.length,
 ): Promise<void> {
   if (printer.format === "json") return;
-  const text = new RecordText(printer);
+  const text = new RecordPrinter(printer);
   await text.line(String(deleted));
   await text.records(prevKvs);
   await text.end();

@@ -4,7 +4,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { denialNotice } from "../../keys/denial-notice.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
@@ -40,7 +40,7 @@ async function printLeader(
     await printer.printJsonLine("Leader", fields);
     return;
   }
-  const text = new RecordText(printer);
+  const text = new RecordPrinter(printer);
   await text.key(key);
   await text.value(value);
   await text.end();

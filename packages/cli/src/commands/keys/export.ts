@@ -86,7 +86,7 @@ async function exportToFile(
     await target.complete();
   } catch (error) {
     if (run.count === 0) await target.discard();
-    throw explain(error, file, target, run);
+    throw withResumeAdvice(error, file, target, run);
   }
   const summary = `${run.count} keys at revision ${run.revision}`;
   printer.line(
@@ -128,7 +128,7 @@ function resumePosition({ previousExport }: ExportFile, flags: ExportFlags): Exp
 }
 
 /** Extends an error with advice on how to resume or restart the export. */
-function explain(
+function withResumeAdvice(
   error: unknown,
   file: string,
   { path }: ExportFile,

@@ -14,7 +14,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount, jsonDocumentChunks } from "../../output/json.ts";
-import { hexText, RecordText } from "../../keys/record-text.ts";
+import { hexText, RecordPrinter } from "../../keys/record-printer.ts";
 import { describeKey, formatKeyArguments } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import {
@@ -213,7 +213,7 @@ async function getRange(
   const { keysOnly = false, countOnly = false } = options;
   await sendRequest(context, { isWrite: false }, async (client) => {
     if (printer.format === "json") {
-      const { revision, count, more, kvs, ageMs } = await readCounted(client, keys, options);
+      const { revision, count, more, kvs, ageMs } = await readRangeWithCount(client, keys, options);
       const fields = { revision: jsonCount(revision), count, more, kvs: [], ageMs };
       const chunks = jsonDocumentChunks("RangeResult", fields, {
         name: "kvs",
@@ -223,7 +223,7 @@ async function getRange(
       for await (const chunk of chunks) await printer.writeAndDrain(chunk);
     } else if (countOnly) printer.bytes(`${(await client.list(keys, options)).count}\n`);
     else {
-      const text = new RecordText(printer);
+      const text = new RecordPrinter(printer);
       for await (const { key, value } of await readRange(client, keys, options)) {
         if (!settings.valueOnly) await text.key(key);
         // With `keysOnly`, print an empty line even if the value was fetched for sorting.
@@ -253,7 +253,7 @@ async function readRange(
 }
 
 /** Counts first, and then reads the records at the revision of that count. */
-async function readCounted(
+async function readRangeWithCount(
   client: QuorateClient,
   keys: Keys,
   options: SelectOptions & Freshness,

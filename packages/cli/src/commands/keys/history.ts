@@ -13,7 +13,7 @@ import { lineDiff } from "../../keys/line-diff.ts";
 import type { KeySelection, RangeFlags } from "../../keys/range-argument.ts";
 import { addRangeArguments, parseKeySelection } from "../../keys/range-argument.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
-import { hexText } from "../../keys/record-text.ts";
+import { hexText } from "../../keys/record-printer.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { TableColumn } from "../../output/table.ts";
@@ -117,7 +117,7 @@ async function printEach(
   client: QuorateClient | null,
 ): Promise<number> {
   let count = 0;
-  const previousOf = client === null ? () => null : previousReader(client);
+  const previousOf = client === null ? () => null : createPreviousRecordReader(client);
   for await (const change of changes) {
     count += 1;
     const previous = await previousOf(change);
@@ -147,7 +147,9 @@ async function printEach(
  * puts a key and then deletes it with an open-ended range: the record before that delete is the
  * put, at the same revision.
  */
-function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<PreviousRecord> {
+function createPreviousRecordReader(
+  client: QuorateClient,
+): (change: HistoryChange) => Promise<PreviousRecord> {
   let current = { revision: 0, puts: new Set<string>() };
   return async ({ type, key, revision, version }) => {
     if (current.revision !== revision) current = { revision, puts: new Set() };

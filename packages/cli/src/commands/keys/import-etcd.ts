@@ -34,7 +34,7 @@ export interface ImportFlags extends InputFlags, SourceFlags {
   readonly users: boolean;
 }
 
-const NO_ACCESS: AccessPlan = { roles: [], users: [], notes: [] };
+const EMPTY_ACCESS_PLAN: AccessPlan = { roles: [], users: [], notes: [] };
 const SHOWN_KEY_BYTES = 80;
 
 /**
@@ -83,7 +83,7 @@ class EtcdImport {
     // anything is written.
     const access = flags.users
       ? planAccess(await readEtcdAccess(this.#source), await client.auth.info())
-      : NO_ACCESS;
+      : EMPTY_ACCESS_PLAN;
     printer.line(`etcd has ${formatCount(pages.keyCount, "key")} at revision ${pages.revision}`);
     for (const changes of flags.dryRun ? [] : [...access.roles, ...access.users]) {
       await client.auth.change(changes);

@@ -76,10 +76,10 @@ class ImportRun {
       this.#progress.end();
       this.#printFormat();
       await sendRequest(this.#context, { isWrite: !dryRun }, (client) =>
-        dryRun ? this.#plan(client) : this.#import(client),
+        dryRun ? this.#dryRun(client) : this.#import(client),
       );
     } catch (error) {
-      throw this.#explain(error);
+      throw this.#withResumeAdvice(error);
     } finally {
       this.#input.close();
       this.#progress.end();
@@ -117,7 +117,7 @@ class ImportRun {
     this.#report(writer.outcome);
   }
 
-  async #plan(client: QuorateClient): Promise<void> {
+  async #dryRun(client: QuorateClient): Promise<void> {
     this.#report(await printPlan(this.#context.printer, client, this.#input.keys(), this.#flags));
   }
 
@@ -130,7 +130,7 @@ class ImportRun {
   }
 
   /** Extends an error with instructions for resuming the import. */
-  #explain(error: unknown): unknown {
+  #withResumeAdvice(error: unknown): unknown {
     const isInterrupted = error instanceof Error && error.name === "AbortError";
     const cause: unknown = isInterrupted ? this.#signal.reason : error;
     const line = this.#nextLine;

@@ -7,7 +7,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes } from "../../output/json.ts";
-import { hexText } from "../../keys/record-text.ts";
+import { hexText } from "../../keys/record-printer.ts";
 import { textOfBytes } from "@quorate/wire/text";
 import { sendRequest } from "../../target/request.ts";
 import { inSeconds, leaseIdArgument, leaseTtlArgument } from "../../keys/lease-arguments.ts";

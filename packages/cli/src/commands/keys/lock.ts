@@ -9,7 +9,7 @@ import { type CommandLine, durationArgument } from "../../input/command-line.ts"
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
@@ -91,7 +91,7 @@ export async function requireCluster(
 async function printLock({ printer }: CommandContext, { key, token }: Lock): Promise<void> {
   printer.document("Lock", { key: jsonBytes(key), token: jsonCount(token) });
   if (printer.format === "json") return;
-  const text = new RecordText(printer);
+  const text = new RecordPrinter(printer);
   await text.key(key);
   await text.line("");
   await text.end();

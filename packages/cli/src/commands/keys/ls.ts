@@ -1,7 +1,7 @@
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { jsonBytes } from "../../output/json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { addKeyBase64, parseKeyOrEmpty, type KeyFlags } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
 
@@ -17,7 +17,7 @@ All keys are read at one revision and streamed, so there is no limit on their nu
 async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Promise<void> {
   const keys = { prefix: parseKeyOrEmpty(prefix, flags) };
   const { printer } = context;
-  const text = new RecordText(printer);
+  const text = new RecordPrinter(printer);
   await sendRequest(context, { isWrite: false }, async (client) => {
     for await (const { key } of client.range(keys, { keysOnly: true })) {
       if (printer.format === "json") await printer.printJsonLine("Key", { key: jsonBytes(key) });

@@ -6,7 +6,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { previousRecordFields } from "../../keys/record-json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { type Input, openInput } from "../../input/input-file.ts";
 import { addKeyArgument, exactBytes, type KeyFlags, parseKey } from "../../keys/key-argument.ts";
 import { sendRequest } from "../../target/request.ts";
@@ -87,7 +87,7 @@ async function put(
   printer.line(printer.isTerminal ? `OK ${printer.paint("dim", details)}` : "OK");
   const previous = result.prevKv ?? null;
   if (printer.format !== "json" && previous !== null) {
-    const text = new RecordText(printer);
+    const text = new RecordPrinter(printer);
     await text.record(previous);
     await text.end();
   }

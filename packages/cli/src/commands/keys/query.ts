@@ -4,7 +4,7 @@ import { Option } from "commander";
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
-import { ARGUMENT_HELP, joinCall, printReply } from "../../keys/application-call.ts";
+import { ARGUMENT_HELP, joinNameAndArgument, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -66,6 +66,6 @@ export function addQueryCommand({ program, runAction }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((text: string, json: string | undefined, flags: QueryFlags) =>
-      runAction((context) => query(context, joinCall(text, json), flags)),
+      runAction((context) => query(context, joinNameAndArgument(text, json), flags)),
     );
 }

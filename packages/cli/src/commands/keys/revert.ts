@@ -21,7 +21,7 @@ import {
   parseKey,
   formatKeyArguments,
 } from "../../keys/key-argument.ts";
-import { isSoonCompacted } from "../../keys/soon-compacted.ts";
+import { isUndoRevisionCompacted } from "../../keys/soon-compacted.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
@@ -105,7 +105,7 @@ class RevertRun {
     const { printer } = this.#context;
     const keys = this.#flags.prefix ? { prefix: this.#key } : this.#key;
     printer.note(
-      (await isSoonCompacted(this.#context, keys, previewRevision))
+      (await isUndoRevisionCompacted(this.#context, keys, previewRevision))
         ? `revision ${previewRevision} is already compacted, so another revert cannot undo this one`
         : printer.hints.rewrite(`to undo this: ${this.#revertCommand(previewRevision)}`),
     );
@@ -130,7 +130,7 @@ class RevertRun {
           }),
       );
     } catch (error) {
-      throw this.#explain(error);
+      throw this.#withAdvice(error);
     } finally {
       this.#progress.end();
     }
@@ -162,7 +162,7 @@ class RevertRun {
     return true;
   }
 
-  #explain(error: unknown): unknown {
+  #withAdvice(error: unknown): unknown {
     if (this.#confirmedPreview !== null) {
       const { toRevision } = this.#confirmedPreview;
       return withNextStep(error, {

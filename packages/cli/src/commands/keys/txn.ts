@@ -7,7 +7,7 @@ import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { openInput } from "../../input/input-file.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { type LineStep, readTransaction } from "../../keys/transaction-text.ts";
 import { sendRequest } from "../../target/request.ts";
 
@@ -79,7 +79,7 @@ async function printAnswers(
   succeeded: boolean,
   executed: readonly ExecutedStep[],
 ): Promise<void> {
-  const text = new RecordText(printer);
+  const text = new RecordPrinter(printer);
   await text.line(succeeded ? "SUCCESS" : "FAILURE");
   for (const one of executed) {
     await text.line("");
@@ -88,7 +88,7 @@ async function printAnswers(
   await text.end();
 }
 
-async function printAnswer(text: RecordText, { step, answer }: ExecutedStep): Promise<void> {
+async function printAnswer(text: RecordPrinter, { step, answer }: ExecutedStep): Promise<void> {
   switch (answer.kind) {
     case "put":
       await text.line("OK");

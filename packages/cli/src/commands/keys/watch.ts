@@ -12,7 +12,7 @@ import { quoteGoString } from "../../input/go-string.ts";
 import type { Environment } from "../../shell/environment.ts";
 import { jsonCount } from "../../output/json.ts";
 import { eventFields } from "../../keys/record-json.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { RecordPrinter } from "../../keys/record-printer.ts";
 import { sendRequest } from "../../target/request.ts";
 import type { KeySelection, RangeFlags } from "../../keys/range-argument.ts";
 import { addRangeArguments, parseKeySelection } from "../../keys/range-argument.ts";
@@ -85,7 +85,7 @@ async function print(
     await printer.printJsonLine("WatchEvent", fields);
     return;
   }
-  const text = new RecordText(printer);
+  const text = new RecordPrinter(printer);
   await text.line(event.type.toUpperCase());
   await text.records(event.prevKv === null ? [event.kv] : [event.prevKv, event.kv]);
   await text.end();

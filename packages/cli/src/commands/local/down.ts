@@ -71,7 +71,7 @@ function describeStopped(stopped: readonly StoppedNode[]): string {
  * Deletes a cluster that has no node data, only a damaged `cluster.json`. Messages call that file
  * the cluster's "description".
  */
-async function purgeDescription(
+async function purgeClusterFile(
   context: CommandContext,
   name: string,
   options: DownOptions,
@@ -157,7 +157,7 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
   const { printer } = context;
   const { clusterName } = context.options;
   if (options.purge && clusterName !== null && isDamagedAndEmpty(context.stateRoot, clusterName)) {
-    await purgeDescription(context, clusterName, options);
+    await purgeClusterFile(context, clusterName, options);
     return;
   }
   const cluster = findClusterFolder(context);
@@ -166,7 +166,7 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
     printer.document("DownResult", { name: null, stopped: [], purged: false, kept: [] });
     return;
   }
-  if (options.purge) cluster.rejectLink();
+  if (options.purge) cluster.throwIfSymlink();
   if (options.purge) await confirmPurge(context, cluster, options);
   using _lock = await lock(context, cluster.name, null);
   cluster.reload();

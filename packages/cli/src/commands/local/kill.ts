@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import type { NodeId, Term } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
-import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { describeFaultTolerance } from "../../cluster/reports/cluster-wording.ts";
 import { describeMissing } from "../../cluster/health/missing-nodes.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -138,17 +138,21 @@ async function awaitFailover(
   );
   if (found !== null) return found;
   throw new CommandError("checkFailed", `no new leader after ${formatDuration(timeoutMs)}`, {
-    why: [describeMargin(kill.monitor.report())],
+    why: [describeFaultTolerance(kill.monitor.report())],
     try: ["quorate status", "quorate start"],
   });
 }
 
 function noQuorum(report: ClusterReport): CommandError {
   const missing = describeMissing(report.nodes);
-  return new CommandError("checkFailed", `no leader can be elected: ${describeMargin(report)}`, {
-    why: missing === null ? [] : [missing],
-    try: ["quorate start"],
-  });
+  return new CommandError(
+    "checkFailed",
+    `no leader can be elected: ${describeFaultTolerance(report)}`,
+    {
+      why: missing === null ? [] : [missing],
+      try: ["quorate start"],
+    },
+  );
 }
 
 function printFailover(kill: KillContext, failover: Failover, ids: readonly NodeId[]): void {
@@ -158,7 +162,9 @@ function printFailover(kill: KillContext, failover: Failover, ids: readonly Node
     ? `${leader.id} leads term ${leader.term ?? "-"} after ${formatDuration(tookMs)}`
     : `${leader.id} still leads term ${leader.term ?? "-"}`;
   const undo = printer.paint("dim", printer.hints.rewrite(`Undo: quorate start ${ids.join(" ")}`));
-  printer.line(`${printer.paint("good", "✓")} ${leaderText}. ${describeMargin(report)}.   ${undo}`);
+  printer.line(
+    `${printer.paint("good", "✓")} ${leaderText}. ${describeFaultTolerance(report)}.   ${undo}`,
+  );
 }
 
 function killFields(

@@ -18,7 +18,7 @@ import { isSameFolder } from "../../local-cluster/folders/cluster-location.ts";
 import { rejectExistingKey } from "../../local-cluster/folders/local-key.ts";
 import { makeNodesFolder } from "../../local-cluster/folders/new-directory.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
-import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
+import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
 import { sidePortsOf, mergePorts } from "../../local-cluster/side-ports.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAll } from "./down.ts";
@@ -49,8 +49,8 @@ export async function removeOld(
   const { printer } = context;
   const old = LocalCluster.open(context.stateRoot, name);
   if (old === null) return requested;
-  old.rejectLink();
-  const settings = inheritPorts(old.file, requested);
+  old.throwIfSymlink();
+  const settings = inheritSettings(old.file, requested);
   try {
     await checkReplacement(old, settings);
   } catch (error) {
@@ -59,7 +59,7 @@ export async function removeOld(
   if (old.keyPath !== null && settings.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
-  const needsFullAppCheck = safeDepth(old.nodes()) !== "run";
+  const needsFullAppCheck = safeAppCheckDepth(old.nodes()) !== "run";
   await stopAll(old, null, "quorate up --fresh");
   if (needsFullAppCheck) {
     const restartHint = "quorate up   (starts the old cluster again, once its module loads)";
@@ -95,7 +95,7 @@ export async function removeOld(
  * - Otherwise the new cluster is deleted, and the old one is put back.
  * Returns whether the old cluster was put back. The caller must hold the cluster's lock.
  */
-export async function deleteOrRestoreOld(
+export async function deleteOrPutBackOld(
   context: CommandContext,
   clusterName: string,
 ): Promise<boolean> {
@@ -129,7 +129,7 @@ export async function handleFailedRestore(
   const old = findSetAside(context.stateRoot, name);
   if (old === null || isSuperseded(old)) return error;
   try {
-    if (!(await deleteOrRestoreOld(context, name))) {
+    if (!(await deleteOrPutBackOld(context, name))) {
       const finish = `quorate up --name ${name}`;
       context.printer.note(
         `The restored cluster may have accepted writes, so both are kept. To finish the restore: ${finish}`,
@@ -163,19 +163,19 @@ function printDeleted(context: CommandContext, name: string, kept: readonly stri
 }
 
 /** Fills in unspecified ports and settings from the old cluster, so that its clients keep working. */
-export function inheritPorts(old: ClusterFile, settings: RequestedSettings): RequestedSettings {
+export function inheritSettings(old: ClusterFile, settings: RequestedSettings): RequestedSettings {
   const [first] = old.nodes;
   if (first === undefined) return settings;
   // Work out n1's port, even if n1 was removed. Ports are consecutive: if the first node is n3 on
   // port 7003, the base port is 7001.
   const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
   const port = Math.max(1, first.port - number + 1);
-  const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
+  const httpAndEtcdPorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
   const { maxTxnOps = old.maxTxnOps, slow = old.slow, app = old.app } = settings;
   return {
     ...settings,
     basePort: settings.basePort ?? port,
-    ...mergePorts(sidePorts, settings),
+    ...mergePorts(httpAndEtcdPorts, settings),
     maxTxnOps,
     app,
     ...(slow === undefined ? {} : { slow }),

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { describeFaultTolerance } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -9,7 +9,7 @@ import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
 import { type LaunchedNode, launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { RunFile } from "../../local-cluster/folders/run-file.ts";
-import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
+import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
 import { processFields } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
@@ -75,7 +75,7 @@ function printNotDown(
   for (const node of [...named, ...paused]) {
     context.printer.line(context.printer.hints.rewrite(describeNotDown(node)));
   }
-  const startProgress = describeStarts(cluster.nodes());
+  const startProgress = describeStartingNodes(cluster.nodes());
   if (startProgress !== "") {
     context.printer.line(context.printer.hints.rewrite(`${startProgress}   (quorate status)`));
   }
@@ -123,7 +123,7 @@ export async function startNodes(
   printLaunched(context, cluster, launched);
   const report =
     options.wait && down.length > 0 ? await waitForCatchUp(context, cluster, down, signal) : null;
-  if (report !== null) printer.line(`${describeMargin(report)}.`);
+  if (report !== null) printer.line(`${describeFaultTolerance(report)}.`);
   printer.document("StartResult", {
     started: launched.map(({ id }) => id),
     processes: cluster.nodes().map(processFields),

@@ -3,7 +3,7 @@ import { LIMITS, type NodeId, SLOW } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { CatchUpTracker, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
-import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { describeFaultTolerance } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
@@ -20,10 +20,10 @@ import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-k
 import { countInitializedNodes } from "../../local-cluster/folders/node-data.ts";
 import { findFailures, readLogTail } from "../../local-cluster/folders/node-log.ts";
 import { findSetAside } from "../../local-cluster/set-aside.ts";
-import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
+import { httpAddressesOf, updateHttpAndEtcdPorts } from "../../local-cluster/side-ports.ts";
 import { withHome } from "../../input/input-file.ts";
-import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
-import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
+import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
+import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
@@ -46,7 +46,7 @@ import {
   handleFailedRestore,
   confirmRemoval,
   removeOld,
-  deleteOrRestoreOld,
+  deleteOrPutBackOld,
 } from "./old-cluster.ts";
 import { withStartProgress } from "./while-starting.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
@@ -129,7 +129,7 @@ async function checkModule(
     !isFresh && app === existing?.file.app && nodes.every(({ state }) => state !== "down");
   await checkApp(
     app,
-    changesNothing ? "link" : safeDepth(nodes),
+    changesNothing ? "link" : safeAppCheckDepth(nodes),
     requestedApp === undefined ? savedAppRemedies : [],
   );
 }
@@ -156,7 +156,7 @@ async function openOrCreate(
   if (!isFresh) await checkModule(settings, existing, { isFresh, backup });
   if (existing !== null) {
     checkRestoreAllowed(existing, backup);
-    await moveSidePorts(existing, settings);
+    await updateHttpAndEtcdPorts(existing, settings);
     if (settings.maxTxnOps !== undefined) existing.setMaxTxnOps(settings.maxTxnOps);
     if (settings.slow !== undefined) existing.setSlow(settings.slow);
     if (settings.app !== undefined) changeApp(context, existing, settings.app);
@@ -241,7 +241,7 @@ function notReadyError(
   report: ClusterReport,
   waitedMs: number,
 ): CommandError {
-  const startProgress = describeStarts(cluster.nodes());
+  const startProgress = describeStartingNodes(cluster.nodes());
   const waited = `waited ${formatDuration(waitedMs)}`;
   if (startProgress !== "") {
     return new CommandError("checkFailed", "the nodes are not ready yet, and are still starting", {
@@ -252,7 +252,7 @@ function notReadyError(
   const laggingIds = runningNodeIds(report).filter((id) => !haveCaughtUp(report, [id]));
   if (report.leader !== null && laggingIds.length > 0) {
     return new CommandError("checkFailed", `${laggingIds.join(", ")} did not catch up in time`, {
-      why: [`${report.leader.id} leads: ${describeMargin(report)}`, waited],
+      why: [`${report.leader.id} leads: ${describeFaultTolerance(report)}`, waited],
       try: ["quorate status", ...laggingIds.map((id) => `quorate logs ${id}`)],
     });
   }
@@ -268,7 +268,7 @@ function notReadyError(
     "checkFailed",
     "the nodes are running, but no leader was elected in time",
     {
-      why: [describeMargin(report), waited],
+      why: [describeFaultTolerance(report), waited],
       try: ["quorate status", "quorate logs", "quorate resume all"],
     },
   );
@@ -316,13 +316,13 @@ function printRunning(
     const took = formatDuration(performance.now() - startedAtMs);
     const elapsedSuffix = launched.length === 0 ? "" : ` after ${took}`;
     const leaderText = `${report.leader.id} leads term ${report.leader.term ?? "-"}${elapsedSuffix}`;
-    printer.line(`${printer.paint("good", "✓")} ${leaderText}. ${describeMargin(report)}.`);
+    printer.line(`${printer.paint("good", "✓")} ${leaderText}. ${describeFaultTolerance(report)}.`);
   }
   for (const node of nodes.filter((candidate) => candidate.state === "paused")) {
     const remedy = printer.hints.rewrite(`quorate resume ${node.id}`);
     printer.line(`${printer.paint("warning", "!")} ${node.id} is paused: ${remedy}`);
   }
-  const startProgress = describeStarts(nodes);
+  const startProgress = describeStartingNodes(nodes);
   if (startProgress !== "") printer.line(`${printer.paint("warning", "!")} ${startProgress}`);
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
   printAccess(context, cluster);
@@ -352,7 +352,7 @@ async function finishRestore(context: CommandContext, cluster: LocalCluster): Pr
   if (file.restoreFrom === undefined || countInitializedNodes(file) < file.nodes.length) return;
   cluster.recordRestored();
   context.printer.line(`The restore of ${file.restoreFrom} has finished.`);
-  await deleteOrRestoreOld(context, cluster.name);
+  await deleteOrPutBackOld(context, cluster.name);
 }
 
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
@@ -365,7 +365,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
     launched = await launch(context, startup);
     const restored =
       backup === null ? null : await restoreLocally(context, cluster, backup, signal);
-    if (isNew || backup !== null) await deleteOrRestoreOld(context, cluster.name);
+    if (isNew || backup !== null) await deleteOrPutBackOld(context, cluster.name);
     if (!cluster.file.bootstrapped) cluster.recordBootstrapped();
     if (cluster.file.slow === true) context.printer.line(SLOW_NOTE);
     const report = waitMs === false ? null : await waitForLeader(context, startup);
@@ -405,7 +405,7 @@ function requestedSettings(options: UpOptions, backup: BackupArgument | null): R
     etcd: options.etcdBasePort ?? options.etcd,
     maxTxnOps: options.maxTxnOps,
     restoreFrom: backup?.path,
-    restorePoint: backup?.pointFlag === "" ? undefined : backup?.pointFlag,
+    restorePoint: backup?.pointInTimeFlag === "" ? undefined : backup?.pointInTimeFlag,
   };
 }
 
@@ -424,7 +424,7 @@ async function runUp(
   const signal = context.interrupts.claim();
   using clusterLock = await lock(context, name, signal);
   try {
-    if (await deleteOrRestoreOld(context, name)) {
+    if (await deleteOrPutBackOld(context, name)) {
       context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
     }
     const opened = await openOrCreate(context, name, settings, { isFresh: options.fresh, backup });

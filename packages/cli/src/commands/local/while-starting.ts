@@ -1,6 +1,6 @@
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
+import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 
 /** Without a terminal, the first progress line is printed after this time. */
@@ -8,8 +8,8 @@ const FIRST_NOTE_MS = 5_000;
 const NOTE_INTERVAL_MS = 30_000;
 
 /** The progress line for a terminal; empty while no node reports progress. */
-export function progressLine(progress: string, isNew: boolean): string {
-  const onInterrupt = isNew ? "cancels and deletes the new cluster" : "stops waiting";
+export function progressLine(progress: string, isNewCluster: boolean): string {
+  const onInterrupt = isNewCluster ? "cancels and deletes the new cluster" : "stops waiting";
   return progress === "" ? "" : `  ${progress}   Ctrl-C ${onInterrupt}`;
 }
 
@@ -17,15 +17,15 @@ export function progressLine(progress: string, isNew: boolean): string {
  * Shows the progress of starting nodes while `work` waits for them: one updating line on a
  * terminal, otherwise an occasional plain line. Quick starts show nothing. `work` must not print.
  *
- * @param isNew - whether Ctrl-C deletes the cluster, as it does while `up` creates one
+ * @param isNewCluster - whether Ctrl-C deletes the cluster, as it does while `up` creates one
  */
 export async function withStartProgress<Result>(
   context: CommandContext,
   cluster: LocalCluster,
   work: () => Promise<Result>,
-  isNew = false,
+  isNewCluster = false,
 ): Promise<Result> {
-  const text = (): string => describeStarts(cluster.nodes());
+  const text = (): string => describeStartingNodes(cluster.nodes());
   const line = new ProgressLine(context.stderr, context.options.quiet);
   const note = (): void => {
     const progress = text();
@@ -34,7 +34,7 @@ export async function withStartProgress<Result>(
   };
   let timer = setTimeout(note, FIRST_NOTE_MS);
   if (context.stderr.isTTY === true) clearTimeout(timer);
-  line.show(() => progressLine(text(), isNew));
+  line.show(() => progressLine(text(), isNewCluster));
   try {
     return await work();
   } finally {

@@ -1,7 +1,7 @@
 import { isIdentifier, type NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { describeFaultTolerance } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -14,7 +14,7 @@ import {
 } from "../../local-cluster/folders/cluster-file.ts";
 import { type LaunchedNode, launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { type Admission, admissionProgress } from "../../cluster/health/members.ts";
+import { type PromotionProgress, promotionProgress } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { processFields } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
@@ -90,7 +90,11 @@ async function admit(
   }
 }
 
-function notPromotedError(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
+function notPromotedError(
+  id: NodeId,
+  admission: PromotionProgress | null,
+  waitedMs: number,
+): CommandError {
   const isPromotionAbandoned = admission?.kind === "learner";
   const message = isPromotionAbandoned
     ? `${id} remains a learner: it did not catch up within ten rounds`
@@ -115,8 +119,8 @@ async function waitForPromotion(
   await using monitor = new ClusterMonitor(targetOf(cluster));
   let lastProgress = "";
   let wasStaging = false;
-  const check = (report: ClusterReport): Admission | null => {
-    const admission = admissionProgress(report, id);
+  const check = (report: ClusterReport): PromotionProgress | null => {
+    const admission = promotionProgress(report, id);
     // Wait until every node has replied, or the slower ones would be shown as down.
     if (admission === null || !monitor.hasObservedAll()) return null;
     if (admission.kind === "staging") {
@@ -135,11 +139,11 @@ async function waitForPromotion(
   const { result } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
   const report = monitor.report();
   const tookMs = performance.now() - began;
-  if (result?.kind !== "voter") throw notPromotedError(id, admissionProgress(report, id), tookMs);
+  if (result?.kind !== "voter") throw notPromotedError(id, promotionProgress(report, id), tookMs);
   const took = formatDuration(tookMs);
   const { printer } = context;
   printer.line(
-    `${printer.paint("good", "✓")} ${id} became a voter after ${took}. ${describeMargin(report)}.`,
+    `${printer.paint("good", "✓")} ${id} became a voter after ${took}. ${describeFaultTolerance(report)}.`,
   );
   return report;
 }

@@ -13,7 +13,7 @@ import {
 } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { HEALTH_TONES } from "../../cluster/reports/status-table.ts";
-import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
+import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
 import type { Painter } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
@@ -24,7 +24,7 @@ import { lock } from "../../target/local-nodes.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
 import { printChange, requestChange } from "./member-request.ts";
-import { KEEP_DATA, removeLocalNode } from "./remove-node.ts";
+import { KEEP_DATA_OPTIONS, removeLocalNode } from "./remove-node.ts";
 
 const EXAMPLES = `
 Examples:
@@ -126,8 +126,8 @@ async function replaceLocal(
   using _lock = await lock(context, cluster.name, null);
   cluster.reload();
   cluster.node(id);
-  await checkApp(cluster.file.app, safeDepth(cluster.nodes(), nextFreeId(cluster)));
-  await removeLocalNode(context, cluster, id, { ...KEEP_DATA, force: flags.force });
+  await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes(), nextFreeId(cluster)));
+  await removeLocalNode(context, cluster, id, { ...KEEP_DATA_OPTIONS, force: flags.force });
   const added = await addLocalNode(context, cluster, null, ADD_AND_WAIT);
   context.printer.document("ReplaceResult", { id, withId: added.id });
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { describeFaultTolerance } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
@@ -43,7 +43,7 @@ export interface RemoveNodeOptions {
   readonly grace: number | null;
 }
 
-export const KEEP_DATA: RemoveNodeOptions = {
+export const KEEP_DATA_OPTIONS: RemoveNodeOptions = {
   force: false,
   purge: false,
   yes: true,
@@ -72,7 +72,7 @@ async function waitUntilRemoved(
   if (report === null) {
     const waited = formatDuration(scaleIfSlow(REMOVAL_TIMEOUT_MS));
     throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
-      why: [describeMargin(monitor.report())],
+      why: [describeFaultTolerance(monitor.report())],
       try: ["quorate member list", `quorate remove-node ${id}`],
     });
   }
@@ -140,7 +140,7 @@ async function removeNode(
   if (id === undefined || ids.length > 1) throw notOneNodeError(ids);
   await removeLocalNode(context, cluster, id, options);
   const report = await fetchReport(cluster);
-  context.printer.line(`${describeMargin(report)}.`);
+  context.printer.line(`${describeFaultTolerance(report)}.`);
   context.printer.document("RemoveNodeResult", {
     id,
     purged: options.purge,

@@ -123,10 +123,10 @@ async function benchKeys(
     await Promise.all(pool.all.map((client) => client.get(first)));
     const load = new Load(plan);
     const result = await withProgress(context, load, plan, () =>
-      load.run((number, client) =>
-        isRead(number, readShare)
+      load.run((requestIndex, client) =>
+        isRead(requestIndex, readShare)
           ? pool.clientFor(client).get(first, { consistency })
-          : pool.clientFor(client).put(keys.keyAt(number), value),
+          : pool.clientFor(client).put(keys.keyAt(requestIndex), value),
       ),
     );
     report(context, { workload, flags, result });
@@ -134,19 +134,19 @@ async function benchKeys(
 }
 
 /** Interleaves reads and writes evenly and deterministically. */
-function isRead(number: number, share: number): boolean {
-  return Math.floor((number + 1) * share) > Math.floor(number * share);
+function isRead(requestIndex: number, share: number): boolean {
+  return Math.floor((requestIndex + 1) * share) > Math.floor(requestIndex * share);
 }
 
 async function benchWatch(
   context: CommandContext,
   flags: LoadFlags & { readonly watchers: number },
 ): Promise<void> {
-  const { loadWatches } = await import("../../bench/watch-load.ts");
+  const { runWatchLoad } = await import("../../bench/watch-load.ts");
   const { watchers, valSize } = flags;
   await withLoad(context, flags, false, async ({ pool, keys, plan }) => {
     const watchPlan = { ...plan, watchers, key: keys.keyAt(0), valueBytes: valSize };
-    const { deliveries, ...result } = await loadWatches(pool, watchPlan);
+    const { deliveries, ...result } = await runWatchLoad(pool, watchPlan);
     const extraFields = { watchers, deliveries: latencyFields(deliveries) };
     report(context, { workload: "watch", flags, result, more: extraFields });
     context.printer.line(`delivery to watchers: ${describeLatencies(deliveries)}`);
@@ -353,8 +353,8 @@ class BenchKeys {
     });
   }
 
-  keyAt(number: number): string {
-    return this.#prefix + String(number).padStart(this.#digits, "0");
+  keyAt(requestIndex: number): string {
+    return this.#prefix + String(requestIndex).padStart(this.#digits, "0");
   }
 
   /**

@@ -10,7 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { checkInput, withHome } from "../../input/input-file.ts";
+import { rejectFolderAsStdin, withHome } from "../../input/input-file.ts";
 import { checkFile, type FileCheckProgress, NoHistoryError } from "../../verify/history-check.ts";
 
 const EXAMPLES = `
@@ -32,7 +32,7 @@ interface CheckHistoryOptions {
   readonly ignorePositions: boolean;
 }
 
-function isMissing(error: unknown): boolean {
+function isFileNotFound(error: unknown): boolean {
   return error instanceof Error && "code" in error && error.code === "ENOENT";
 }
 
@@ -58,7 +58,7 @@ function showProgress({ printer }: CommandContext, progress: FileCheckProgress):
  */
 function openInputStream(context: CommandContext, file: string): NodeJS.ReadableStream | undefined {
   if (file === "-") {
-    checkInput(context.stdin);
+    rejectFolderAsStdin(context.stdin);
     return context.stdin;
   }
   const path = file.isWellFormed() ? null : bytesOfText(file);
@@ -80,7 +80,7 @@ async function checkHistoryFile(
       onProgress: (progress) => showProgress(context, progress),
     });
   } catch (error) {
-    if (isMissing(error)) throw new CommandError("notFound", `there is no file ${file}`);
+    if (isFileNotFound(error)) throw new CommandError("notFound", `there is no file ${file}`);
     if (!(error instanceof NoHistoryError)) throw error;
     throw new CommandError("failed", `${file === "-" ? "stdin" : file} is not a valid history`, {
       why: [error.message],

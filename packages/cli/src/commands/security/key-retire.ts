@@ -7,7 +7,7 @@ import {
   type AffectedUsers,
   pollMemberSecurity,
   copyKeyInstruction,
-  credentialsStep,
+  issueCredentialsCommand,
   describeUsers,
   printSteps,
 } from "../../cluster-key/member-security.ts";
@@ -81,7 +81,7 @@ async function checkSafeToRetire(
   if (firstLockedOutUser === undefined) return users;
   throw new CommandError("checkFailed", "nothing was retired: users would be locked out", {
     why: describeUsers(users),
-    try: [credentialsStep(firstLockedOutUser), forceCommand],
+    try: [issueCredentialsCommand(firstLockedOutUser), forceCommand],
   });
 }
 

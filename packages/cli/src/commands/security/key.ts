@@ -13,7 +13,7 @@ import {
   type AffectedUsers,
   pollMemberSecurity,
   copyKeyInstruction,
-  credentialsStep,
+  issueCredentialsCommand,
   describeUsers,
   memberFields,
   type MemberSecurity,
@@ -118,7 +118,7 @@ function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
   return [
     ...(isLocal ? [] : [copyKeyInstruction(file, "every host, in any order")]),
     `quorate key status${file.commandArgument} --wait`,
-    `${credentialsStep("USER")}   (for each user with a certificate)`,
+    `${issueCredentialsCommand("USER")}   (for each user with a certificate)`,
     `quorate key retire${file.commandArgument}`,
   ];
 }
@@ -241,7 +241,10 @@ function nextSteps(
   const idsWithoutKey = members.filter((member) => !usesKey(member, key)).map(({ id }) => id);
   if (idsWithoutKey.length > 0) return [copyKeyInstruction(file, idsWithoutKey.join(", "))];
   if (key.previous !== null) {
-    return [...(users?.onlyOld ?? []).map(credentialsStep), `quorate key retire${commandArgument}`];
+    return [
+      ...(users?.onlyOld ?? []).map(issueCredentialsCommand),
+      `quorate key retire${commandArgument}`,
+    ];
   }
   if (members.some(({ security }) => security?.mode === "optional")) {
     return [`quorate secure${commandArgument === "" ? "" : ` --credentials${commandArgument}`}`];

@@ -72,7 +72,7 @@ export function asLocalNode(node: LocalNodeReport): LocalNode {
 
 /** Runs an action and turns its error into a refusal, so that the dashboard keeps running. */
 async function tryAction(
-  hint: (text: string) => string,
+  rewriteHint: (text: string) => string,
   action: () => Promise<number | null>,
 ): Promise<LocalActionResult> {
   try {
@@ -81,7 +81,7 @@ async function tryAction(
     if (!(error instanceof CommandError)) throw error;
     const why = [error.message, ...error.why].join("; ");
     const [remedy] = error.remedies;
-    return { kind: "refused", why, remedy: remedy === undefined ? null : hint(remedy) };
+    return { kind: "refused", why, remedy: remedy === undefined ? null : rewriteHint(remedy) };
   }
 }
 
@@ -133,10 +133,10 @@ function sendSignal(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGC
  */
 export function createLocalActions(
   cluster: LocalCluster,
-  hint: (text: string) => string,
+  rewriteHint: (text: string) => string,
 ): LocalActions {
   const attempt = (action: () => Promise<number | null>): Promise<LocalActionResult> =>
-    tryAction(hint, action);
+    tryAction(rewriteHint, action);
   return {
     list: () => {
       cluster.reload();

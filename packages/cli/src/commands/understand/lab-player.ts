@@ -29,7 +29,7 @@ const NODE_EXIT_WAIT_MS = 200;
  */
 type PlaybackResult = "finished" | "left" | number | CommandError;
 
-export function canDraw(context: CommandContext): boolean {
+export function supportsFullScreen(context: CommandContext): boolean {
   return whyPlain(dashDefaults(context)) === null;
 }
 

@@ -156,11 +156,12 @@ async function run(
  */
 async function loadPlayer(
   context: CommandContext,
-): Promise<Omit<typeof import("./lab-player.ts"), "canDraw"> | null> {
+): Promise<Omit<typeof import("./lab-player.ts"), "supportsFullScreen"> | null> {
   const { printer, stdin } = context;
   if (!printer.isTerminal || printer.format === "json" || stdin.isTTY !== true) return null;
-  const { canDraw, fitsScreen, offerCourse, playStory, playTour } = await import("./lab-player.ts");
-  return canDraw(context) ? { fitsScreen, offerCourse, playStory, playTour } : null;
+  const { supportsFullScreen, fitsScreen, offerCourse, playStory, playTour } =
+    await import("./lab-player.ts");
+  return supportsFullScreen(context) ? { fitsScreen, offerCourse, playStory, playTour } : null;
 }
 
 export function addLabCommands({ program, runAction }: CommandLine): void {

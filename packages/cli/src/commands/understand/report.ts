@@ -139,7 +139,7 @@ ${faultSection(run)}
 <h2>Elections: ${run.elections.length}</h2>
 ${eventTable(run.elections, startMs)}
 ${sequenceSection(episodes, startMs)}
-${run.statesToDraw.map((moment) => momentSection(moment, startMs)).join("")}
+${run.statesToDraw.map((moment) => logsAtTimeSection(moment, startMs)).join("")}
 <details><summary>The last ${events.length} events</summary>${eventTable(events, startMs)}</details>
 </body></html>
 `;
@@ -172,7 +172,7 @@ function eventTable(
   return `<table>${rows.join("\n")}</table>`;
 }
 
-function momentSection({ cluster, atMs }: ClusterMoment, startMs: number): string {
+function logsAtTimeSection({ cluster, atMs }: ClusterMoment, startMs: number): string {
   const view = selectView(cluster, atMs);
   const paint = createPaint("256");
   const title = `The logs after ${formatDuration(atMs - startMs)}`;

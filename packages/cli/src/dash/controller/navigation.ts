@@ -5,7 +5,7 @@ import { graphemesOf } from "../text/format.ts";
 import type { RewindBuffer, ClusterMoment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
 import { rowOfChange, rowOfKey } from "../controls/lookups.ts";
-import { HELP_ROWS } from "../screens/help.ts";
+import { HELP_SCROLL_MAX_ROWS } from "../screens/help.ts";
 import { whyNoContents } from "../screens/log-page.ts";
 import type { ScreenModel } from "../screens/model.ts";
 import { stepBy } from "../controls/playback.ts";
@@ -151,7 +151,7 @@ function changeSide({ ui, selected }: ScreenModel, steps: number): UiChange {
 function move(model: ScreenModel, steps: number): UiChange {
   const { ui } = model;
   if (ui.mode === "help") {
-    return { scrollAnchor: clamp((ui.scrollAnchor ?? 0) + steps, 0, HELP_ROWS - 1) };
+    return { scrollAnchor: clamp((ui.scrollAnchor ?? 0) + steps, 0, HELP_SCROLL_MAX_ROWS - 1) };
   }
   if (ui.mode === "partition") return select(model, steps);
   switch (ui.page) {

@@ -4,7 +4,7 @@
  */
 import { isSlow, type NodeId } from "@quorate/wire";
 import { workingIds } from "../../cluster/health/cluster-report.ts";
-import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
+import { tolerableFailures, votingGroups } from "../../cluster/health/safe-losses.ts";
 import type { Permissions, Plan } from "./actions.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import type { ClusterAction } from "./keymap.ts";
@@ -96,7 +96,7 @@ function planMembershipChange(
   const [voters = []] = votingGroups(report.members);
   const working = workingIds(report);
   const effectOf = (newVoters: readonly NodeId[], available: readonly NodeId[]): string => {
-    const toleratedFailures = safeLosses([newVoters], available, report.cuts);
+    const toleratedFailures = tolerableFailures([newVoters], available, report.cuts);
     const up = newVoters.filter((voterId) => available.includes(voterId)).length;
     return `then ${up}/${newVoters.length} up, ${toleratedFailures < 0 ? "no quorum" : `${toleratedFailures} may fail`}`;
   };
@@ -140,7 +140,7 @@ export function effectOfPartition(context: KeyContext): string {
   const working = workingIds(view.report);
   const majority = groups.find(
     (group) =>
-      safeLosses(
+      tolerableFailures(
         voting,
         group.filter((id) => working.includes(id)),
       ) >= 0,

@@ -47,10 +47,10 @@ export interface Lookups {
 export const NO_LOOKUPS: Lookups = { nodeId: null, entries: null, keys: null, problem: null };
 
 /** Enough rows for the tallest screen. */
-const ROWS = 56;
+const SCREEN_ROWS_MAX = 56;
 export const KEYS_MAX = 1000;
 const HISTORY_TIMEOUT_MS = 1_000;
-const SHOWN_MAX_BYTES = 200;
+const PREVIEW_MAX_BYTES = 200;
 /** The most bytes of values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
@@ -112,7 +112,9 @@ export async function lookUp(
       ? { ...base, keys: await lookUpKeys(client, ui, address, previous.keys ?? []) }
       : {
           ...base,
-          entries: await client.inspect(address).log(ROWS, ui.scrollAnchor ?? status?.lastLogIndex),
+          entries: await client
+            .inspect(address)
+            .log(SCREEN_ROWS_MAX, ui.scrollAnchor ?? status?.lastLogIndex),
         };
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
@@ -152,7 +154,7 @@ async function lookUpKeys(
   endpoint: string,
   previous: readonly ShownKey[],
 ): Promise<ShownKey[]> {
-  const limit = Math.min(KEYS_MAX, rowOfKey(previous, ui.selectedKey) + 1 + ROWS);
+  const limit = Math.min(KEYS_MAX, rowOfKey(previous, ui.selectedKey) + 1 + SCREEN_ROWS_MAX);
   let listed = await listKeys(client, ui, endpoint, limit);
   if (listed.length > limit && limit < KEYS_MAX) {
     listed = await listKeys(client, ui, endpoint, KEYS_MAX);
@@ -160,14 +162,18 @@ async function lookUpKeys(
   const row = rowOfKey(listed, ui.selectedKey);
   const keys: ShownKey[] = [];
   let fetchedBytes = 0;
-  for (const record of listed.slice(0, row + ROWS)) {
+  for (const record of listed.slice(0, row + SCREEN_ROWS_MAX)) {
     const { bytes, modRevision } = record;
     const isSameKeyAndRevision = (old: ShownKey): boolean =>
       old.modRevision === modRevision && Buffer.compare(old.bytes, bytes) === 0;
     let value = previous.find(isSameKeyAndRevision)?.value ?? null;
     // Fetch values from one screen above the selected key onwards, because the selected key may be
     // at the bottom of the screen.
-    if (value === null && keys.length >= row - ROWS && fetchedBytes < FETCHED_MAX_BYTES) {
+    if (
+      value === null &&
+      keys.length >= row - SCREEN_ROWS_MAX &&
+      fetchedBytes < FETCHED_MAX_BYTES
+    ) {
       const { found } = await client.get(bytes, { consistency: "stale", endpoint });
       if (found === null) continue;
       fetchedBytes += found.value.length;
@@ -184,17 +190,17 @@ async function lookUpHistory(
   anchor: number | null,
 ): Promise<ShownHistory> {
   const stream = client.history(key, {
-    limit: anchor === null ? ROWS : KEYS_MAX,
+    limit: anchor === null ? SCREEN_ROWS_MAX : KEYS_MAX,
     timeoutMs: scaleIfSlow(HISTORY_TIMEOUT_MS),
   });
   const changes: ShownChange[] = [];
   for await (const { revision, time, user, type, value } of stream) {
     changes.push({ revision, time, user, type, value: previewBytes(value) });
-    if ((changes.at(-ROWS)?.revision ?? Infinity) <= (anchor ?? 0)) break;
+    if ((changes.at(-SCREEN_ROWS_MAX)?.revision ?? Infinity) <= (anchor ?? 0)) break;
   }
   return { key, changes, compactRevision: stream.compactRevision };
 }
 
 export function previewBytes(bytes: Uint8Array): string {
-  return visibleStart(bytes, SHOWN_MAX_BYTES);
+  return visibleStart(bytes, PREVIEW_MAX_BYTES);
 }

@@ -121,7 +121,7 @@ export function stepsForKey(key: string): number {
 }
 
 /** Handles the keys that pause, step, restart and change the speed, and ignores all others. */
-export function movePlayback<Shown extends Playable>(
+export function handlePlaybackKey<Shown extends Playable>(
   action: KeyAction,
   key: string,
   playback: Playback<Shown>,

@@ -19,7 +19,7 @@ interface Lane {
  * A message's label slides along its lane. If the full label could move fewer columns than this,
  * the short label is used.
  */
-const TRAVEL_MIN = 3;
+const TRAVEL_MIN_COLUMNS = 3;
 
 /**
  * Assigns the messages to lanes, at most `perNode` for each node. A request and its reply are both
@@ -67,7 +67,7 @@ export function drawLane(canvas: Canvas, { x, y }: Point, width: number, lane: L
   const trackWidth = width - cellsOf(peers).length - 1;
   const isLost = message.verdict === "lost";
   const prefix = isLost ? "lost: " : "";
-  const fits = cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN <= trackWidth;
+  const fits = cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN_COLUMNS <= trackWidth;
   const label = shortenLabel(
     prefix + (fits ? message.label : (message.shortLabel ?? message.label)),
     trackWidth - 1,

@@ -1,6 +1,6 @@
 import type { LinkFault, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
 import { type LinkCut, partitionSides } from "../../cluster/health/link-cuts.ts";
-import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
+import { tolerableFailures, votingGroups } from "../../cluster/health/safe-losses.ts";
 import { compactDuration } from "../text/format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
@@ -174,7 +174,7 @@ export function sceneSides(
   }
   if (sides.length < 2) return [];
   const hasQuorum = (nodes: readonly NodeId[]): boolean =>
-    safeLosses(
+    tolerableFailures(
       groups,
       nodes.filter((id) => live.includes(id)),
       cuts,

@@ -48,12 +48,12 @@ const TIMER_LEVELS = "▁▂▃▄▅▆▇";
 
 /** Draws a node with as much detail as `rect` has room for. */
 export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
-  if (rect.height < 3) return drawChip(canvas, node, rect);
+  if (rect.height < 3) return drawFramelessNode(canvas, node, rect);
   const { frame, tone } = ROLE_STYLES[node.role];
   const edge = tone === "plain" ? (node.isFocused ? "accent" : "dim") : tone;
   drawFrame(canvas, rect, frame, edge);
   drawTitle(canvas, node, rect);
-  if (node.workings !== undefined) return drawInternals(canvas, node, node.workings, rect);
+  if (node.internals !== undefined) return drawInternals(canvas, node, node.internals, rect);
   const margin = rect.width >= 18 ? 2 : 1;
   const width = rect.width - 2 * margin;
   const body = bodyRows(node, width, rect.height - 2);
@@ -100,7 +100,7 @@ function drawInternals(
 }
 
 /** A bar that shows the time left until the node's election timeout, in slow mode. */
-export function timerBar({ workings: internals }: SceneNode, width: number): Span[] {
+export function timerBar({ internals }: SceneNode, width: number): Span[] {
   const timer = internals?.timer ?? null;
   if (timer === null) return [];
   const share = Math.min(1, Math.max(0, timer.leftMs / timer.longestMs));
@@ -228,7 +228,7 @@ function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: C
 }
 
 /** A node without a frame: its role's glyph, name, term and timer, and the role below if it fits. */
-function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
+function drawFramelessNode(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
   const { glyph, tone } = ROLE_STYLES[node.role];
   const term = node.term === null ? "" : `T${compactCount(node.term, 3)}`;
   const mark = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;

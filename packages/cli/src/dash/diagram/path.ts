@@ -79,8 +79,8 @@ export function arrowInto(path: Path, box: Rect): string {
 }
 
 /** The cell at a position along the path, from 0 (start) to 1 (end). Null if the path is empty. */
-export function cellAlong(path: Path, share: number): Point | null {
-  const dot = path[Math.round(Math.min(1, Math.max(0, share)) * (path.length - 1))];
+export function cellAlong(path: Path, fraction: number): Point | null {
+  const dot = path[Math.round(Math.min(1, Math.max(0, fraction)) * (path.length - 1))];
   return dot === undefined ? null : cellAt(dot);
 }
 
@@ -99,7 +99,7 @@ const LABEL_SPOTS = [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2] as const;
 
 /** The cells on which a label of the path can be centred, best first. */
 export function spotsOn(path: Path): Point[] {
-  return LABEL_SPOTS.flatMap((share) => cellAlong(path, share) ?? []);
+  return LABEL_SPOTS.flatMap((fraction) => cellAlong(path, fraction) ?? []);
 }
 
 /** Cells just above and below the middle of a path, for a label that is longer than the path. */

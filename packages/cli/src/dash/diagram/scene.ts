@@ -57,12 +57,12 @@ export interface SceneNode {
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocused: boolean;
   /**
-   * The terms of the node's latest entries. Used when a recording is replayed, where `workings` is
+   * The terms of the node's latest entries. Used when a recording is replayed, where `internals` is
    * absent.
    */
   readonly logTail?: NodeStatus["logTail"] | undefined;
   /** The node's internal Raft state: its log, election timer and progress towards a majority. */
-  readonly workings?: NodeInternals;
+  readonly internals?: NodeInternals;
 }
 
 /** A node's internal Raft state, which changes too quickly to be watched except on a slow cluster. */

@@ -77,13 +77,16 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
  * for a majority during a joint configuration, the line lists the old and new voters instead.
  */
 export function tallyLineVariants({ nodes, joint = null }: Scene): Span[][] {
-  const counts = nodes.flatMap(({ id, workings: internals }) => {
+  const counts = nodes.flatMap(({ id, internals }) => {
     const tally = internals?.tally ?? null;
     return tally === null ? [] : [{ id, variants: tallyVariants(tally, joint) }];
   });
   if (counts.length === 0 && joint !== null) {
-    const halves = `C_old (${joint.old.join(" ")}) and C_new (${joint.new.join(" ")})`;
-    return [[[`joint: needs majorities of ${halves}`, "bold"]], [[`joint: ${halves}`, "bold"]]];
+    const voterSetsText = `C_old (${joint.old.join(" ")}) and C_new (${joint.new.join(" ")})`;
+    return [
+      [[`joint: needs majorities of ${voterSetsText}`, "bold"]],
+      [[`joint: ${voterSetsText}`, "bold"]],
+    ];
   }
   const length = Math.max(0, ...counts.map(({ variants }) => variants.length));
   return Array.from({ length }, (_, level) =>

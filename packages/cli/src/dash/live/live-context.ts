@@ -100,7 +100,7 @@ export function isClientRead(requestId: number, { events }: LiveContext): boolea
  * The followers that have confirmed the node's leadership in the current ReadIndex round. Null
  * unless a client's read is waiting for that round.
  */
-export function confirmers(
+export function readIndexConfirmers(
   detail: LiveEvent["detail"],
   context: LiveContext,
 ): readonly NodeId[] | null {
@@ -126,7 +126,7 @@ export function countVoters(
  * Whether node `id` may be able to reach `peer`: `peer` is not known to be unavailable, and their
  * link is not cut in either direction.
  */
-export function reaches(id: NodeId, peer: NodeId, { links, nodes }: ObservedFacts): boolean {
+export function mayReach(id: NodeId, peer: NodeId, { links, nodes }: ObservedFacts): boolean {
   const absence = nodes.find((node) => node.id === peer)?.absence ?? null;
   const isCut = links.some(
     ({ from, to, state }) =>

@@ -3,7 +3,7 @@ import type { LoggedEntry } from "../../playback/node-detail.ts";
 import type { Append, MessageFact, TraceEvent } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
 import { entriesBetween, namedEntries } from "./entries.ts";
-import { confirmers, isClientRead, type LiveContext } from "./live-context.ts";
+import { readIndexConfirmers, isClientRead, type LiveContext } from "./live-context.ts";
 
 /**
  * How the dashboard labels a Raft message. A routine message, such as a heartbeat, is drawn
@@ -85,7 +85,7 @@ function appendLabels(message: Append, event: TraceEvent, context: LiveContext):
 function heartbeatLabels(message: Append, event: TraceEvent, context: LiveContext): Labels {
   const { previous, detail, fact } = event;
   if (fact.kind === "send" && previous?.type === "AppendEntries") {
-    if (message.round > previous.round && confirmers(detail, context) !== null) {
+    if (message.round > previous.round && readIndexConfirmers(detail, context) !== null) {
       return nonRoutineLabels("heartbeat: still leader?", "still leader?");
     }
     const committed = namedEntries(
@@ -151,7 +151,7 @@ function isReadRound({ term, round }: AppendEntriesReply, context: LiveContext):
       fact.message.type === "AppendEntries" &&
       fact.message.term === term &&
       fact.message.round === round &&
-      confirmers(detail, context) !== null,
+      readIndexConfirmers(detail, context) !== null,
   );
 }
 

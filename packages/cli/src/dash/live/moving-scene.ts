@@ -71,7 +71,7 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
     commitIndex,
     note: role === "deposedLeader" ? "outdated" : noteOf(node, context),
     isFocused: id === selectedId,
-    workings: internals,
+    internals,
   };
 }
 

@@ -3,7 +3,12 @@ import { isMessageEvent, isTransition } from "../../playback/trace-event.ts";
 import type { Tally } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
 import { entriesBetween, committedBy, namedEntries } from "./entries.ts";
-import { confirmers, countVoters, knownHoldersOf, type LiveContext } from "./live-context.ts";
+import {
+  readIndexConfirmers,
+  countVoters,
+  knownHoldersOf,
+  type LiveContext,
+} from "./live-context.ts";
 
 /**
  * A node's progress towards a majority: of votes, of replicas of an entry, or of leadership
@@ -13,7 +18,7 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = state;
   if (after.votes !== null) return { of: "votes", ...countVoters(configuration, after.votes.from) };
   if (after.role !== "leader" || detail === undefined) return null;
-  const confirmedBy = confirmers(detail, context);
+  const confirmedBy = readIndexConfirmers(detail, context);
   if (confirmedBy !== null) return confirmationsTally(state, confirmedBy);
   const leaderEvents = context.recentEvents.filter(
     (one) => one.nodeId === nodeId && one.after.term === after.term,
@@ -25,14 +30,14 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
     awaitedEntry !== undefined &&
     (awaitedEntry.term === after.term || context.commitsOldTermEntries === true)
   ) {
-    return copiesTally(state, awaitedEntry.index);
+    return replicasTally(state, awaitedEntry.index);
   }
   // An entry from an older term cannot be committed by counting its replicas (Raft §5.4.2). Count
   // the replicas of the first uncommitted entry from the leader's current term instead.
   const firstEntryOfTerm = pending.find(({ term }) => term === after.term);
   const hasJustWon = win !== undefined && context.nowMs - win.atMs < context.messageDelayMs;
   if (awaitedEntry !== undefined && firstEntryOfTerm !== undefined && !hasJustWon) {
-    return copiesTally(state, firstEntryOfTerm.index);
+    return replicasTally(state, firstEntryOfTerm.index);
   }
   return lastMajority(state, leaderEvents, context);
 }
@@ -52,8 +57,8 @@ function lastMajority(
       return { of: "votes", ...countVoters(configuration, votersOf(event, leaderEvents)) };
     }
     const committed = committedBy(event);
-    if (namedEntries(committed, context).length > 0) return copiesTally(state, after.commitIndex);
-    const earlierConfirmers = confirmers(detailBefore, context);
+    if (namedEntries(committed, context).length > 0) return replicasTally(state, after.commitIndex);
+    const earlierConfirmers = readIndexConfirmers(detailBefore, context);
     if (fact.kind === "receive" && earlierConfirmers !== null && detail?.readRound === null) {
       return confirmationsTally(event, [...earlierConfirmers, fact.peer]);
     }
@@ -74,7 +79,7 @@ function votersOf({ before }: LiveEvent, leaderEvents: readonly LiveEvent[]): No
   return [...(before.votes?.from ?? []), ...grantedReplies.map(({ fact }) => fact.peer)];
 }
 
-function copiesTally(state: LiveEvent, index: number): Tally {
+function replicasTally(state: LiveEvent, index: number): Tally {
   return { of: "copies", index, ...countVoters(state.configuration, knownHoldersOf(state, index)) };
 }
 

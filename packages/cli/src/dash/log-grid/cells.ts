@@ -36,7 +36,7 @@ export const FOLDED: Cell = { text: "…", style: "dim", legendSymbols: ["folded
 const UNKNOWN: Cell = { text: "?", style: "dim", legendSymbols: ["unknown"] };
 
 /** Whether the entry is a user's command or a step of a membership change. */
-export function isNamed({ name, kind }: SceneEntry): boolean {
+export function isCommandOrMemberChange({ name, kind }: SceneEntry): boolean {
   return name !== null || kind === "joint" || kind === "new";
 }
 
@@ -45,7 +45,7 @@ export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
   if (entry === null) return UNKNOWN;
   const { term, kind, stage } = entry;
   const isCommitted = index <= log.commitIndex;
-  const isBookkeeping = !isNamed(entry) && kind !== "bare";
+  const isBookkeeping = !isCommandOrMemberChange(entry) && kind !== "bare";
   const conflicts = isConflict(log, entry);
   const isLabelled = detail === "all" || (detail === "commands" && !isBookkeeping);
   const [label, ...legendSymbols] = isLabelled ? labelOf(entry, isCommitted) : NO_LABEL;

@@ -1,6 +1,6 @@
 /* Chooses which log indexes fit into the grid that shows all nodes' logs, one row per node. */
 import { cellsOf } from "../diagram/canvas.ts";
-import { type Cell, type Detail, entryCell, FOLDED, isNamed } from "./cells.ts";
+import { type Cell, type Detail, entryCell, FOLDED, isCommandOrMemberChange } from "./cells.ts";
 import { type GridLog, isConflict } from "./logs.ts";
 
 /** A column of the grid. It covers the log indexes `from` to `to`, usually a single index. */
@@ -29,7 +29,7 @@ const FOLD_WIDTH = 2;
 const SNAPSHOT_WIDTH = "snapshot".length;
 
 /** A grid narrower than this shows only the entries' terms. */
-const WORDS_MIN_WIDTH = 24;
+const TEXT_LABELS_MIN_WIDTH = 24;
 
 export function gridWidth(columns: readonly Column[]): number {
   return columns.reduce((sum, { width }) => sum + width + 1, END_WIDTH);
@@ -45,7 +45,7 @@ export function latestColumns(
   width: number,
 ): Column[] {
   const { lastIndex, step } = window;
-  const detail = step > 1 || width < WORDS_MIN_WIDTH ? "terms" : window.detail;
+  const detail = step > 1 || width < TEXT_LABELS_MIN_WIDTH ? "terms" : window.detail;
   const columns: Column[] = [];
   let spareWidth = width - END_WIDTH;
   for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
@@ -68,12 +68,12 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   );
   const build = (index: number, style: Style): Column => {
     const column = columnAt(logs, index, index, style);
-    const hasLabel = index === lowestSnapshotIndex && width >= WORDS_MIN_WIDTH;
+    const hasLabel = index === lowestSnapshotIndex && width >= TEXT_LABELS_MIN_WIDTH;
     return hasLabel ? { ...column, width: Math.max(column.width, SNAPSHOT_WIDTH) } : column;
   };
   for (const detail of ["all", "commands"] as const) {
     const allColumns = ranked.map((index) => build(index, { detail, isPadded: true }));
-    if (foldedWidth(allColumns) <= width) return withFolds(logs, allColumns);
+    if (widthWithFolds(allColumns) <= width) return withFolds(logs, allColumns);
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
@@ -85,12 +85,12 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
       : ["commands"];
     const fitting = details
       .map((detail) => build(index, { detail, isPadded: false }))
-      .find((column) => foldedWidth([...chosen, column]) <= width);
+      .find((column) => widthWithFolds([...chosen, column]) <= width);
     if (fitting !== undefined) chosen.push(fitting);
   }
   for (const [at, { to }] of chosen.entries()) {
     const detailedColumn = build(to, { detail: "all", isPadded: false });
-    if (foldedWidth(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
+    if (widthWithFolds(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
   }
   return withFolds(logs, chosen);
 }
@@ -116,7 +116,7 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
         return entry !== null && matches(log, entry);
       }),
     );
-  const named = indexesMatching((_, entry) => isNamed(entry));
+  const commandIndexes = indexesMatching((_, entry) => isCommandOrMemberChange(entry));
   const termOnlyIndexes = indexesMatching((_, { kind }) => kind === "bare");
   const noops = indexesMatching((_, { kind }) => kind === "noop");
   const conflicts = indexesMatching(isConflict);
@@ -126,10 +126,10 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   const order = [
     ends,
     conflicts.slice(-1),
-    named.slice(0, 2),
+    commandIndexes.slice(0, 2),
     markedIndexes,
     conflicts,
-    named,
+    commandIndexes,
     termOnlyIndexes,
     noops.slice(0, 1),
     storedIndexes,
@@ -145,8 +145,8 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     const cell = entryCell(log, index, style.detail);
     // The grid marks a log's commit index and its nextIndex on the borders between cells. If both
     // marks fall on this cell's left border, leave a space inside the cell for the nextIndex mark.
-    const holdsMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
-    const left = holdsMark && from > 1 ? " " : margin;
+    const needsSpaceForMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
+    const left = needsSpaceForMark && from > 1 ? " " : margin;
     return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };
   });
   const widths = cells.map((cell) => cellsOf(cell?.text ?? "").length);
@@ -154,7 +154,7 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
   return { from, to, isFolded: false, width: Math.max(headingWidth, ...widths), cells };
 }
 
-function foldedWidth(columns: readonly Column[]): number {
+function widthWithFolds(columns: readonly Column[]): number {
   const ends = new Set([0, ...columns.map(({ to }) => to)]);
   return gridWidth(columns) + FOLD_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length;
 }

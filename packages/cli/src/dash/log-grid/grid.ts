@@ -142,14 +142,14 @@ function drawMarks(
     canvas.write({ x: commitX, y }, "┃", log.isStale ? "dim" : "leader");
     legendSymbols.push("commit");
   }
-  const x = nextMarkColumn(log, columns, commitX);
+  const x = nextIndexMarkX(log, columns, commitX);
   if (x === null) return legendSymbols;
   canvas.write({ x, y }, "▷", "accent");
   return [...legendSymbols, "next"];
 }
 
 /** The x position of the nextIndex mark. Null if the entry at nextIndex has no column of its own. */
-function nextMarkColumn(
+function nextIndexMarkX(
   { nextIndex, lastIndex }: GridLog,
   columns: readonly PlacedColumn[],
   commitX: number,

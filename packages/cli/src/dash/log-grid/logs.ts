@@ -51,7 +51,7 @@ export function isConflict({ leader, commitIndex }: GridLog, { index, term }: Sc
   return index > leader.lastIndex || (leader.termAt(index) ?? term) !== term;
 }
 
-export function sceneLogs(scene: Scene): GridLog[] {
+export function logsFromScene(scene: Scene): GridLog[] {
   const leaders = leadersIn(scene);
   const currentLeader = leaders.find(({ role }) => role === "leader");
   const leader =
@@ -68,12 +68,12 @@ export function sceneLogs(scene: Scene): GridLog[] {
     return {
       lastIndex: node.lastIndex ?? 0,
       commitIndex: node.commitIndex ?? 0,
-      snapshotIndex: node.workings?.snapshot?.index ?? 0,
-      snapshotTerm: node.workings?.snapshot?.term ?? null,
+      snapshotIndex: node.internals?.snapshot?.index ?? 0,
+      snapshotTerm: node.internals?.snapshot?.term ?? null,
       nextIndex:
         followedLeader === node
           ? null
-          : (followedLeader?.workings?.nextIndex?.get(node.id) ?? null),
+          : (followedLeader?.internals?.nextIndex?.get(node.id) ?? null),
       isStale: !isAvailable(node),
       entryAt: (index) => entryIn(node, index),
       leader,
@@ -82,14 +82,14 @@ export function sceneLogs(scene: Scene): GridLog[] {
 }
 
 function entryIn(node: SceneNode, index: number): SceneEntry | null {
-  const { workings: internals, logTail = [], lastIndex, commitIndex } = node;
+  const { internals, logTail = [], lastIndex, commitIndex } = node;
   if (internals !== undefined) return internals.log[index - (internals.log[0]?.index ?? 0)] ?? null;
   const term = reportedTermAt({ lastLogIndex: lastIndex ?? 0, logTail }, index);
   const stage = index <= (commitIndex ?? 0) ? "committed" : "stored";
   return term === null ? null : { index, term, name: null, kind: "bare", stage };
 }
 
-export function statusLogs(rows: readonly NodeRow[], scale: LogScale): GridLog[] {
+export function logsFromStatuses(rows: readonly NodeRow[], scale: LogScale): GridLog[] {
   const currentLeader = scale.leader;
   const leader =
     currentLeader === null

@@ -34,7 +34,7 @@ const AFTER_MS = 8000;
 const REAL_TIME_FRAME_MS = 500;
 
 /** The last frame is shown this much longer, so that the viewer notices when the animation restarts. */
-const END_MS = 1500;
+const LAST_FRAME_EXTRA_MS = 1500;
 
 /** How long the first frame without a leader is shown. */
 const NO_LEADER_FRAME_MS = 2000;
@@ -50,7 +50,7 @@ const STEP_MS = { novel: 1800, repeated: 750 } as const;
  * A step's message moves across the diagram in three frames, each shown for `frameMs`. `elapsed`
  * gives the step's progress in each frame, from 0 to 1.
  */
-const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
+const MESSAGE_ANIMATION = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
 
 /**
  * The frames of a failover: the seconds before it, the loss of the leader, each step of the
@@ -90,7 +90,7 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
     const caption = captionOf(titles, shot.title);
     return {
       lines: [...renderShot(input, shot), input.ascii ? toAscii(caption) : caption],
-      durationMs: shot.durationMs + (at === shots.length - 1 ? END_MS : 0),
+      durationMs: shot.durationMs + (at === shots.length - 1 ? LAST_FRAME_EXTRA_MS : 0),
     };
   });
   return { frames, still: stillShotIndex(election, shots) };
@@ -136,8 +136,12 @@ function slowMotionShots(
       durationMs,
     });
     const isRepeated = sentencePatterns.indexOf(sentencePatterns[step] ?? "") < step;
-    const flight = message === null ? [] : FLIGHT.elapsed.map((part) => shot(part, FLIGHT.frameMs));
-    const restMs = STEP_MS[isRepeated ? "repeated" : "novel"] - flight.length * FLIGHT.frameMs;
+    const flight =
+      message === null
+        ? []
+        : MESSAGE_ANIMATION.elapsed.map((part) => shot(part, MESSAGE_ANIMATION.frameMs));
+    const restMs =
+      STEP_MS[isRepeated ? "repeated" : "novel"] - flight.length * MESSAGE_ANIMATION.frameMs;
     return [...flight, shot(0.9, restMs)];
   });
 }

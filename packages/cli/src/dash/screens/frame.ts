@@ -19,7 +19,7 @@ import { speedPage } from "./speed-page.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
 import { footerLine, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
-import { sceneState, sceneSummary } from "../widgets/scene-header.ts";
+import { clusterStateParts, sceneSummary } from "../widgets/scene-header.ts";
 
 /**
  * On screens at least this tall, the summary line below the header is always reserved, so that the
@@ -136,7 +136,7 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
   const scene = shownScene(model);
   const facts = {
-    state: scene === null ? undefined : sceneState(scene),
+    state: scene === null ? undefined : clusterStateParts(scene),
     clusterName: model.clusterName,
     frozenAtMs: model.ui.frozenMoment?.atMs ?? null,
     rewindPosition: model.position,

@@ -106,7 +106,7 @@ function sectionLines(section: Section, columns: number, paint: Paint): string[]
 }
 
 /** How far the page can be scrolled: enough to reach its end on the narrowest screen. */
-export const HELP_ROWS: number = [KEYS, ...SYMBOLS].reduce(
+export const HELP_SCROLL_MAX_ROWS: number = [KEYS, ...SYMBOLS].reduce(
   (sum, { items }) => sum + items.length + 4,
   0,
 );

@@ -25,7 +25,7 @@ import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 const BURST_MS = 2000;
 
 /** The rows that a table's frame and headings take. */
-const TABLE_ROWS = FRAME_ROWS + 1;
+const TABLE_OVERHEAD_ROWS = FRAME_ROWS + 1;
 
 /** The smallest useful panels. */
 const EVENTS_MIN_ROWS = FRAME_ROWS + 2;
@@ -112,7 +112,7 @@ function compactLayout(
   );
   const columns = size.columns - leftColumns;
   const allRows = tableRows(model, Infinity);
-  const tableHeight = allRows.rows.length + TABLE_ROWS;
+  const tableHeight = allRows.rows.length + TABLE_OVERHEAD_ROWS;
   const rows = Math.max(
     tableHeight + GRAPH_MIN_ROWS,
     Math.round(size.rows * 0.6),
@@ -130,7 +130,10 @@ function compactLayout(
 /** Everything above the events, in one column: the table with the logs in it, and the traffic. */
 function stackedLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { columns } = size;
-  const shown = tableRows(model, Math.max(1, size.rows - TABLE_ROWS - EVENTS_MIN_ROWS + 1));
+  const shown = tableRows(
+    model,
+    Math.max(1, size.rows - TABLE_OVERHEAD_ROWS - EVENTS_MIN_ROWS + 1),
+  );
   const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
   const free = size.rows - table.length;
   const rows = Math.min(8, Math.floor(free * 0.42));
@@ -155,7 +158,10 @@ function tablePanel(
   const table = nodeTable(view, shown, { ...layout, columns: layout.columns - 2 }, paint);
   const logCaption = layout.hasLog ? `LOG: ${table.caption}` : "";
   const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : logCaption;
-  const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spareRows ?? 0) };
+  const size = {
+    columns: layout.columns,
+    rows: length + TABLE_OVERHEAD_ROWS + (layout.spareRows ?? 0),
+  };
   const footer = layout.hasLog
     ? legendFooter(table.legendSymbols, size.columns, paint)
     : paint.tone("dim", " LAG entries behind  RTT round trip  ♥ heartbeat interval ");
@@ -225,7 +231,7 @@ export function feedPanel(
   const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
   return panel({ title: "Events", footer }, size, paint, (inner) =>
     eventLines(
-      withElection(condenseFeed(view.feed), view.report.leader?.id, inner.rows),
+      lastLinesKeepingElection(condenseFeed(view.feed), view.report.leader?.id, inner.rows),
       inner,
       paint,
     ),
@@ -236,7 +242,7 @@ export function feedPanel(
  * The last `rows` lines of the feed. If the line about the current leader's election has scrolled
  * out of them, it is shown in place of the top line.
  */
-function withElection(
+function lastLinesKeepingElection(
   feed: readonly FeedLine[],
   leaderId: string | undefined,
   rows: number,

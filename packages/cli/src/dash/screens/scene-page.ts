@@ -46,7 +46,7 @@ export function sceneLines(
   const reservedTextRows = Math.min(maxTextRows - 1, Math.ceil(SENTENCE_LENGTH / columns));
   const extraTextRows = Math.max(0, Math.min(maxTextRows, text.length) - reservedTextRows);
   const lines = [
-    ...picture(
+    ...drawScene(
       { scene, needsLogs },
       { ...size, rows: size.rows - reservedTextRows },
       extraTextRows,
@@ -63,7 +63,7 @@ export function sceneLines(
  * - the ring alone, unless `needsLogs` is set;
  * - the logs alone, with the messages on horizontal lanes beside them.
  */
-function picture(
+function drawScene(
   { scene, needsLogs }: { readonly scene: Scene; readonly needsLogs: boolean },
   { columns, rows }: ScreenSize,
   extraTextRows: number,

@@ -33,7 +33,7 @@ const EXTRA_COLUMNS = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS
  * The total width of the table's cells, in characters, when they show the long numbers of a busy
  * cluster. The remaining width is spread over the gaps between columns.
  */
-const TEXT_COLUMNS = 88;
+const TABLE_TEXT_WIDTH = 88;
 
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
 
@@ -51,7 +51,7 @@ export function speedPage(
     ...(columns >= EXTRA_COLUMNS.columns ? EXTRA_COLUMNS.headings : []),
   ];
   const lines = shown.map((row) => cellsOf(row, view).slice(0, headings.length));
-  const gap = Math.max(2, Math.floor((columns - TEXT_COLUMNS) / headings.length));
+  const gap = Math.max(2, Math.floor((columns - TABLE_TEXT_WIDTH) / headings.length));
   const heading = { title: "Nodes", caption: "p50/p99 in ms; round trips from the leader" };
   return [
     ...graphGrid(graphsFor(view, rows - tableRows), { columns, rows: rows - tableRows }, paint),

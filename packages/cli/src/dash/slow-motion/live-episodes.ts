@@ -8,7 +8,7 @@ import type { LeaderPeriod } from "../../dash-state/timeline.ts";
 import type { Episode, EpisodeSource } from "../../playback/episode.ts";
 import { EpisodeStore } from "../../playback/episode-store.ts";
 import { isTransition, type NodeRecord, type Traces } from "../../playback/trace-event.ts";
-import { writeEpisode } from "../../playback/write-episode.ts";
+import { buildWriteEpisode } from "../../playback/write-episode.ts";
 import { latestWrite } from "../../playback/write-events.ts";
 import type { LinkState, NodeLink } from "../../dash-state/node-link.ts";
 import { ClusterTraces } from "../../playback/cluster-traces.ts";
@@ -159,7 +159,7 @@ export class LiveEpisodes implements EpisodeSource {
     const episodeIn = (traces: Traces): Episode | null => {
       const write = latestWrite(traces.records, isPast ? atMs : Infinity);
       if (write === null) return null;
-      const episode = { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
+      const episode = { ...buildWriteEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
       return this.#store.outages.annotate(episode);
     };
     const latestTraces = await this.#fetch(LATEST_PAGES);

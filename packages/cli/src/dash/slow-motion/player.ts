@@ -4,7 +4,7 @@ import type { PlaybackAction, ViewAction } from "../controls/keymap.ts";
 import { type UiStore, TABS, type UiState } from "../controls/ui-state.ts";
 import {
   advance,
-  movePlayback,
+  handlePlaybackKey,
   type Playback,
   startPlayback,
   toggleFolding,
@@ -131,7 +131,10 @@ export class Player {
     this.#load(kind, atMs, (found) => {
       const shown = uiStore.ui().playback?.episode;
       if (typeof found === "string") uiStore.setUi({ playback: null, noEpisodeReason: found });
-      else if (found.title !== shown?.title || lengthOf(found) !== lengthOf(shown)) {
+      else if (
+        found.title !== shown?.title ||
+        unfoldedStepCount(found) !== unfoldedStepCount(shown)
+      ) {
         uiStore.setUi({ playback: { ...startPlayback(found), playState: "paused" } });
       }
     });
@@ -156,7 +159,7 @@ export class Player {
   }
 }
 
-function lengthOf(episode: Episode): number {
+function unfoldedStepCount(episode: Episode): number {
   return (episode.unfolded ?? episode).steps.length;
 }
 
@@ -169,9 +172,9 @@ export function controlPlayback(
     case "pausePlayback":
     case "stepPlayback":
     case "restartPlayback":
-      return { playback: movePlayback(action, key, playback), message: null };
+      return { playback: handlePlaybackKey(action, key, playback), message: null };
     case "playbackSpeed":
-      return { playback: movePlayback(action, key, playback) };
+      return { playback: handlePlaybackKey(action, key, playback) };
     case "unfoldPlayback":
       return { playback: toggleFolding(playback), message: null };
     case "showSequence":

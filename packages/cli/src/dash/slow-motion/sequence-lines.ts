@@ -85,15 +85,15 @@ class Row {
 interface Layout {
   readonly lanes: readonly Lane[];
   /** The width of one lane, in terminal columns. */
-  readonly pitch: number;
+  readonly laneWidth: number;
   /** The width of all lanes together. */
   readonly columns: number;
   /** Whether each step's sentence is shown to the right of the lanes. */
   readonly hasSentences: boolean;
 }
 
-function columnOf({ pitch }: Layout, lane: number): number {
-  return lane * pitch + Math.floor(pitch / 2);
+function columnOf({ laneWidth }: Layout, lane: number): number {
+  return lane * laneWidth + Math.floor(laneWidth / 2);
 }
 
 /**
@@ -112,7 +112,7 @@ function lifelines(layout: Layout): Row {
 function headRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
   const [names, roles] = [new Row(layout.columns), new Row(layout.columns)];
   for (const [at, { id, name, isTraced, absence }] of layout.lanes.entries()) {
-    const [column, width] = [columnOf(layout, at), layout.pitch - 1];
+    const [column, width] = [columnOf(layout, at), layout.laneWidth - 1];
     const state = id === null ? undefined : states?.get(id);
     names.centre(column, truncate(name, width), "bold");
     if (!isTraced) roles.centre(column, truncate(absence, width), "warning");
@@ -167,7 +167,7 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
   const badges = (shown: SequenceStep["changes"]): Row[] => {
     const row = lifelines(layout);
     for (const { lane: at, state } of shown) {
-      const text = shortRole(state, shown.length > 1 ? layout.pitch - 2 : Infinity);
+      const text = shortRole(state, shown.length > 1 ? layout.laneWidth - 2 : Infinity);
       row.centre(columnOf(layout, at), `[${text}]`, ROLE_TONES[state.role]);
     }
     return shown.length === 0 ? [] : [row];
@@ -205,12 +205,12 @@ export function sequenceLines(
   const available = size.columns - GUTTER;
   const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
   const evenLaneWidth = Math.floor(available / Math.max(1, lanes.length));
-  const pitch = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, evenLaneWidth);
+  const laneWidth = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, evenLaneWidth);
   const layout = {
     lanes,
-    pitch,
+    laneWidth,
     hasSentences,
-    columns: hasSentences ? pitch * lanes.length : available,
+    columns: hasSentences ? laneWidth * lanes.length : available,
   };
   const bodyRows = Math.max(1, size.rows - HEAD_ROWS);
   if (lastDrawn?.episode !== episode || lastDrawn.columns !== size.columns) {

@@ -10,7 +10,11 @@ interface Size {
   readonly rows: number;
 }
 
-function wrapped(texts: readonly string[], columns: number, rows = Infinity): readonly string[] {
+function wrapAndTruncate(
+  texts: readonly string[],
+  columns: number,
+  rows = Infinity,
+): readonly string[] {
   const lines = wrapWords(texts.map(printable), { columns, rows: Infinity });
   if (lines.length <= rows) return lines;
   return [...lines.slice(0, rows - 1), truncate(lines.slice(rows - 1).join(" "), columns)];
@@ -40,19 +44,19 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
   const columns = size.columns - 4;
   const longestSentenceRows = Math.max(
     1,
-    ...episode.steps.map(({ sentence }) => wrapped([sentence], columns).length),
+    ...episode.steps.map(({ sentence }) => wrapAndTruncate([sentence], columns).length),
   );
   const sentenceRows = Math.max(
     1,
     Math.min(longestSentenceRows, size.rows - 2 - Math.min(1, episode.gaps.length)),
   );
-  const warningLines = wrapped(
+  const warningLines = wrapAndTruncate(
     episode.gaps.map(({ text }) => `△ ${text}`),
     columns,
     Math.max(1, size.rows - 2 - sentenceRows),
   );
   const current = episode.steps[step];
-  const sentence = wrapped([current?.sentence ?? ""], columns, sentenceRows);
+  const sentence = wrapAndTruncate([current?.sentence ?? ""], columns, sentenceRows);
   const heading = {
     title: `Step ${step + 1} of ${episode.steps.length}${foldingHint(episode)}`,
     caption: current === undefined ? "" : offsetText(current),
@@ -85,7 +89,7 @@ const NUMBER_COLUMNS = 6;
 /** The steps around the current one. Those that have not happened yet are dim. */
 export function stepList({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
   const lines = episode.steps.flatMap(({ sentence }, at) =>
-    wrapped([sentence], size.columns - NUMBER_COLUMNS - 1).map((text, row) => {
+    wrapAndTruncate([sentence], size.columns - NUMBER_COLUMNS - 1).map((text, row) => {
       const number =
         row === 0 ? `${at === step ? "▸" : " "}${fit(String(at + 1), 3, "right")}` : "";
       return { at, text: fit(number, NUMBER_COLUMNS) + text };

@@ -3,7 +3,7 @@ import {
   advance,
   hasEnded,
   messageProgress,
-  movePlayback,
+  handlePlaybackKey,
   type Playback,
   startPlayback,
   stepBy,
@@ -68,7 +68,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     if (action === "pausePlayback" && elapsed >= 1 && !(hasEnded(playback) && film.isComplete)) {
       if (playState === "playing") this.#playback = { ...playback, playState: "paused" };
       else this.#continue();
-    } else if (action !== undefined) this.#playback = movePlayback(action, name, playback);
+    } else if (action !== undefined) this.#playback = handlePlaybackKey(action, name, playback);
   }
 
   protected body(size: ScreenSize, paint: Paint): readonly string[] {

@@ -110,11 +110,11 @@ function App(
     scheduler.request();
   }, [scheduler]);
   const suspend = useJobControl(hasMouse, repaintAll);
-  return hasKeyboard ? createElement(Keys, { content, lines, suspend }) : null;
+  return hasKeyboard ? createElement(InputListener, { content, lines, suspend }) : null;
 }
 
 /** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
-function Keys({
+function InputListener({
   content,
   lines,
   suspend,
@@ -154,7 +154,7 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
   useEffect(() => {
     let isMounted = true;
     let isTerminalReleased = false;
-    const release = async (whileSuspended?: () => void): Promise<void> => {
+    const releaseAndReclaimTerminal = async (whileSuspended?: () => void): Promise<void> => {
       if (isTerminalReleased) return;
       isTerminalReleased = true;
       stdout.write((hasMouse ? MOUSE_OFF : "") + SHOW_CURSOR);
@@ -171,11 +171,11 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
       process.kill(pid, "SIGTSTP");
       process.on("SIGTSTP", onStop);
     };
-    const onStop = (): void => void release(() => stop(process.pid));
+    const onStop = (): void => void releaseAndReclaimTerminal(() => stop(process.pid));
     // Set the terminal up again on SIGCONT: the process may have been stopped by SIGSTOP, which
     // cannot be caught, and the shell may have changed the terminal's modes meanwhile.
-    const onContinue = (): void => void release();
-    stopJob.current = () => void release(() => stop(PROCESS_GROUP));
+    const onContinue = (): void => void releaseAndReclaimTerminal();
+    stopJob.current = () => void releaseAndReclaimTerminal(() => stop(PROCESS_GROUP));
     process.on("SIGTSTP", onStop).on("SIGCONT", onContinue);
     return () => {
       isMounted = false;

@@ -38,16 +38,16 @@ const DOT_BITS = [
 const BRAILLE_BLANK = 0x2800;
 
 /**
- * Draws a grid of graphs that fills `size`. Each element of `lines` holds the graphs that appear
+ * Draws a grid of graphs that fills `size`. Each element of `graphRows` holds the graphs that appear
  * side by side.
  */
 export function graphGrid(
-  lines: readonly (readonly Graph[])[],
+  graphRows: readonly (readonly Graph[])[],
   size: Size,
   paint: Paint,
 ): readonly string[] {
-  const heights = splitEvenly(size.rows, lines.length);
-  return lines.flatMap((graphs, line) => {
+  const heights = splitEvenly(size.rows, graphRows.length);
+  return graphRows.flatMap((graphs, line) => {
     const widths = splitEvenly(size.columns, graphs.length);
     const rows = heights[line] ?? 0;
     return sideBySide(

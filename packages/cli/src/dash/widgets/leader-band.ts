@@ -4,7 +4,7 @@ import type { Paint } from "../text/paint.ts";
 
 const TITLE = "leaders ";
 const NOW = " now";
-const SPAN_COLUMNS = 5;
+const DURATION_LABEL_COLUMNS = 5;
 const TIME_SPAN_MS = { min: 30_000, max: 600_000 } as const;
 
 /**
@@ -17,7 +17,7 @@ export function leaderBand(
   paint: Paint,
 ): string {
   const { leaderPeriods } = timeline;
-  const available = columns - TITLE.length - SPAN_COLUMNS - NOW.length;
+  const available = columns - TITLE.length - DURATION_LABEL_COLUMNS - NOW.length;
   const shownMs = Math.min(
     TIME_SPAN_MS.max,
     Math.max(TIME_SPAN_MS.min, nowMs - (leaderPeriods[0]?.atMs ?? nowMs)),
@@ -39,7 +39,7 @@ export function leaderBand(
     usedColumns += width;
   }
   return (
-    paint.tone("dim", TITLE + fit(`-${compactDuration(shownMs)}`, SPAN_COLUMNS)) +
+    paint.tone("dim", TITLE + fit(`-${compactDuration(shownMs)}`, DURATION_LABEL_COLUMNS)) +
     paint.tone(
       "frame",
       usedColumns < available ? `${"─".repeat(available - usedColumns - 1)} ` : "",

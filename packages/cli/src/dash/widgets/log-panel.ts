@@ -3,7 +3,7 @@ import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { latestColumns } from "../log-grid/columns.ts";
 import { gridLines } from "../log-grid/grid.ts";
 import { legendFooter } from "../log-grid/legend.ts";
-import { entriesPerCell, statusLogs } from "../log-grid/logs.ts";
+import { entriesPerCell, logsFromStatuses } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "./layout.ts";
 
@@ -18,7 +18,7 @@ export interface LogRows {
   readonly showsCommands?: boolean;
 }
 
-const INDEX_COLUMNS = 8;
+const INDEX_FIELD_WIDTH = 8;
 
 /** The node's commitIndex, and the leader's matchIndex and nextIndex for it. */
 const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined>> = {
@@ -28,7 +28,7 @@ const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined
 };
 
 /** A panel narrower than this omits the {@link INDEX_FIELDS}, and gives all its width to the logs. */
-const INDEXES_MIN_COLUMNS = 78;
+const MIN_WIDTH_FOR_INDEX_FIELDS = 78;
 
 /**
  * A panel with all nodes' logs aligned by index, with the indexes above them and a legend below.
@@ -42,10 +42,10 @@ export function logPanel(
 ): readonly string[] {
   const { rows, selectedId } = shown;
   const nameColumns = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
-  const indexFields = columns >= INDEXES_MIN_COLUMNS ? Object.entries(INDEX_FIELDS) : [];
-  const gridColumns = columns - nameColumns - 6 - indexFields.length * INDEX_COLUMNS;
+  const indexFields = columns >= MIN_WIDTH_FOR_INDEX_FIELDS ? Object.entries(INDEX_FIELDS) : [];
+  const gridColumns = columns - nameColumns - 6 - indexFields.length * INDEX_FIELD_WIDTH;
   const grid = statusGrid(view, shown, gridColumns, paint);
-  const headings = indexFields.map(([title]) => title.padStart(INDEX_COLUMNS)).join("");
+  const headings = indexFields.map(([title]) => title.padStart(INDEX_FIELD_WIDTH)).join("");
   const nodeLines = rows.map((row, at) => {
     const { status, isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
@@ -82,7 +82,7 @@ export function statusGrid(
   width: number,
   paint: Paint,
 ): ReturnType<typeof gridLines> & { readonly caption: string } {
-  const logs = statusLogs(rows, scale);
+  const logs = logsFromStatuses(rows, scale);
   const step = entriesPerCell(scale, width);
   const detail = showsCommands ? "commands" : "terms";
   const columns = latestColumns(logs, { lastIndex: scale.lastIndex, step, detail }, width);
@@ -91,7 +91,7 @@ export function statusGrid(
 }
 
 function formatIndex(index: number | undefined): string {
-  return (index === undefined ? "-" : compactCount(index, INDEX_COLUMNS - 1)).padStart(
-    INDEX_COLUMNS,
+  return (index === undefined ? "-" : compactCount(index, INDEX_FIELD_WIDTH - 1)).padStart(
+    INDEX_FIELD_WIDTH,
   );
 }

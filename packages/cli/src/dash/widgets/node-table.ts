@@ -38,7 +38,7 @@ const DROP_ORDER = [
 ];
 
 /** The minimum width of the LOG column. */
-const LOG_MIN_COLUMNS = 9;
+const LOG_MIN_WIDTH = 9;
 
 /**
  * The rows to show, and the selected node. Rows are sorted; if not all fit, the leader is first.
@@ -56,12 +56,12 @@ export function nodeTable(
   paint: Paint,
 ): ReturnType<typeof statusGrid> {
   const { hasLog } = layout;
-  const reserved = hasLog ? Math.max(LOG_MIN_COLUMNS, Math.floor(layout.columns / 5)) : 0;
+  const reserved = hasLog ? Math.max(LOG_MIN_WIDTH, Math.floor(layout.columns / 5)) : 0;
   const table = columnsThatFit(tableColumns(view.rows), layout.columns - reserved);
-  const logColumns = hasLog ? Math.max(0, layout.columns - tableWidth(table) - 1) : 0;
+  const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(table) - 1) : 0;
   const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
   const logTitle = hasLog ? "LOG" : "";
-  const grid = statusGrid(view, { rows }, logColumns, paint);
+  const grid = statusGrid(view, { rows }, logWidth, paint);
   const lines = [
     paint.tone("dim", fit(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
     ...rows.map((row, at) => {
@@ -69,16 +69,16 @@ export function nodeTable(
       const cells = table.map(({ text, tone = rowTone, columns, align }) =>
         paint.tone(tone(row), fit(text(row), columns, align)),
       );
-      return `${marker}${cells.join(" ")} ${logCell(grid.lines[at + 1] ?? "", row, logColumns, paint)}`;
+      return `${marker}${cells.join(" ")} ${logCell(grid.lines[at + 1] ?? "", row, logWidth, paint)}`;
     }),
   ];
   return { ...grid, lines };
 }
 
-function columnsThatFit(allColumns: readonly Column[], columns: number): readonly Column[] {
+function columnsThatFit(allColumns: readonly Column[], maxWidth: number): readonly Column[] {
   return DROP_ORDER.reduce(
     (table, title) =>
-      tableWidth(table) <= columns ? table : table.filter((kept) => kept.title !== title),
+      tableWidth(table) <= maxWidth ? table : table.filter((kept) => kept.title !== title),
     allColumns,
   );
 }
@@ -114,7 +114,7 @@ function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
     rightColumn("RTT", 6, (row) =>
       row.roundTripMs === null ? "-" : `${milliseconds(row.roundTripMs)}ms`,
     ),
-    { ...column("TIMER", TIMER_COLUMNS, (row) => textIfFresh(row, timer)), tone: timerTone },
+    { ...column("TIMER", TIMER_WIDTH, (row) => textIfFresh(row, timer)), tone: timerTone },
     rightColumn("UP", 4, (row) => textIfFresh(row, (status) => compactDuration(status.uptimeMs))),
     rightColumn("CONN", 4, (row) =>
       textIfFresh(row, (status) => compactCount(status.clientConnections, 4)),
@@ -157,18 +157,18 @@ function clampedWidth(texts: readonly string[], min: number, max: number): numbe
   return Math.min(max, Math.max(min, ...texts.map(widthOf)));
 }
 
-const TIMER_COLUMNS = 6;
+const TIMER_WIDTH = 6;
 
 /** What is left of the election timeout, or the leader's heartbeat interval. */
 function timer(status: NodeStatus): string {
   const { electionTimerLeft, heartbeatIntervalMs } = status;
   if (electionTimerLeft !== null) {
     // Show the election timer only for voters, because other nodes never start an election.
-    return ownMember(status)?.voter === true ? gauge(electionTimerLeft, TIMER_COLUMNS) : "-";
+    return ownMember(status)?.voter === true ? gauge(electionTimerLeft, TIMER_WIDTH) : "-";
   }
   const interval =
     heartbeatIntervalMs >= 1000 ? `${heartbeatIntervalMs / 1000}s` : `${heartbeatIntervalMs}ms`;
-  return interval.length + 2 <= TIMER_COLUMNS ? `♥ ${interval}` : `♥${interval}`;
+  return interval.length + 2 <= TIMER_WIDTH ? `♥ ${interval}` : `♥${interval}`;
 }
 
 function ownMember(status: NodeStatus | null): MemberStatus | undefined {

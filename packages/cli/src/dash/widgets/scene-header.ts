@@ -10,7 +10,7 @@ import { firstThatFits, type HeaderPart } from "./header.ts";
 import { noteLine } from "./layout.ts";
 
 /** Health, nodes up, leaders and term. */
-export function sceneState(scene: Scene): HeaderPart[] {
+export function clusterStateParts(scene: Scene): HeaderPart[] {
   const members = membersIn(scene);
   const [leader, ...otherLeaders] = leadersIn(scene);
   const term = leader?.term ?? Math.max(0, ...members.map((node) => node.term ?? 0));
@@ -29,7 +29,7 @@ export function sceneHeader(
   columns: number,
   paint: Paint,
 ): string {
-  const state = sceneState(scene);
+  const state = clusterStateParts(scene);
   const stateWithName: HeaderPart[] = [{ text: name, tone: "bold" }, ...state];
   const shorterVariants = state.map(
     (_, dropCount) => [state.slice(0, state.length - dropCount), ""] as const,

@@ -8,7 +8,7 @@ import { tallyLineVariants } from "../diagram/tally.ts";
 import { gridWidth, mostRelevantColumns } from "../log-grid/columns.ts";
 import { drawGrid, gridHeight, lineOfLog, type LinesPerLog } from "../log-grid/grid.ts";
 import { legendFooter, legendLines } from "../log-grid/legend.ts";
-import { sceneLogs } from "../log-grid/logs.ts";
+import { logsFromScene } from "../log-grid/logs.ts";
 import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { FRAME_ROWS, panel } from "./layout.ts";
@@ -62,7 +62,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
     left -
     (abbreviatesRoles ? 0 : 1) -
     (hasMessageLanes ? Math.floor(canvas.width * LANE.share) : 0);
-  const logs = sceneLogs(scene);
+  const logs = logsFromScene(scene);
   const columns = mostRelevantColumns(logs, width);
   const legendSymbols = drawGrid(canvas, left, { logs, columns, linesPerLog });
   if (hasMessageLanes) {
@@ -111,7 +111,7 @@ export function ringFooter(scene: Scene, columns: number, paint: Paint): readonl
 }
 
 function hasTimer({ nodes }: Scene): boolean {
-  return nodes.some(({ workings }) => (workings?.timer ?? null) !== null);
+  return nodes.some(({ internals }) => (internals?.timer ?? null) !== null);
 }
 
 function firstFitting(variants: readonly Span[][], width: number): Span[] {

@@ -17,7 +17,7 @@ const DELAY_MS = 60;
  * The traces are read every `quietMs` (a few message delays), at most `roundsMax` times. The nodes
  * count as idle once a read brings no new event to animate.
  */
-const IDLE = { quietMs: 150, roundsMax: 40 } as const;
+const IDLE_POLLING = { quietMs: 150, roundsMax: 40 } as const;
 
 /**
  * Runs a story (a scripted Raft lesson) at the nodes' own speed, and records it as an animation
@@ -34,7 +34,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override async begin(setup: ClusterSetup): Promise<void> {
-    await this.#flush();
+    await this.#updateFilm();
     this.#film.startRecording({ ids: [] });
     await super.begin({ ...setup, isBasicRaft: setup.preVotes === undefined });
     const isSlow = setup.isSlow === true;
@@ -46,13 +46,13 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override async caption(text: string, options?: CaptionOptions): Promise<void> {
-    await this.#flush();
+    await this.#updateFilm();
     this.#film.caption(text, options);
     await this.#setMessageDelay(DELAY_MS);
   }
 
   override async skipToNextCaption(): Promise<void> {
-    await this.#flush();
+    await this.#updateFilm();
     this.#film.skipToNextCaption();
     await this.#setMessageDelay(0);
   }
@@ -62,12 +62,12 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override async showRequest(id: NodeId, label: string): Promise<void> {
-    await this.#flush();
+    await this.#updateFilm();
     this.#film.add(this.#film.recording.request(id, label));
   }
 
   override show(): Promise<void> {
-    return this.#flush();
+    return this.#updateFilm();
   }
 
   override check(claim: string, holds: boolean): void {
@@ -77,13 +77,13 @@ export class RecordingStoryRunner extends StoryRunner {
 
   /** Reads the node's trace before the kill, because the trace is lost with the process. */
   override async kill(id: NodeId): Promise<void> {
-    await this.#flush();
+    await this.#updateFilm();
     await super.kill(id);
     this.#film.add(...this.#film.recording.crash([id]));
   }
 
   override async cutOff(...side: readonly NodeId[]): Promise<void> {
-    await this.#flush();
+    await this.#updateFilm();
     await super.cutOff(...side);
     this.#film.add(this.#film.recording.partition(side));
   }
@@ -97,7 +97,7 @@ export class RecordingStoryRunner extends StoryRunner {
     if (fault.kind !== "link") return remove;
     this.#film.add(recording.delay(id, fault.peer, fault.delayMs));
     return async () => {
-      await this.#flush();
+      await this.#updateFilm();
       await remove();
       this.#film.add(recording.partition([]));
     };
@@ -143,7 +143,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override async simulate(simulation: Simulation): Promise<[NodeLogView[], NodeLogView[]]> {
-    await this.#flush();
+    await this.#updateFilm();
     return await addSimulation(this.#film, simulation);
   }
 
@@ -159,7 +159,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   /** Brings the film up to date. */
-  async #flush(): Promise<void> {
+  async #updateFilm(): Promise<void> {
     const film = this.#film;
     const { ids, isSimulated = false } = film.recording.options;
     if (ids.length > 0 && !isSimulated) {
@@ -181,12 +181,12 @@ export class RecordingStoryRunner extends StoryRunner {
    * lost.
    */
   async #readUntilIdle(): Promise<void> {
-    for (let [round, previousCount] = [0, -1]; round < IDLE.roundsMax; round += 1) {
+    for (let [round, previousCount] = [0, -1]; round < IDLE_POLLING.roundsMax; round += 1) {
       await this.#readTraces();
       const { pendingCount } = this.#film.recording;
       if (pendingCount === previousCount) return;
       previousCount = pendingCount;
-      await sleep(IDLE.quietMs);
+      await sleep(IDLE_POLLING.quietMs);
     }
   }
 

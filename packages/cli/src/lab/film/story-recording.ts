@@ -314,12 +314,14 @@ function hasVisibleChange(scene: Scene, before: Scene): boolean {
  */
 function sceneFingerprint({ nodes }: Scene): string {
   return JSON.stringify(
-    nodes.map(({ role, member, term, votes, workings }) => [
-      [role, member, term, votes, workings?.snapshot],
-      workings?.log.filter(({ name, kind }) => name !== null || kind === "joint" || kind === "new"),
+    nodes.map(({ role, member, term, votes, internals }) => [
+      [role, member, term, votes, internals?.snapshot],
+      internals?.log.filter(
+        ({ name, kind }) => name !== null || kind === "joint" || kind === "new",
+      ),
       // A "bare" entry is drawn as just its term. Ignore whether it is committed: the narration
       // does not mention a follower learning that, so the change needs no step.
-      workings?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
+      internals?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
     ]),
   );
 }

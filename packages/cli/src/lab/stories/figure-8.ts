@@ -1,4 +1,4 @@
-import { asTerms } from "../log-picture.ts";
+import { withTermsOnly } from "../log-picture.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
 import { leadersIn, termAt, UP_TO_DATE_DEFINITION } from "./shared-steps.ts";
 
@@ -9,7 +9,7 @@ import { leadersIn, termAt, UP_TO_DATE_DEFINITION } from "./shared-steps.ts";
 const LAST_INDEX = 3;
 
 function showLogs(lab: StoryRunner): Promise<void> {
-  return lab.show(asTerms(lab.logViews, LAST_INDEX));
+  return lab.show(withTermsOnly(lab.logViews, LAST_INDEX));
 }
 
 function nodesWithEntry2(lab: StoryRunner, term: number): string {
@@ -157,9 +157,9 @@ async function playWithoutRule(lab: StoryRunner): Promise<void> {
   lab.say(
     "Now we repeat (c) on simulated nodes that commit ANY entry stored on a majority. n1 counts three replicas and commits entry 2:",
   );
-  await lab.show(asTerms(afterCommit, LAST_INDEX), "simulated");
+  await lab.show(withTermsOnly(afterCommit, LAST_INDEX), "simulated");
   lab.say("n1 crashes, and n5 wins as in (d):");
-  await lab.show(asTerms(afterOverwrite, LAST_INDEX), "simulated");
+  await lab.show(withTermsOnly(afterOverwrite, LAST_INDEX), "simulated");
   lab.check(
     "without the rule, a committed entry is overwritten",
     afterCommit[0]?.commitIndex === 2 &&

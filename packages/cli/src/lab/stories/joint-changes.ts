@@ -65,7 +65,7 @@ export const jointConsensus: Story = {
     await lab.caption(
       "n1 appends C_old,new, and we let it reach only n4. A configuration counts as soon as it is in a log. n1 and n4 are a majority of C_new, but not of C_old, so it is not committed.",
     );
-    const gateOpeners = await Promise.all(
+    const unblockFunctions = await Promise.all(
       ["n2", "n3"].map((peer) => lab.gate("n1", { message: "AppendEntries", peer, index })),
     );
     const changeOutcome = requestChange();
@@ -89,7 +89,7 @@ export const jointConsensus: Story = {
     await lab.caption(
       "Now the entries reach n2 and n3 too. With both majorities, n1 commits them, and appends C_new. Once a majority of C_new has that, the change is done, and n3 retires.",
     );
-    for (const open of gateOpeners) await open();
+    for (const open of unblockFunctions) await open();
     await untilVoters(lab, "n1", NEW_VOTERS);
     await lab.quote("n3", "retired");
     await lab.show();

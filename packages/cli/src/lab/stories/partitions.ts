@@ -19,7 +19,7 @@ const LONG_TIMEOUT_NOTE =
  * Partitions a five-node cluster so that its leader, n1, is in the minority. In these lessons,
  * `say` writes the narration for text output, and `caption` the narration for the animated view.
  */
-async function split(lab: StoryRunner): Promise<void> {
+async function partitionLeaderIntoMinority(lab: StoryRunner): Promise<void> {
   lab.say(
     `The network is partitioned: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which can store it on only 2 of 5 nodes. ${LONG_TIMEOUT_NOTE}`,
   );
@@ -85,7 +85,7 @@ export const splitBrain: Story = {
   async play(lab) {
     await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" });
     await lab.show();
-    await split(lab);
+    await partitionLeaderIntoMinority(lab);
     await lab.show();
     await electAndHeal(lab);
   },
@@ -114,7 +114,7 @@ export const tour: Story = {
     lab.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
     await lab.start("n5");
     await transferLeadership(lab, "n4", "n1");
-    await split(lab);
+    await partitionLeaderIntoMinority(lab);
     await electAndHeal(lab);
   },
 };

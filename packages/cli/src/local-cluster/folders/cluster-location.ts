@@ -83,7 +83,7 @@ export function originalName(stored: StoredCluster): string {
 /** Whether the folder has that cluster's `cluster.json`, and not just its nodes. */
 function existsAsCluster(folder: string, clusterId: ClusterId): boolean {
   return (
-    isAccessible(join(folder, "cluster.json")) && descriptionAt(folder)?.clusterId === clusterId
+    isAccessible(join(folder, "cluster.json")) && storedClusterAt(folder)?.clusterId === clusterId
   );
 }
 
@@ -100,7 +100,7 @@ function wasDataInside(folder: string, stored: StoredCluster): boolean {
 }
 
 /** Returns null if there is no cluster, and `unknown` if the folder cannot be read. */
-function tryReadDescription(folder: string): StoredCluster | "unknown" | null {
+function tryReadStoredCluster(folder: string): StoredCluster | "unknown" | null {
   try {
     return readDescription(folder, basename(folder));
   } catch (error) {
@@ -110,8 +110,8 @@ function tryReadDescription(folder: string): StoredCluster | "unknown" | null {
 }
 
 /** Returns null if there is no readable cluster. */
-function descriptionAt(folder: string): StoredCluster | null {
-  const found = tryReadDescription(folder);
+function storedClusterAt(folder: string): StoredCluster | null {
+  const found = tryReadStoredCluster(folder);
   return found === "unknown" ? null : found;
 }
 
@@ -134,7 +134,7 @@ function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
   return names.flatMap((name) => {
     const folder = join(stateRoot, name);
     if (name.startsWith(".") || isSameFolder(folder, self.folder)) return [];
-    const stored = descriptionAt(folder);
+    const stored = storedClusterAt(folder);
     const isSameCluster = stored !== null && stored.clusterId === self.stored.clusterId;
     return isSameCluster ? [createCandidate(stateRoot, folder, stored)] : [];
   });
@@ -159,7 +159,7 @@ type Classification = Pick<ClusterLocation, "kind" | "original" | "isRecordedPat
 function classify(stateRoot: string, self: Candidate): Classification {
   const own: Classification = { kind: "own", original: null, isRecordedPathChecked: true };
   if (isSameFolder(self.folder, self.home)) return own;
-  const clusterAtRecordedPath = tryReadDescription(self.home);
+  const clusterAtRecordedPath = tryReadStoredCluster(self.home);
   if (
     clusterAtRecordedPath !== "unknown" &&
     clusterAtRecordedPath?.clusterId === self.stored.clusterId

@@ -11,7 +11,7 @@ import { readRunFile } from "./run-file.ts";
 import type { LocalNode, PortOffsets, StoredCluster } from "./stored-cluster.ts";
 import { readStoredCluster } from "./stored-cluster.ts";
 
-const LOG_PART_BYTES = 4 * 1024 * 1024;
+const HEAD_AND_TAIL_BYTES = 4 * 1024 * 1024;
 const START_RECORD_SUFFIX = '"msg":"starting"}';
 
 /** What a node wrote to its log when it was started. */
@@ -33,7 +33,7 @@ function readHeadAndTail(path: string): string {
     const file = openSync(path, "r");
     try {
       const { size } = fstatSync(file);
-      const buffer = Buffer.alloc(Math.min(size, LOG_PART_BYTES));
+      const buffer = Buffer.alloc(Math.min(size, HEAD_AND_TAIL_BYTES));
       return [0, size - buffer.length]
         .map((start) => buffer.toString("utf8", 0, readSync(file, buffer, 0, buffer.length, start)))
         .join("\n");

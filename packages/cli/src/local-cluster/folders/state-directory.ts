@@ -83,7 +83,7 @@ function mayHoldCluster(folder: string): boolean {
  * Options that make `syncFolder` ignore EINVAL, because a local cluster may be on a file system
  * that cannot sync folders.
  */
-export const IF_SUPPORTED = { ignore: ["EINVAL"] } as const;
+export const IGNORE_UNSUPPORTED_SYNC = { ignore: ["EINVAL"] } as const;
 
 /**
  * Replaces a file atomically and durably. Readers see the old contents or the new, even after a
@@ -102,7 +102,7 @@ export function replaceFile(path: string, text: string): void {
       tryRemove(tempPath);
       throw error;
     }
-    syncFolder(dirname(path), IF_SUPPORTED);
+    syncFolder(dirname(path), IGNORE_UNSUPPORTED_SYNC);
   });
 }
 
@@ -134,7 +134,7 @@ function tryRemove(path: string): void {
 export function makePrivateDirectory(path: string): string | null {
   const onCreated = (folder: string): void => chownToFolderOwner(dirname(folder), folder);
   return withFileErrors(path, "created", () =>
-    makeDurableFolder(path, { ...IF_SUPPORTED, onCreated }),
+    makeDurableFolder(path, { ...IGNORE_UNSUPPORTED_SYNC, onCreated }),
   );
 }
 

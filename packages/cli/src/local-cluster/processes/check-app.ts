@@ -43,7 +43,7 @@ interface ModuleProblem {
  * file that the node is using.
  * @param newId The node that the command will create, if any. No files are in use under that name.
  */
-export function safeDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
+export function safeAppCheckDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
   if (nodes.every(({ state }) => state === "down")) return "run";
   if (nodes.length === 1) return "link";
   if (newId !== undefined) return { runAs: newId, isPlaceholderName: false };

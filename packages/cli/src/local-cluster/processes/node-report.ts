@@ -55,7 +55,11 @@ function describeCopy({ kind, original }: ClusterLocation): string {
 }
 
 /** Finds the process running in the node's folder when `run.json` is missing. */
-function findUnrecorded(cluster: ClusterFile, folder: string, address: string): RunFile | null {
+function findProcessWithoutRunFile(
+  cluster: ClusterFile,
+  folder: string,
+  address: string,
+): RunFile | null {
   return listFolder(folder).length === 0 ? null : findProcessIn(folder, cluster.clusterId, address);
 }
 
@@ -95,7 +99,7 @@ export function reportNode(
   const etcd = etcdEndpoint === null ? {} : { etcdEndpoint };
   const report = { ...base, ...etcd, logPath: nodeLogPath(folder) };
   try {
-    const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
+    const run = readRunFile(folder) ?? findProcessWithoutRunFile(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const trouble = location.kind === "own" ? null : describeCopy(location);
     const dataReplaced = isDataSuperseded(dataDirectory);

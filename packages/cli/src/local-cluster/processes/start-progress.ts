@@ -63,13 +63,13 @@ export function inferStartProgress(
   return reported ?? (hasNotAnsweredYet ? { percent: 0, doing: "begins", moves: 0 } : null);
 }
 
-/** If more nodes than this are starting, `describeStarts` gives a summary instead of listing them. */
+/** If more nodes than this are starting, `describeStartingNodes` gives a summary instead of listing them. */
 const LISTED_MAX = 5;
 
 /**
  * Returns `starting: n1 43 %, n2 paused at 41 %`, or an empty string if no node reports progress.
  */
-export function describeStarts(nodes: readonly LocalNodeReport[]): string {
+export function describeStartingNodes(nodes: readonly LocalNodeReport[]): string {
   const starts = nodes.flatMap((node) => {
     const progress = readStartProgress(node);
     return progress === null ? [] : [{ node, percent: progress.percent }];

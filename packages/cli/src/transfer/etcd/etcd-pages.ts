@@ -12,7 +12,7 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 const PAGE_KEYS_FIRST = 16;
 const PAGE_KEYS_MAX = 2_000;
 /** The smallest key. As the end of a range, it means no upper bound. */
-const ZERO = Buffer.of(0);
+const ZERO_BYTE = Buffer.of(0);
 
 /** The keys with one prefix, as they were at one revision. */
 export class EtcdPages {
@@ -46,7 +46,7 @@ export class EtcdPages {
       yield page.kvs;
       const last = page.kvs.at(-1);
       if (!page.more || last === undefined) return;
-      key = Buffer.concat([last.key, ZERO]);
+      key = Buffer.concat([last.key, ZERO_BYTE]);
       const bytes = page.kvs.reduce((sum, one) => sum + one.key.length + one.value.length, 0);
       const keysPerTargetPage = Math.ceil((page.kvs.length * PAGE_BYTES) / bytes);
       limit = Math.min(keysPerTargetPage, 4 * limit, PAGE_KEYS_MAX);
@@ -71,5 +71,8 @@ export class EtcdPages {
 }
 
 function rangeOf(prefix: Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } {
-  return { key: prefix.length === 0 ? ZERO : prefix, rangeEnd: keyAfterPrefix(prefix) ?? ZERO };
+  return {
+    key: prefix.length === 0 ? ZERO_BYTE : prefix,
+    rangeEnd: keyAfterPrefix(prefix) ?? ZERO_BYTE,
+  };
 }

@@ -54,9 +54,9 @@ function inNodes(change: (node: SceneNode) => Partial<SceneNode>): SceneCorrupti
   return (scene) => ({ ...scene, nodes: scene.nodes.map(changed) });
 }
 
-function inWorkings(change: (workings: NodeInternals) => Partial<NodeInternals>): SceneCorruption {
-  return inNodes(({ workings }) =>
-    workings === undefined ? {} : { workings: { ...workings, ...change(workings) } },
+function inWorkings(change: (internals: NodeInternals) => Partial<NodeInternals>): SceneCorruption {
+  return inNodes(({ internals }) =>
+    internals === undefined ? {} : { internals: { ...internals, ...change(internals) } },
   );
 }
 

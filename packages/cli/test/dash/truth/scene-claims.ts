@@ -26,11 +26,11 @@ function failed(claims: Readonly<Record<string, boolean>>, whose: string): strin
 }
 
 function nodeClaims(node: SceneNode, run: FaultyRun): Record<string, boolean> {
-  const { id, role, votes, workings } = node;
+  const { id, role, votes, internals } = node;
   const { cluster, views } = run.real;
   const view = run.now(id);
   const isUp = cluster.isUp(id);
-  const { log = [], tally = null, nextIndex = new Map(), snapshot } = workings ?? {};
+  const { log = [], tally = null, nextIndex = new Map(), snapshot } = internals ?? {};
   const isOwnVoteVoid =
     !isVoter(view.configuration, id) && new Map(cluster.core(id).image().votes).has(id);
   const isOutdated = (): boolean =>

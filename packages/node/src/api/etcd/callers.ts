@@ -79,7 +79,7 @@ export class Callers {
   }
 
   /** The user or host whose share of the node's memory budget pays for the caller's requests. */
-  ownerOf(caller: Caller): Owner {
+  budgetOwnerOf(caller: Caller): Owner {
     return budgetOwner(caller, this.#parts.service.access.policy);
   }
 

@@ -1,6 +1,6 @@
 import type { RequestId, WatchEvents, WatchRequest } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import type { GuardedWatch, NodeService } from "../../service/node-service.ts";
+import type { RevocableWatch, NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
@@ -47,7 +47,7 @@ export interface ClientWatchesOptions {
 export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
   readonly #memoryWait: MemoryWait;
-  readonly #watches = new Map<RequestId, GuardedWatch>();
+  readonly #watches = new Map<RequestId, RevocableWatch>();
   /** Watches that may have events, in round-robin order. */
   readonly #ready = new Set<RequestId>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */

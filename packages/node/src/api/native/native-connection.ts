@@ -51,7 +51,7 @@ import {
 } from "../../service/request-traits.ts";
 import type { ClientMemory } from "./client-memory.ts";
 import type { NativeClients } from "./native-clients.ts";
-import { RequestIntake } from "./request-intake.ts";
+import { RequestAdmission } from "./request-admission.ts";
 
 export interface NativeConnectionOptions {
   readonly connection: Connection;
@@ -85,7 +85,7 @@ const LEASE_HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class NativeConnection implements ConnectionHandlers {
-  readonly admission: RequestIntake;
+  readonly admission: RequestAdmission;
   readonly #options: NativeConnectionOptions;
   readonly #memory: ClientMemory;
   readonly #gate: RequestGate;
@@ -137,7 +137,7 @@ export class NativeConnection implements ConnectionHandlers {
     const memory = clients.add(connection, budgetOwner(gate.caller, service.access.policy));
     this.#memory = memory;
     this.#waiters = new ClientWaiters(memory);
-    this.admission = this.#createIntake();
+    this.admission = this.#createAdmission();
     this.#replies = this.#createReplyQueue();
     const context = {
       get caller() {
@@ -150,7 +150,7 @@ export class NativeConnection implements ConnectionHandlers {
       },
       memory,
       whenWritable: (request: ClientRequest, build: () => void) =>
-        this.#replies.whenWritable(request, () => this.#read(request, build)),
+        this.#replies.whenWritable(request, () => this.#runRead(request, build)),
       onCancel: this.#waiters.onCancel.bind(this.#waiters),
       hold: () => gate.hold(),
     };
@@ -176,14 +176,14 @@ export class NativeConnection implements ConnectionHandlers {
     service.progress.addListener(this.#recheck);
   }
 
-  #createIntake(): RequestIntake {
+  #createAdmission(): RequestAdmission {
     const { connection, clients, clock } = this.#options;
-    return new RequestIntake({
+    return new RequestAdmission({
       clock,
       connection,
       memory: this.#memory,
       readScheduler: clients.readScheduler,
-      isHolding: () => this.#gate.isHolding,
+      isReadingBlocked: () => this.#gate.isHolding,
       checkLargeFrame: () => this.#gate.checkLargeFrame(),
       refuse: (requestId, refusal) => {
         this.#refuse(requestId ?? CONNECTION_REQUEST_ID, refusal);
@@ -378,14 +378,14 @@ export class NativeConnection implements ConnectionHandlers {
 
   #createRead(request: UnaryRequest, reply: ReplyCallback): () => void {
     const submit = (): void => this.#options.service.handle(request, this.#context, reply);
-    return () => this.#read(request, submit);
+    return () => this.#runRead(request, submit);
   }
 
   /**
    * Runs `build`, which answers a read. If it throws, only this request fails: a read changes no
    * state, so the node can safely continue.
    */
-  #read(request: ClientRequest, build: () => void): void {
+  #runRead(request: ClientRequest, build: () => void): void {
     try {
       build();
     } catch (error) {

@@ -7,7 +7,7 @@ export function setSafeInteger(view: DataView, at: number, value: number): void 
 }
 
 /**
- * Reads 8 big-endian bytes. Unlike {@link getInteger}, it needs no DataView, which would cost more
+ * Reads 8 big-endian bytes. Unlike {@link getUint64}, it needs no DataView, which would cost more
  * to create than the read itself.
  */
 export function readUint64(bytes: Uint8Array, at: number): number {
@@ -21,6 +21,6 @@ export function readUint32(bytes: Uint8Array, at: number): number {
 }
 
 /** Reads 8 big-endian bytes. Above 2^53 - 1, the result is not a safe integer. */
-export function getInteger(view: DataView, at: number): number {
+export function getUint64(view: DataView, at: number): number {
   return view.getUint32(at) * TWO_32 + view.getUint32(at + 4);
 }

@@ -1,4 +1,4 @@
-import { getInteger } from "./integers.ts";
+import { getUint64 } from "./integers.ts";
 import { damaged } from "./snapshot-error.ts";
 
 /**
@@ -37,7 +37,7 @@ export class RecordReader {
   }
 
   safeInteger(): number {
-    const value = getInteger(this.#view, this.#advance(8));
+    const value = getUint64(this.#view, this.#advance(8));
     if (!Number.isSafeInteger(value)) throw damaged("a number is too large");
     return value;
   }

@@ -19,18 +19,18 @@ const FULL_COLLECTION = constants.NODE_PERFORMANCE_GC_MAJOR;
 let mayCollect = false;
 let droppedBytes = 0;
 let isCollecting = false;
-let collectNow: (() => void) | null = null;
+let forceGc: (() => void) | null = null;
 
 /**
  * Lets the store trigger garbage collections. That changes V8's flags and pauses the whole process,
  * so only the daemon calls it.
  */
-export function takeOverCollections(): void {
+export function enableManualGc(): void {
   mayCollect = true;
 }
 
 /**
- * Allocates memory for values: a SharedArrayBuffer after {@link takeOverCollections}, and otherwise
+ * Allocates memory for values: a SharedArrayBuffer after {@link enableManualGc}, and otherwise
  * an ArrayBuffer, which V8 frees without being prompted.
  */
 export function allocateSlab(bytes: number): ArrayBufferLike {
@@ -59,10 +59,10 @@ export function noteDropped(bytes: number): void {
  * Forces a garbage collection, to free unreferenced memory before a whole store is loaded. This
  * pauses the process, so avoid it in a member that is serving requests.
  */
-export function collectDropped(): void {
+export function forceGarbageCollection(): void {
   if (!mayCollect) return;
-  collectNow ??= findCollector();
-  collectNow();
+  forceGc ??= exposeGcFunction();
+  forceGc();
 }
 
 /**
@@ -92,7 +92,7 @@ function collectIncrementally(done: () => void): void {
     }
   });
   const timer = setTimeout(() => {
-    collectDropped();
+    forceGarbageCollection();
     end();
   }, FORCE_AFTER_MS).unref();
   observer.observe({ entryTypes: ["gc"] });
@@ -104,7 +104,7 @@ function kindOf(entry: object): number {
   return detail.kind;
 }
 
-function findCollector(): () => void {
+function exposeGcFunction(): () => void {
   setFlagsFromString("--expose-gc");
   return runInNewContext("gc") as () => void;
 }

@@ -125,7 +125,7 @@ export class ValueSlabs {
    */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
     if (isLasting(value) && isRightBefore(key, value)) return this.#borrow(slot, key, value);
-    const slab = this.#slabFor(sizeOf(key.length + value.length));
+    const slab = this.#slabFor(storedPairBytes(key.length + value.length));
     const at = slab.end + PAIR_HEADER_BYTES;
     slab.bytes.set(key, at);
     copyShared(value, slab.bytes, at + key.length);
@@ -140,7 +140,7 @@ export class ValueSlabs {
     let slab: Slab | null = null;
     let at = from;
     for (let pair = 0; pair < count; pair++) {
-      const size = sizeOf(view.getUint32(at + 4) + view.getUint32(at + 8));
+      const size = storedPairBytes(view.getUint32(at + 4) + view.getUint32(at + 8));
       const canShareSlab = slab?.holdsManyPairs === true && size <= SMALL_PAIR_MAX_BYTES;
       if (slab === null || !canShareSlab || slab.end + at + size - from > slab.bytes.length) {
         if (slab !== null) append(slab, run, from, at);
@@ -294,7 +294,7 @@ export class ValueSlabs {
   }
 
   #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
-    const slab = this.#open(allocateSlab(sizeOf(key.length)), false);
+    const slab = this.#open(allocateSlab(storedPairBytes(key.length)), false);
     slab.bytes.set(key, PAIR_HEADER_BYTES);
     slab.borrowedPair = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
     this.#borrowingSlabs.add(slab);
@@ -309,7 +309,7 @@ export class ValueSlabs {
     slab.view.setUint32(offset, slot);
     slab.view.setUint32(offset + 4, keyBytes);
     slab.view.setUint32(offset + 8, valueBytes);
-    const size = sizeOf(keyBytes + valueBytes);
+    const size = storedPairBytes(keyBytes + valueBytes);
     slab.end += size;
     slab.liveBytes += size;
     return slab.number * SLAB_BYTES + offset;
@@ -395,11 +395,11 @@ function append(slab: Slab, { bytes }: PairRun, from: number, to: number): void 
 }
 
 /** The size of a stored pair, including its header. */
-export function sizeOf(pairBytes: number): number {
+export function storedPairBytes(pairBytes: number): number {
   // Padding to four bytes keeps every header aligned.
   return (PAIR_HEADER_BYTES + pairBytes + 3) & ~3;
 }
 
 function sizeAt({ view }: Slab, offset: number): number {
-  return sizeOf(view.getUint32(offset + 4) + view.getUint32(offset + 8));
+  return storedPairBytes(view.getUint32(offset + 4) + view.getUint32(offset + 8));
 }

@@ -32,7 +32,7 @@ export class ChangeLister {
   /** The oldest and the newest revision whose changes may be listed from the log. */
   readonly #firstRevision: number;
   readonly #lastRevision: number;
-  readonly #endWork: number;
+  readonly #workLimit: number;
   #bytes = 0;
 
   constructor(store: VersionStore, selection: ChangeSelection, revision: number) {
@@ -41,7 +41,7 @@ export class ChangeLister {
     this.#selection = selection;
     this.#firstRevision = Math.max(fromRevision, store.compactRevision);
     this.#lastRevision = toRevision === 0 ? revision : Math.min(toRevision, revision);
-    this.#endWork = store.work + PART_WORK;
+    this.#workLimit = store.work + PART_WORK;
   }
 
   /**
@@ -101,7 +101,7 @@ export class ChangeLister {
       // Process at least one version, even if the work budget is spent. Finding a key's first
       // version may use the whole budget, and every following page would then repeat that search
       // without progress.
-      if (this.#isFull || (hasAdvanced && store.work >= this.#endWork)) {
+      if (this.#isFull || (hasAdvanced && store.work >= this.#workLimit)) {
         const { modRevision, sub } = store.fieldsOf(version);
         return { revision: modRevision, sub: sub + offset, key: null };
       }
@@ -175,7 +175,7 @@ export class ChangeLister {
     const range = { key: isInside ? key : firstKey, rangeEnd };
     const moment = { revision: store.compactRevision, sub: Infinity };
     let nextKey = null as Uint8Array | null;
-    const unscanned = visitUntil(store, { range, moment, endWork: this.#endWork }, (version) => {
+    const unscanned = visitUntil(store, { range, moment, endWork: this.#workLimit }, (version) => {
       const { modRevision: revision, sub } = store.fieldsOf(version);
       const isSelected = revision >= fromRevision && revision <= this.#lastRevision;
       if (!isSelected || !isBefore({ revision, sub }, end)) return true;

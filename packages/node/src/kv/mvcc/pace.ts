@@ -11,14 +11,14 @@ import type { RevisionPoint, VersionStore } from "./version-store.ts";
  */
 export class Pacer {
   readonly #store: VersionStore;
-  #endWork = Infinity;
+  #yieldAtWork = Infinity;
 
   constructor(store: VersionStore) {
     this.#store = store;
   }
 
   get isDue(): boolean {
-    return this.#store.work >= this.#endWork;
+    return this.#store.work >= this.#yieldAtWork;
   }
 
   /**
@@ -26,14 +26,14 @@ export class Pacer {
    * ports/work.ts). With Infinity, it runs to completion.
    */
   run<Result>(steps: Steps<Result>, work: number): IteratorResult<void, Result> {
-    this.#endWork = this.#store.work + work;
+    this.#yieldAtWork = this.#store.work + work;
     return steps.next();
   }
 
   /** Visits the version that each key in a range had at `moment`, in key order. */
   *visit(range: KeyRange, moment: RevisionPoint, visitor: VersionVisitor): Steps<void> {
     for (let rest: KeyRange | null = range; ; yield) {
-      rest = visitUntil(this.#store, { range: rest, moment, endWork: this.#endWork }, visitor);
+      rest = visitUntil(this.#store, { range: rest, moment, endWork: this.#yieldAtWork }, visitor);
       if (rest === null) return;
     }
   }

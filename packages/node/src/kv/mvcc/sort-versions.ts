@@ -63,7 +63,7 @@ export function* firstSortedInSteps(
 ): Steps<number[]> {
   const { sortTarget, sortOrder, limit } = selection;
   if (pacer.isDue) yield;
-  if (sortTarget !== "value" || isOneRun(store, versions)) {
+  if (sortTarget !== "value" || fitsInOneRun(store, versions)) {
     return firstSorted(store, selection, versions);
   }
   const middle = versions.length >>> 1;
@@ -143,7 +143,7 @@ export function keysInOrder(
   return keys;
 }
 
-function isOneRun(store: SizedSource, versions: readonly number[]): boolean {
+function fitsInOneRun(store: SizedSource, versions: readonly number[]): boolean {
   let bytes = 0;
   const fits = (version: number): boolean => (bytes += store.bytesOf(version)) <= RUN_MAX_BYTES;
   return versions.length <= 1 || versions.every(fits);

@@ -1,8 +1,8 @@
 import { KEY_MAX_BYTES } from "@quorate/wire";
-import { getInteger } from "../encoding/integers.ts";
+import { getUint64 } from "../encoding/integers.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 import type { PairRun } from "../memory/value-slabs.ts";
-import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
+import { PAIR_HEADER_BYTES, storedPairBytes } from "../memory/value-slabs.ts";
 import { damaged } from "../encoding/snapshot-error.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 import { ChangeNumberCheck } from "./change-number-check.ts";
@@ -59,7 +59,7 @@ export class VersionCheck {
   #lastKeyBytes = 0;
   #lastPairBytes = 0;
   #lastRevision = 0;
-  #lastSub = 0;
+  #lastSubRevision = 0;
   /** The last version's input to the state hash, or null if that version is a deletion. */
   #lastHashInput: Float64Array | null = null;
   #isFirstOfKey = new Uint8Array(0);
@@ -92,16 +92,16 @@ export class VersionCheck {
       }
       const keyBytes = view.getUint32(pairAt + 4);
       const pairBytes = keyBytes + view.getUint32(pairAt + 8);
-      const revision = getInteger(view, rowAt + 8);
-      const sub = view.getUint32(rowAt + 40);
+      const revision = getUint64(view, rowAt + 8);
+      const subRevision = view.getUint32(rowAt + 40);
       const startsKey = this.#advanceToKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
       if (startsKey) this.#endKey();
-      else if (!this.#isAfterLast(revision, sub)) throw damaged(OUT_OF_ORDER);
+      else if (!this.#isAfterLast(revision, subRevision)) throw damaged(OUT_OF_ORDER);
       this.#isFirstOfKey[number] = startsKey ? 1 : 0;
-      const isDeletion = getInteger(view, rowAt + 16) === 0;
+      const isDeletion = getUint64(view, rowAt + 16) === 0;
       this.#lastHashInput = isDeletion ? null : this.#hashInput.ofRow(run, rowAt, keyBytes);
-      this.#count(revision, sub, pairBytes);
-      pairAt += sizeOf(pairBytes);
+      this.#count(revision, subRevision, pairBytes);
+      pairAt += storedPairBytes(pairBytes);
     }
     if (pairAt !== end) throw damaged("a version is malformed");
     return this.#isFirstOfKey;
@@ -138,7 +138,9 @@ export class VersionCheck {
     const keyBytes = view.getUint32(at + 4);
     const valueBytes = view.getUint32(at + 8);
     return (
-      isKeySize(keyBytes) && isValueSize(valueBytes) && at + sizeOf(keyBytes + valueBytes) <= end
+      isKeySize(keyBytes) &&
+      isValueSize(valueBytes) &&
+      at + storedPairBytes(keyBytes + valueBytes) <= end
     );
   }
 
@@ -159,16 +161,18 @@ export class VersionCheck {
     return order > 0;
   }
 
-  #isAfterLast(revision: number, sub: number): boolean {
-    return revision === this.#lastRevision ? sub > this.#lastSub : revision > this.#lastRevision;
+  #isAfterLast(revision: number, subRevision: number): boolean {
+    return revision === this.#lastRevision
+      ? subRevision > this.#lastSubRevision
+      : revision > this.#lastRevision;
   }
 
-  #count(revision: number, sub: number, pairBytes: number): void {
-    if (revision >= this.#compactRevision && !this.#numberCheck.add(revision, sub)) {
+  #count(revision: number, subRevision: number, pairBytes: number): void {
+    if (revision >= this.#compactRevision && !this.#numberCheck.add(revision, subRevision)) {
       throw damaged(`it has a change of revision ${revision}, which it does not cover`);
     }
     this.#lastRevision = revision;
-    this.#lastSub = sub;
+    this.#lastSubRevision = subRevision;
     this.#lastPairBytes = pairBytes;
     this.#totalBytes += pairBytes;
     if (this.#lastHashInput === null) this.#deletionBytes += pairBytes;

@@ -1,4 +1,4 @@
-import { getInteger } from "../encoding/integers.ts";
+import { getUint64 } from "../encoding/integers.ts";
 import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
 import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
 
@@ -6,7 +6,7 @@ import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
  * Greater than any key's length, so that two values fit in one number: `stampLow` times this
  * factor, plus the key's length.
  */
-const KEY_BYTES_SPAN = 2 ** 16;
+const KEY_LENGTH_RADIX = 2 ** 16;
 
 /**
  * Builds the array of numbers that represents a key's newest version in the state hash. The array
@@ -39,9 +39,9 @@ export class VersionHashInput {
     input[2] = isStamped ? view.getUint32(at + STAMP_AT + 4) : 0;
     input[1] = view.getUint32(at + 28);
     input[3] = view.getUint32(at + 24);
-    input[4] = getInteger(view, at);
-    input[5] = getInteger(view, at + 8);
-    input[6] = getInteger(view, at + 16);
+    input[4] = getUint64(view, at);
+    input[5] = getUint64(view, at + 8);
+    input[6] = getUint64(view, at + 16);
     input[7] = view.getUint32(at + 32);
     input[8] = view.getUint32(at + 36);
     return this.#complete(keyBytes);
@@ -63,7 +63,7 @@ export class VersionHashInput {
 
   #complete(keyBytes: number): Float64Array {
     const input = this.#withLease;
-    input[2] = (input[2] ?? 0) * KEY_BYTES_SPAN + keyBytes;
+    input[2] = (input[2] ?? 0) * KEY_LENGTH_RADIX + keyBytes;
     // Omit the lease elements if there is no lease, so that the hash equals that of release 0.1,
     // which had no leases.
     return input[7] === 0 && input[8] === 0 ? this.#withoutLease : input;

@@ -7,7 +7,7 @@ import type { KeyOrder } from "./key-order.ts";
 import type { KeyTable } from "./key-table.ts";
 import { damaged } from "../encoding/snapshot-error.ts";
 import type { ValueSlabs } from "../memory/value-slabs.ts";
-import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
+import { PAIR_HEADER_BYTES, storedPairBytes } from "../memory/value-slabs.ts";
 import type { SingleVersion, RevisionSpan, VersionRun, VersionTotals } from "./version-check.ts";
 import type { VersionTable } from "./version-table.ts";
 import { NONE } from "./version-table.ts";
@@ -71,7 +71,7 @@ export class VersionRestorer {
         order.append(keySlot);
         index.addSoon(keySlot, keyHash(seed, bytes, pairAt + PAIR_HEADER_BYTES, keyBytes));
       }
-      pairAt += sizeOf(keyBytes + view.getUint32(pairAt + 8));
+      pairAt += storedPairBytes(keyBytes + view.getUint32(pairAt + 8));
     }
   }
 

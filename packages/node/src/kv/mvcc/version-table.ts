@@ -1,6 +1,6 @@
 import { assert } from "../../raft/index.ts";
 import { allocateSlab } from "../memory/dropped-memory.ts";
-import { getInteger } from "../encoding/integers.ts";
+import { getUint64 } from "../encoding/integers.ts";
 import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
 import type { Stamp } from "../primitives/stamp.ts";
 
@@ -93,9 +93,9 @@ export class VersionTable {
     const slot = this.#allocateSlot();
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
-    view.setFloat64(at, getInteger(row, from));
-    view.setFloat64(at + 8, getInteger(row, from + 8));
-    view.setFloat64(at + 16, getInteger(row, from + 16));
+    view.setFloat64(at, getUint64(row, from));
+    view.setFloat64(at + 8, getUint64(row, from + 8));
+    view.setFloat64(at + 16, getUint64(row, from + 16));
     view.setUint32(at + 32, row.getUint32(from + 24));
     view.setUint32(at + 36, row.getUint32(from + 28));
     view.setUint32(at + 40, keySlot);

@@ -13,7 +13,7 @@ const LOW_WORD_TIME_RANGE_MS = 2 ** (32 - AUTHOR_BITS);
 
 /** The latest time that fits in a stamp, which is in the year 2109. */
 export const STAMP_TIME_MAX_MS: number = 2 ** 42 - 1;
-export const AUTHOR_MAX: number = 2 ** AUTHOR_BITS - 1;
+export const AUTHOR_NUMBER_MAX: number = 2 ** AUTHOR_BITS - 1;
 
 export const NO_STAMP: Stamp = { stampHigh: 0, stampLow: 0 };
 
@@ -31,5 +31,5 @@ export function timeOf({ stampHigh, stampLow }: Stamp): number | null {
 }
 
 export function authorOf({ stampLow }: Stamp): number {
-  return stampLow & AUTHOR_MAX;
+  return stampLow & AUTHOR_NUMBER_MAX;
 }

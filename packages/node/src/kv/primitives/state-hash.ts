@@ -16,7 +16,7 @@ export interface HashSums {
 export class StateHash {
   #low = 0;
   #high = 0;
-  /** The result of the last {@link StateHash.#fold}. */
+  /** The result of the last {@link StateHash.#hashElement}. */
   #elementLow = 0;
   #elementHigh = 0;
 
@@ -27,14 +27,14 @@ export class StateHash {
 
   /** Adds an element, which is an array of non-negative safe integers. */
   add(element: Float64Array): void {
-    this.#fold(LOW_SEED, HIGH_SEED, element);
+    this.#hashElement(LOW_SEED, HIGH_SEED, element);
     this.#low = (this.#low + this.#elementLow) >>> 0;
     this.#high = (this.#high + this.#elementHigh) >>> 0;
   }
 
   /** Removes an element that was added earlier. */
   remove(element: Float64Array): void {
-    this.#fold(LOW_SEED, HIGH_SEED, element);
+    this.#hashElement(LOW_SEED, HIGH_SEED, element);
     this.#low = (this.#low - this.#elementLow) >>> 0;
     this.#high = (this.#high - this.#elementHigh) >>> 0;
   }
@@ -44,7 +44,7 @@ export class StateHash {
     let low = 0;
     let high = 0;
     for (const element of elements) {
-      this.#fold(LOW_SEED, HIGH_SEED, element);
+      this.#hashElement(LOW_SEED, HIGH_SEED, element);
       low = (low + this.#elementLow) >>> 0;
       high = (high + this.#elementHigh) >>> 0;
     }
@@ -63,7 +63,7 @@ export class StateHash {
 
   /** Hashes the set, together with the state's other fields in `rest`, to 16 hexadecimal digits. */
   digest(rest: readonly number[]): string {
-    this.#fold(this.#low, this.#high, Float64Array.from(rest));
+    this.#hashElement(this.#low, this.#high, Float64Array.from(rest));
     return hex(this.#elementHigh) + hex(this.#elementLow);
   }
 
@@ -71,7 +71,7 @@ export class StateHash {
    * Hashes an element into `#elementLow` and `#elementHigh`. This runs on every put, so it computes
    * both words in one pass and allocates nothing.
    */
-  #fold(lowSeed: number, highSeed: number, element: Float64Array): void {
+  #hashElement(lowSeed: number, highSeed: number, element: Float64Array): void {
     let low = lowSeed;
     let high = highSeed;
     for (let at = 0; at < element.length; at++) {
@@ -103,6 +103,6 @@ function mix(hash: number, scrambled: number): number {
   return h ^ (h >>> 16);
 }
 
-function hex(lane32: number): string {
-  return lane32.toString(16).padStart(8, "0");
+function hex(word: number): string {
+  return word.toString(16).padStart(8, "0");
 }

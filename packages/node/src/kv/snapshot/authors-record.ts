@@ -4,25 +4,25 @@
  * and time of the first command that carried a wall-clock time.
  */
 import { isAccessName } from "@quorate/wire";
-import { AUTHORS_MAX } from "../state/authors.ts";
+import { AUTHOR_TABLE_CAPACITY } from "../state/authors.ts";
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { KvState } from "../state/kv-state.ts";
-import { AUTHOR_MAX, STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
+import { AUTHOR_NUMBER_MAX, STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
 import { BlockBuilder } from "../encoding/block-builder.ts";
 import type { RecordReader } from "../encoding/record-reader.ts";
 import { damaged } from "../encoding/snapshot-error.ts";
 import { TAG_AUTHORS } from "../encoding/snapshot-format.ts";
 
-const HEAD_BYTES = 21;
+const HEADER_BYTES = 21;
 
 export function encodeAuthors({ authors, firstTimed }: KvState): Uint8Array {
   const list = authors.list();
-  const block = new BlockBuilder(HEAD_BYTES);
-  const head = block.reserve(HEAD_BYTES);
-  block.view.setUint8(head, TAG_AUTHORS);
-  setSafeInteger(block.view, head + 1, firstTimed?.revision ?? 0);
-  setSafeInteger(block.view, head + 9, firstTimed?.timeMs ?? 0);
-  block.view.setUint32(head + 17, list.length);
+  const block = new BlockBuilder(HEADER_BYTES);
+  const headerAt = block.reserve(HEADER_BYTES);
+  block.view.setUint8(headerAt, TAG_AUTHORS);
+  setSafeInteger(block.view, headerAt + 1, firstTimed?.revision ?? 0);
+  setSafeInteger(block.view, headerAt + 9, firstTimed?.timeMs ?? 0);
+  block.view.setUint32(headerAt + 17, list.length);
   for (const [author, name] of list) {
     const at = block.reserve(5 + name.length);
     block.view.setUint32(at, author);
@@ -36,13 +36,13 @@ export function encodeAuthors({ authors, firstTimed }: KvState): Uint8Array {
 export function readAuthors(reader: RecordReader, state: KvState): void {
   const [revision, timeMs, count] = [reader.safeInteger(), reader.safeInteger(), reader.u32()];
   const malformed = "its list of authors is malformed";
-  if (revision > state.revision || timeMs > STAMP_TIME_MAX_MS || count > AUTHORS_MAX) {
+  if (revision > state.revision || timeMs > STAMP_TIME_MAX_MS || count > AUTHOR_TABLE_CAPACITY) {
     throw damaged(malformed);
   }
   state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
-    const isAscending = author > state.authors.last && author <= AUTHOR_MAX;
+    const isAscending = author > state.authors.last && author <= AUTHOR_NUMBER_MAX;
     if (!isAscending || !isAccessName(name)) throw damaged(malformed);
     state.authors.add(author, name);
   }

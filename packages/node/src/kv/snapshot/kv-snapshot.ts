@@ -44,7 +44,7 @@ import {
   VERSION_ROW_BYTES,
   VERSIONS_RECORD_BYTES,
 } from "../encoding/snapshot-format.ts";
-import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
+import { PAIR_HEADER_BYTES, storedPairBytes } from "../memory/value-slabs.ts";
 import type { RevisionPoint } from "../mvcc/version-store.ts";
 import type { VersionFields } from "../mvcc/version-table.ts";
 import { NONE } from "../mvcc/version-table.ts";
@@ -141,9 +141,9 @@ export class KvSnapshot implements StateSnapshot {
     const hasDeletes =
       content === "whole" && hasFeature(state, "compactedDeletes") && since < compactRevision;
     this.#compactedDeletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
-    const hasStamps = hasFeature(state, "stamps");
-    this.#authors = hasStamps ? encodeAuthors(state) : null;
-    this.#rowBytes = hasStamps ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
+    const hasTimesAndAuthors = hasFeature(state, "stamps");
+    this.#authors = hasTimesAndAuthors ? encodeAuthors(state) : null;
+    this.#rowBytes = hasTimesAndAuthors ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
     this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
@@ -312,7 +312,7 @@ export class KvSnapshot implements StateSnapshot {
       const version = this.#keyVersions.pop();
       if (version === undefined) break;
       this.#blockVersions.push(version);
-      bytesLeft -= this.#rowBytes + sizeOf(this.#state.versions.bytesOf(version));
+      bytesLeft -= this.#rowBytes + storedPairBytes(this.#state.versions.bytesOf(version));
     }
     return bytesLeft;
   }
@@ -369,7 +369,7 @@ export class KvSnapshot implements StateSnapshot {
   #writeVersions(block: BlockBuilder, blockVersions: readonly number[]): void {
     const { versions } = this.#state;
     let pairsBytes = 0;
-    for (const version of blockVersions) pairsBytes += sizeOf(versions.bytesOf(version));
+    for (const version of blockVersions) pairsBytes += storedPairBytes(versions.bytesOf(version));
     const rowsBytes = blockVersions.length * this.#rowBytes;
     const at = block.reserve(VERSIONS_RECORD_BYTES + rowsBytes + pairsBytes);
     const { view } = block;
@@ -383,7 +383,7 @@ export class KvSnapshot implements StateSnapshot {
       rowAt += this.#rowBytes;
       const pair = versions.pairOf(version);
       const keyBytes = versions.keyBytesOf(version);
-      const nextAt = pairAt + sizeOf(pair.length);
+      const nextAt = pairAt + storedPairBytes(pair.length);
       // Zeroes the padding: the buffer still holds the previous block.
       view.setUint32(nextAt - 4, 0);
       view.setUint32(pairAt, this.#versionsWritten);

@@ -8,7 +8,7 @@ import type { KvState } from "../state/kv-state.ts";
  * stay as they were. Afterwards, the caller may save `state` as a snapshot, but must not use it for
  * anything else.
  */
-export function beginLineage(state: KvState, revision: number, index: LogIndex): void {
+export function resetForRestoredCluster(state: KvState, revision: number, index: LogIndex): void {
   const { sessions, leases, versions } = state;
   // Close all client sessions. Their cached replies, which deduplicate retries, lack every request
   // made after the backup.

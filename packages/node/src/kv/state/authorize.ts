@@ -12,7 +12,7 @@ import { NO_OWNER } from "../access/rights.ts";
 
 type LeaseState = Pick<KvState, "leases" | "versions">;
 
-const SHOWN_MAX_BYTES = 80;
+const SHOWN_KEY_MAX_BYTES = 80;
 /** The estimated CPU cost of checking one key, in the work units of ports/work.ts. */
 const KEY_CHECK_WORK = 8;
 
@@ -43,7 +43,7 @@ export function checkAction(
   if (rights.isRoot) return null;
   const permissions = requiredPermissions(action);
   if (action.kind === "txn" && !rights.writable.coversAll) {
-    const refusal = checkLeaseScan(state, permissions);
+    const refusal = checkLeasedKeyLimit(state, permissions);
     if (refusal !== null) return refusal;
   }
   let checkedLeases: Set<LeaseId> | undefined;
@@ -61,7 +61,7 @@ export function checkAction(
       code: "permissionDenied",
       ...(isLeaseDenied ? { reason: "leaseDenied" } : {}),
       user: rights.name,
-      message: `user ${rights.name} ${describeMissing(permission)}`,
+      message: `user ${rights.name} ${describeMissingPermission(permission)}`,
     };
   }
   return null;
@@ -71,7 +71,7 @@ export function checkAction(
  * Limits the total number of keys on a request's leases, because every member checks permissions on
  * those keys without yielding to the event loop.
  */
-function checkLeaseScan(
+function checkLeasedKeyLimit(
   { leases }: LeaseState,
   permissions: readonly RequiredPermission[],
 ): StoreRefusal | null {
@@ -153,7 +153,7 @@ function coversAllLeases(state: LeaseState, keys: RangeSet): boolean {
   return isCovered;
 }
 
-function describeMissing(permission: RequiredPermission): string {
+function describeMissingPermission(permission: RequiredPermission): string {
   switch (permission.kind) {
     case "read":
     case "write":
@@ -178,5 +178,5 @@ function rangeText(range: KeyRange): string {
 
 /** A key as a message shows it: quoted, escaped and shortened. */
 export function quotedKey(key: Uint8Array): string {
-  return `"${visibleStart(key, SHOWN_MAX_BYTES)}"`;
+  return `"${visibleStart(key, SHOWN_KEY_MAX_BYTES)}"`;
 }

@@ -1,7 +1,7 @@
 import { ADMIN_AUTHOR_NAME } from "@quorate/wire";
 import type { AccessState } from "../access/access-state.ts";
 import type { Rights } from "../access/rights.ts";
-import { AUTHOR_MAX } from "../primitives/stamp.ts";
+import { AUTHOR_NUMBER_MAX } from "../primitives/stamp.ts";
 
 export const NO_AUTHOR = 0;
 const ADMIN_AUTHOR = 1;
@@ -10,7 +10,7 @@ const ADMIN_AUTHOR = 1;
  * The capacity of the author table. It is several times the limit on users, so a full table always
  * contains a deleted user that can be evicted.
  */
-export const AUTHORS_MAX = 4096;
+export const AUTHOR_TABLE_CAPACITY = 4096;
 
 /**
  * Assigns a number to each user who has written a key, so that a version of a key stores a number
@@ -41,8 +41,8 @@ export class Authors {
     if (name === null) return ADMIN_AUTHOR;
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
-    if (this.#lastNumber === AUTHOR_MAX) return NO_AUTHOR;
-    if (this.#names.size >= AUTHORS_MAX) this.#evictDeletedUser(users);
+    if (this.#lastNumber === AUTHOR_NUMBER_MAX) return NO_AUTHOR;
+    if (this.#names.size >= AUTHOR_TABLE_CAPACITY) this.#evictDeletedUser(users);
     this.add(this.#lastNumber + 1, name);
     return this.#lastNumber;
   }

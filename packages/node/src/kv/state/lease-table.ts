@@ -93,15 +93,15 @@ export class LeaseTable {
   }
 
   /**
-   * Whether `passes` is true for every key of a lease. `test` identifies the permission check that
+   * Whether `passes` is true for every key of a lease. `cacheKey` identifies the permission check that
    * `passes` makes: keys that have already passed with the same object may be skipped.
    */
-  everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
+  everyKey(id: LeaseId, cacheKey: object, passes: (slot: number) => boolean): boolean {
     const keys = this.keysOf(id);
     if (!LeasePermissionCache.isWorthwhile(keys)) return [...keys].every(passes);
     const cache = this.#permissionCaches.get(keys) ?? new LeasePermissionCache(keys);
     this.#permissionCaches.set(keys, cache);
-    return cache.every(test, passes);
+    return cache.every(cacheKey, passes);
   }
 
   /** The ids of all leases, in no particular order. */

@@ -100,7 +100,7 @@ export class SessionTable {
   /** The most recently active session, which usually sends the next command too. */
   #lastActiveSession: LiveSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
-  #noneEndsBeforeMs = 0;
+  #noExpiryBeforeMs = 0;
   #extraReplies = 0;
   /**
    * Listeners that are called before a session is changed or removed. Each snapshot in progress has
@@ -144,14 +144,14 @@ export class SessionTable {
 
   /** Removes the sessions that have been idle for longer than their TTL. */
   expire(clusterTimeMs: number): void {
-    if (clusterTimeMs <= this.#noneEndsBeforeMs) return;
+    if (clusterTimeMs <= this.#noExpiryBeforeMs) return;
     let earliestExpiryMs = Infinity;
     for (const session of this.#sessions.values()) {
       const endMs = session.lastActiveMs + session.ttlMs;
       if (endMs < clusterTimeMs) this.#remove(session);
       else earliestExpiryMs = Math.min(earliestExpiryMs, endMs);
     }
-    this.#noneEndsBeforeMs = earliestExpiryMs;
+    this.#noExpiryBeforeMs = earliestExpiryMs;
   }
 
   has(id: number): boolean {
@@ -196,7 +196,7 @@ export class SessionTable {
       responses: new SequenceMap(),
       hashSums: null,
     });
-    this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, clusterTimeMs + ttlMs);
+    this.#noExpiryBeforeMs = Math.min(this.#noExpiryBeforeMs, clusterTimeMs + ttlMs);
   }
 
   /** Marks a session as active, and drops the responses that its client has acknowledged. */
@@ -205,7 +205,7 @@ export class SessionTable {
     if (session === undefined) return null;
     for (const listener of this.beforeChange) listener(session);
     if (session.hashSums !== null) this.#unhashed.add(session);
-    this.#unhash(session);
+    this.#removeFromHash(session);
     session.lastActiveIndex = now.index;
     session.lastActiveMs = now.clusterTimeMs;
     this.#dropAcknowledged(session, ackedBelow);
@@ -311,11 +311,11 @@ export class SessionTable {
     for (const [, response] of session.responses.entries()) this.#dropReply(response);
     this.#extraReplies -= extraRepliesOf(session);
     if (session === this.#lastActiveSession) this.#lastActiveSession = null;
-    this.#unhash(session);
+    this.#removeFromHash(session);
     this.#unhashed.delete(session);
   }
 
-  #unhash(session: LiveSession): void {
+  #removeFromHash(session: LiveSession): void {
     if (session.hashSums !== null) this.#hash.exclude(session.hashSums);
     session.hashSums = null;
   }

@@ -54,7 +54,7 @@ export function historyMemoryBytes(store: OldVersions): number {
  * How many bytes old versions may temporarily use beyond the quota. Freeing them takes time: a
  * compaction must be committed first, and a snapshot in progress delays the freeing.
  */
-export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
+export function overQuotaAllowanceBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
   return Math.max(8 * 1024 * 1024, maxBytes / 4);
 }
 

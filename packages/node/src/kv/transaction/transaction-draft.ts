@@ -16,8 +16,8 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
  * The CPU cost of handling one record, such as marking it as deleted or finding its lease. Costs
  * are counted in work units (ports/work.ts), to decide when to yield to the event loop.
  */
-const DRAFTED_WORK = 4;
-const INDEXED_WORK = 30;
+const WORK_PER_RECORD = 4;
+const WORK_PER_INDEXED_PUT = 30;
 
 /** A put that is not in the store yet. */
 interface DraftPut {
@@ -90,7 +90,7 @@ export class TransactionDraft implements SizedSource {
     yield* this.visit(range, 0, (record) => {
       this.#supersededRecords.add(record);
       this.#deletedCount += 1;
-      this.#store.work += DRAFTED_WORK;
+      this.#store.work += WORK_PER_RECORD;
       return visitor(record);
     });
     if (this.#deletedCount > before) this.#writes.push(range);
@@ -134,7 +134,7 @@ export class TransactionDraft implements SizedSource {
         return wantsMore;
       },
     );
-    this.#store.work += DRAFTED_WORK * drafted.length;
+    this.#store.work += WORK_PER_RECORD * drafted.length;
     if (wantsMore) drafted.slice(next).every(scan);
   }
 
@@ -149,7 +149,7 @@ export class TransactionDraft implements SizedSource {
     for (const record of this.#sortedPuts) count(record, 1);
     for (const record of this.#supersededRecords) {
       count(record, -1);
-      this.#store.work += DRAFTED_WORK;
+      this.#store.work += WORK_PER_RECORD;
       if (this.#pacer.isDue) yield;
     }
     return added;
@@ -240,7 +240,7 @@ export class TransactionDraft implements SizedSource {
       put.replaces = this.findStored(key);
       if (put.replaces !== NONE) this.#supersededRecords.add(put.replaces);
       this.#sortedPuts.splice(this.#countBelow(key), 0, record);
-      this.#store.work += INDEXED_WORK;
+      this.#store.work += WORK_PER_INDEXED_PUT;
       if (this.#pacer.isDue) yield;
     }
   }

@@ -26,7 +26,7 @@ import { FREE_SCANS, limitsOf, STEP_VALUES } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
-type Step = Exclude<Operation, { kind: "txn" }>;
+type LeafOperation = Exclude<Operation, { kind: "txn" }>;
 
 /**
  * The branch that a transaction takes. The branches of nested transactions are chosen at the same
@@ -34,7 +34,7 @@ type Step = Exclude<Operation, { kind: "txn" }>;
  */
 interface Plan {
   readonly succeeded: boolean;
-  readonly steps: readonly (Step | Plan)[];
+  readonly steps: readonly (LeafOperation | Plan)[];
 }
 
 /** A transaction that was applied. */
@@ -192,7 +192,7 @@ export class TransactionRun {
         : yield* this.#holdsForRange(compare);
       if (!succeeded) break;
     }
-    const steps: (Step | Plan)[] = [];
+    const steps: (LeafOperation | Plan)[] = [];
     for (const step of succeeded ? transaction.success : transaction.failure) {
       steps.push(step.kind === "txn" ? yield* this.#plan(step) : step);
     }
@@ -219,7 +219,7 @@ export class TransactionRun {
     return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
   }
 
-  #checkPuts(steps: readonly Step[]): StoreRefusal | null {
+  #checkPuts(steps: readonly LeafOperation[]): StoreRefusal | null {
     const { leases } = this.#state;
     const { clusterTimeMs } = this.start;
     for (const step of steps) {
@@ -235,7 +235,7 @@ export class TransactionRun {
     return null;
   }
 
-  #checkReads(steps: readonly Step[]): StoreRefusal | null {
+  #checkReads(steps: readonly LeafOperation[]): StoreRefusal | null {
     for (const step of steps) {
       const refusal = step.kind === "range" ? checkRevision(this.#state, step.revision) : null;
       if (refusal !== null) return refusal;
@@ -243,7 +243,7 @@ export class TransactionRun {
     return null;
   }
 
-  *#checkLeases(steps: readonly Step[]): Steps<StoreRefusal | null> {
+  *#checkLeases(steps: readonly LeafOperation[]): Steps<StoreRefusal | null> {
     const leaseIds = new Set<LeaseId>();
     for (const step of steps) {
       if (step.kind === "put" && step.lease !== null) leaseIds.add(step.lease);
@@ -276,14 +276,14 @@ export class TransactionRun {
     return { succeeded, responses };
   }
 
-  #put(step: Extract<Step, { kind: "put" }>): OperationAnswer {
+  #put(step: Extract<LeafOperation, { kind: "put" }>): OperationAnswer {
     const before = step.prevKv ? this.#draft.findStored(step.key) : NONE;
     const prevKv = before === NONE ? null : (this.#buildRecords([before], true)[0] ?? null);
     this.#draft.put(step);
     return { kind: "put", prevKv };
   }
 
-  *#range(step: Extract<Step, { kind: "range" }>): Steps<OperationAnswer> {
+  *#range(step: Extract<LeafOperation, { kind: "range" }>): Steps<OperationAnswer> {
     if (this.#isOverLimit) return { kind: "range", kvs: [], count: 0, more: false };
     const visit = (visitor: VersionVisitor): Steps<void> =>
       this.#visit(step, step.revision, visitor);
@@ -292,7 +292,7 @@ export class TransactionRun {
     return { kind: "range", kvs: this.#buildRecords(versions, !step.keysOnly), count, more };
   }
 
-  *#deleteRange(step: Extract<Step, { kind: "deleteRange" }>): Steps<OperationAnswer> {
+  *#deleteRange(step: Extract<LeafOperation, { kind: "deleteRange" }>): Steps<OperationAnswer> {
     const [draft, cost, limits] = [this.#draft, this.#cost, this.#limits];
     const [scannedBefore, deletedBefore] = [draft.scannedKeys, cost.deletedKeys];
     const found: number[] = [];
@@ -348,7 +348,7 @@ function maxKeyCountAt({ versions, revision: newest }: KvState, revision: number
 }
 
 /** Flattens a plan into its steps, in execution order. */
-function flattenPlan({ steps }: Plan, result: Step[] = []): Step[] {
+function flattenPlan({ steps }: Plan, result: LeafOperation[] = []): LeafOperation[] {
   for (const step of steps) {
     if ("kind" in step) result.push(step);
     else flattenPlan(step, result);

@@ -24,7 +24,7 @@ import {
   checkAppended,
   checkCampaign,
   checkCaughtUp,
-  checkInForce,
+  checkActiveConfiguration,
   checkRetiredIds,
   checkOrigin,
 } from "./configuration-safety.ts";
@@ -36,7 +36,7 @@ import type { LeaseRead } from "./lease-monitor.ts";
 import { checkLeaseRead, checkLeaseQuorum } from "./lease-monitor.ts";
 import { LogMatching } from "./log-matching.ts";
 import { LogMirror } from "./log-mirror.ts";
-import { checkOwnVote, checkPromise } from "./promises.ts";
+import { checkOwnVote, checkDurableBeforeSend } from "./promises.ts";
 import { checkFollowerProgress } from "./follower-progress.ts";
 import type { StepWorld } from "./steps/step.ts";
 import { StepMonitor } from "./steps/step-monitor.ts";
@@ -64,7 +64,7 @@ interface ObservedProcess {
   steps: StepMonitor | null;
 }
 
-export interface LineageOptions {
+export interface ClusterCheckerOptions {
   /**
    * For a cluster that was restored from a backup: the index after which its log begins. Default:
    * 0.
@@ -116,7 +116,7 @@ export class ClusterChecker {
     coverage: Coverage,
     bootstrap: Configuration,
     bounds: Bounds | null = null,
-    { startIndex = 0, checksStore = true }: LineageOptions = {},
+    { startIndex = 0, checksStore = true }: ClusterCheckerOptions = {},
   ) {
     this.ledger = new CommittedLedger((entry) => this.#entryCommitted(entry), startIndex);
     this.checksStore = checksStore;
@@ -248,7 +248,7 @@ export class ClusterChecker {
    */
   messageSent(node: NodeId, to: NodeId, message: RaftMessage): void {
     const disk = this.#disks.get(node);
-    if (disk !== undefined) checkPromise(node, to, message, disk);
+    if (disk !== undefined) checkDurableBeforeSend(node, to, message, disk);
     if (this.#bounds !== null) checkMessage(node, message, this.#bounds);
     if (message.type === "TimeoutNow") this.#checkTransfer(node, to, message.term);
     if (message.type === "AppendEntries") {
@@ -306,7 +306,11 @@ export class ClusterChecker {
   #checkSnapshotPoint(node: NodeId, { snapshot }: SimDisk): void {
     const { lastIncludedIndex, configurationIndex: index, configuration } = snapshot;
     if (lastIncludedIndex === 0) return;
-    checkInForce(node, { index, configuration }, this.#configurationAt(lastIncludedIndex));
+    checkActiveConfiguration(
+      node,
+      { index, configuration },
+      this.#configurationAt(lastIncludedIndex),
+    );
   }
 
   /** `node` has applied the next entry of its log. */
@@ -414,7 +418,7 @@ export class ClusterChecker {
     const changed = added.length > 0 || view.configurationIndex !== before.configurationIndex;
     if (latest !== null && changed) {
       const { configurationIndex: index, configuration } = view;
-      checkInForce(node, { index, configuration }, latest);
+      checkActiveConfiguration(node, { index, configuration }, latest);
     }
     if (view.role !== "leader" || before.role !== "leader") return;
     if (view.currentTerm !== before.currentTerm) return;

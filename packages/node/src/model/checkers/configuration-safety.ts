@@ -47,7 +47,7 @@ export function checkAppended(change: AppendedConfiguration): void {
 }
 
 /** The configuration in force is the latest in the log, committed or not (Raft §6). */
-export function checkInForce(
+export function checkActiveConfiguration(
   node: NodeId,
   used: IndexedConfiguration,
   latest: IndexedConfiguration,

@@ -259,7 +259,7 @@ export class History {
    * A unique change was acknowledged at `index`. `changedExistence`: according to the reply, the
    * put created its key or the delete removed an existing key.
    */
-  uniqueAcknowledged(
+  uniqueChangeAcknowledged(
     { client, key, command, floor: highestSeenIndex }: Operation,
     index: LogIndex,
     changedExistence: boolean,
@@ -333,7 +333,7 @@ export class History {
    * A change in a session was acknowledged by the entry at `index`. `highestSeenIndex` is the highest index
    * that any client had seen when the change was first sent.
    */
-  changeAcknowledged(
+  sessionChangeAcknowledged(
     change: {
       readonly sessionId: number;
       readonly serial: number;

@@ -12,10 +12,10 @@ export function checkLeaderAppendOnly(
   after: RaftView,
   truncatedFrom: LogIndex,
 ): void {
-  const ledThroughout =
+  const wasLeaderThroughout =
     before.role === "leader" && after.role === "leader" && before.currentTerm === after.currentTerm;
   requireInvariant(
-    !ledThroughout,
+    !wasLeaderThroughout,
     "Leader Append-Only",
     () => `the leader ${node} truncated or overwrote its own log from ${truncatedFrom} on`,
   );

@@ -13,7 +13,7 @@ export interface DurableView {
  * the state behind it would survive a power cut (Raft Figure 2: "Updated on stable storage before
  * responding to RPCs").
  */
-export function checkPromise(
+export function checkDurableBeforeSend(
   node: NodeId,
   to: NodeId,
   message: RaftMessage,

@@ -57,7 +57,7 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
 const READ_ID_RANGE = 2 ** 48;
 
 /** Creates an entry for a server's initial log: a put whose value is "index@term". */
-export function preparedEntry(index: LogIndex, term: Term, valueMinBytes = 0): LogEntry {
+export function initialLogEntry(index: LogIndex, term: Term, valueMinBytes = 0): LogEntry {
   const value = Buffer.from(`${index}@${term}`.padEnd(valueMinBytes));
   const data = encodeCommand({ kind: "put", key: Buffer.from("log"), value });
   return { index, term, kind: "command", data };
@@ -89,7 +89,7 @@ export function initialServers(setup: SteppedClusterSetup): ServerSetup[] {
         votedFor: setup.votedFor?.[nodeId] ?? null,
         commitIndex: 0,
       },
-      entries: log.map((term, offset) => preparedEntry(offset + 1, term)),
+      entries: log.map((term, offset) => initialLogEntry(offset + 1, term)),
       isChecked: setup.isChecked ?? true,
       diskPace: setup.diskPace ?? "whenSettled",
     };

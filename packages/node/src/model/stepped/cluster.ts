@@ -132,8 +132,8 @@ export class Cluster implements ServerObserver {
   /** Requests a read, which must reflect everything committed so far (Diss. §6.4). */
   read(id: NodeId): Read {
     const name = `read ${this.#reads.size + 1}`;
-    const floor = this.checker.ledger.lastIndex;
-    const read = { name, floor, answeredAt: null, isAborted: false };
+    const minReadIndex = this.checker.ledger.lastIndex;
+    const read = { name, floor: minReadIndex, answeredAt: null, isAborted: false };
     this.step(id, (core) => this.#reads.set(`${id}/${core.readIndex()}`, read));
     return read;
   }

@@ -65,7 +65,7 @@ function changesOf(steps: readonly Operation[]): Changes | null {
   /** Adds the keys, and returns whether none of them was already changed. */
   const add = (keys: ReadonlySet<ByteText>): boolean => {
     const isValid = [...keys].every(
-      (key) => !puts.has(key) && !deletes.some((range) => covers(range, key)),
+      (key) => !puts.has(key) && !deletes.some((range) => deleteConflictsWithPut(range, key)),
     );
     for (const key of keys) puts.add(key);
     return isValid;
@@ -89,6 +89,6 @@ function changesOf(steps: readonly Operation[]): Changes | null {
  * Whether deleting `range` conflicts with putting `key`. As in etcd, an open-ended range never
  * conflicts.
  */
-function covers(range: KeyRange, key: ByteText): boolean {
+function deleteConflictsWithPut(range: KeyRange, key: ByteText): boolean {
   return textOf(range.rangeEnd) !== "\0" && isKeyInRange(range, key);
 }

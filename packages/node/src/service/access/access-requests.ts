@@ -39,7 +39,7 @@ export class AccessRequests {
       return;
     }
     const { address, principal } = context.caller;
-    const release = context.hold();
+    const resumeLaterRequests = context.hold();
     this.#node.access.passwords.hashAll(changes, address, (hashed) => {
       // Checked again, because hashing takes time.
       const failure =
@@ -47,7 +47,7 @@ export class AccessRequests {
           ? hashed
           : (this.#checkCanChange(hashed) ?? this.#propose(requestId, hashed, principal, done));
       if (failure !== null) done(failure);
-      release();
+      resumeLaterRequests();
     });
   }
 

@@ -50,10 +50,10 @@ export class PermissionCheck {
   }
 
   #catchUp(): void {
-    const release = this.#beginWait();
+    const endWait = this.#beginWait();
     this.#access.catchUp((isCaughtUp) => {
       this.#isCaughtUp = isCaughtUp;
-      release();
+      endWait();
     });
   }
 }

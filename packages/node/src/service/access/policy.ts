@@ -21,13 +21,13 @@ type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">
  * Refuses a plaintext caller's request to make TLS mandatory. That change cannot be undone, so the
  * caller must send it over TLS, to prove that it will not be locked out.
  */
-const LOCKS_ITSELF_OUT: Refusal = {
+const TLS_LOCKOUT_REFUSAL: Refusal = {
   code: "invalid",
   message:
     "requiring TLS would cut off this plaintext connection: connect with credentials, or run quorate secure",
 };
 
-function requiresTls(request: ClientRequest): boolean {
+function makesTlsMandatory(request: ClientRequest): boolean {
   return (
     request.type === "ChangeAccess" && request.changes.some(({ kind }) => kind === "requireTls")
   );
@@ -82,7 +82,7 @@ export class Policy {
   /** Authorizes the request. Returns null to allow it, or the refusal. */
   judge(request: ClientRequest, caller: Caller): Refusal | null {
     if (!caller.isEncrypted && carriesPassword(request)) return PASSWORD_NEEDS_TLS;
-    if (!caller.isEncrypted && requiresTls(request)) return LOCKS_ITSELF_OUT;
+    if (!caller.isEncrypted && makesTlsMandatory(request)) return TLS_LOCKOUT_REFUSAL;
     if (request.type !== "ActAs" && caller.via === null && !this.isAuthEnabled) return null;
     const { permission } = CLIENT_REQUESTS[request.type];
     if (permission === "open") return null;

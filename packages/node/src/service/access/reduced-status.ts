@@ -12,7 +12,7 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
   // `revision` and `lastApplied` are safe to show, because read replies contain them too.
   const { revision, lastApplied, electionTimeoutMs, heartbeatIntervalMs, messageDelayMs } = status;
   return {
-    ...HIDDEN,
+    ...HIDDEN_FIELD_PLACEHOLDERS,
     clusterId,
     nodeId,
     incarnation,
@@ -64,7 +64,7 @@ function reducedSecurity(security: SecurityStatus | null): SecurityStatus | null
   };
 }
 
-const HIDDEN = {
+const HIDDEN_FIELD_PLACEHOLDERS = {
   pid: 0,
   uptimeMs: 0,
   dataDirectory: "",

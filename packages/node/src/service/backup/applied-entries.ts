@@ -31,7 +31,7 @@ const REPLY_BYTES = 4 * 1024 * 1024;
  * The overhead counted for each entry besides its data. It also bounds the number of small entries
  * in a reply.
  */
-const ENTRY_BYTES = 128;
+const ENTRY_OVERHEAD_BYTES = 128;
 
 export interface EntrySource {
   readonly identity: { readonly clusterId: ClusterId };
@@ -49,7 +49,7 @@ export interface EntrySource {
  */
 export function hasBacklog(source: EntrySource, { after }: ReadEntriesRequest): boolean {
   const { driver } = source;
-  if (after === null || driver.view().origin === null || isFork(source, after)) return false;
+  if (after === null || driver.view().origin === null || hasDiverged(source, after)) return false;
   const last = entriesAfter(source, after).at(-1);
   return last !== undefined && last.index < driver.lastApplied;
 }
@@ -70,7 +70,7 @@ export function readAppliedEntries(
     return { code: "behind", message: "this node has not loaded the cluster's data yet" };
   }
   const { number: epochNumber = 0, id: epochId = 0 } = store.epochs.at(-1) ?? {};
-  const isForked = after !== null && isFork(source, after);
+  const isForked = after !== null && hasDiverged(source, after);
   const entries = after === null || isForked ? [] : entriesAfter(source, after);
   const { origin } = driver.view();
   return {
@@ -134,7 +134,7 @@ function entriesAfter({ driver }: EntrySource, after: LineagePosition): LogEntry
     const entry = driver.entryAt(at);
     if (entry === null) break;
     entries.push(entry);
-    bytes += ENTRY_BYTES + entry.data.length;
+    bytes += ENTRY_OVERHEAD_BYTES + entry.data.length;
     if (entry.kind === "command") {
       bytes += GUARDED_GROWTH_MAX_BYTES * countGuardedWrites(entry.data);
     }
@@ -142,7 +142,7 @@ function entriesAfter({ driver }: EntrySource, after: LineagePosition): LogEntry
   return entries;
 }
 
-function isFork({ driver, store }: EntrySource, after: LineagePosition): boolean {
+function hasDiverged({ driver, store }: EntrySource, after: LineagePosition): boolean {
   return (
     after.index > driver.lastApplied ||
     (driver.termAt(after.index) ?? after.term) !== after.term ||

@@ -16,7 +16,7 @@ import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { RequestContext } from "../request-context.ts";
 import { hasBacklog, readAppliedEntries } from "./applied-entries.ts";
-import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
+import { BackupStream, backupMemoryBytes, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
 /**
  * Maximum number of concurrent backups. Each holds a view of the application's state and a copy of
@@ -302,7 +302,7 @@ export class BackupRequests {
     };
     // The memory needed for streaming grows with the number of leases. Cap the charge, or else a
     // store with very many leases would never fit the budget, and could not be backed up.
-    const bytes = Math.min(bytesToStream(store), account.largestBytes / 2);
+    const bytes = Math.min(backupMemoryBytes(store), account.largestBytes / 2);
     const shortfall = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
     const capture = (): BackupStream | Refusal => {

@@ -38,7 +38,7 @@ const CHANGE_BYTES = 8;
  * The memory that a backup stream of `store` needs, apart from retained history and an
  * application's state.
  */
-export function bytesToStream({ leaseCount, sessionCount, changes }: KvStateMachine): number {
+export function backupMemoryBytes({ leaseCount, sessionCount, changes }: KvStateMachine): number {
   const recordsBytes = leaseCount * LEASE_BYTES + sessionCount * SESSION_BYTES;
   return BLOCKS_BYTES + recordsBytes + (changes.end - changes.start) * CHANGE_BYTES;
 }

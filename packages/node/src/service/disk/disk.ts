@@ -5,7 +5,7 @@ import type { AimedFaults } from "../../faults/aimed-faults.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { Replica } from "../../membership/replica.ts";
 import { DiskSpace } from "./disk-space.ts";
-import { LostFiles } from "./lost-files.ts";
+import { LostFileHandler } from "./lost-files.ts";
 import { LowSpaceFollowers } from "./low-space-followers.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Shortage } from "../../storage/index.ts";
@@ -24,17 +24,17 @@ export class Disk {
   readonly observers: readonly DriverObserver<KvResult>[];
   readonly #node: Dependencies;
   readonly #followers: LowSpaceFollowers;
-  readonly #lostFiles: LostFiles;
+  readonly #lostFiles: LostFileHandler;
   #reportedShortage: string | null = null;
 
   constructor(node: Dependencies) {
     this.#node = node;
     this.space = new DiskSpace(node, {
-      isSnapshotAwaited: (bytes) => this.#followers.needSnapshotOf(bytes),
+      isSnapshotAwaited: (bytes) => this.#followers.wouldNewSnapshotHelp(bytes),
       onMeasured: () => this.#reportShortage(),
     });
     this.#followers = new LowSpaceFollowers(node, this.space);
-    this.#lostFiles = new LostFiles(node, () => this.space.stop());
+    this.#lostFiles = new LostFileHandler(node, () => this.space.stop());
     this.observers = [this.space, this.#followers, { onStep: () => this.#reportShortage() }];
   }
 

@@ -12,7 +12,7 @@ const RETRY_MS = 1000;
  * Handles the deletion or replacement of a node's files. A lost snapshot is written again from
  * memory. After any other loss the node permanently stops taking part in Raft.
  */
-export class LostFiles {
+export class LostFileHandler {
   readonly #node: Replica;
   readonly #onWithdrawn: () => void;
   #loss: string | null = null;

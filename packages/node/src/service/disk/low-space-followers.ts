@@ -44,7 +44,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
    * must have disk space for the new snapshot, but not for the log entries or the existing snapshot
    * that it would be sent now.
    */
-  needSnapshotOf(bytes: number): boolean {
+  wouldNewSnapshotHelp(bytes: number): boolean {
     const { driver } = this.#node;
     return driver.view().peers.some(({ id, state }) => {
       const report = this.#reports.get(id);

@@ -125,7 +125,7 @@ export class QueryRequests {
     const { store, driver, access } = this.#node;
     const result =
       access.policy.judge(request, caller) ??
-      this.#checkAge(request) ??
+      this.#checkStaleness(request) ??
       store.queryable?.query(request.query) ??
       behindRefusal("it is loading a snapshot");
     if ("code" in result) return result;
@@ -138,7 +138,7 @@ export class QueryRequests {
     };
   }
 
-  #checkAge({ consistency, maxStalenessMs }: QueryRequest): Refusal | null {
+  #checkStaleness({ consistency, maxStalenessMs }: QueryRequest): Refusal | null {
     if (consistency !== "stale") return null;
     const { freshness, driver } = this.#node;
     const ageMs = freshness.ageMs(driver.live, driver.lastApplied);

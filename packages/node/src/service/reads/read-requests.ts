@@ -23,7 +23,7 @@ type Done = (result: ClientReply | Refusal) => void;
 /** Backpressure: calls `build` once, as soon as the caller can accept a reply that may be large. */
 export type WhenWritable = (build: () => void) => void;
 
-const AT_ONCE: WhenWritable = (build) => build();
+const NO_BACKPRESSURE: WhenWritable = (build) => build();
 
 /** How long a read waits for a revision that this node has not applied. */
 export const REVISION_TIMEOUT_MS = 1000;
@@ -44,7 +44,7 @@ export class ReadRequests {
    * Calls `done` once, now or later. The store is read only when the reply can be sent. A delayed
    * read is still linearizable, because the state only advances.
    */
-  read(request: ReadRequest, done: Done, whenWritable: WhenWritable = AT_ONCE): void {
+  read(request: ReadRequest, done: Done, whenWritable: WhenWritable = NO_BACKPRESSURE): void {
     const { driver } = this.#node;
     const read = (): void => whenWritable(() => done(this.#read(request, 0)));
     if (!isKeySize(request.key.length)) {
@@ -63,14 +63,14 @@ export class ReadRequests {
   }
 
   /** Calls `read` once the store has every write acknowledged so far, or `done` with a refusal. */
-  whenUpToDate(done: Done, read: () => void, whenWritable: WhenWritable = AT_ONCE): void {
+  whenUpToDate(done: Done, read: () => void, whenWritable: WhenWritable = NO_BACKPRESSURE): void {
     this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
   }
 
   readHistory(
     request: HistoryRequest | RevisionAtRequest,
     done: Done,
-    whenWritable: WhenWritable = AT_ONCE,
+    whenWritable: WhenWritable = NO_BACKPRESSURE,
   ): void {
     if (request.type === "History" && !isKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));

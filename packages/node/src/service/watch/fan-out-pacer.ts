@@ -9,7 +9,7 @@ const WIDE_MIN_MESSAGES = 20;
  * How much each notified connection adds to the pause after a wide fan-out. It is a few times the
  * cost of a socket write.
  */
-const PAUSE_MS_PER_SINK = 0.05;
+const PAUSE_MS_PER_CONNECTION = 0.05;
 /**
  * How much each watch that gets its own message adds to the pause. Such a message costs the client
  * more than it costs the node.
@@ -86,7 +86,7 @@ function pausesByRecipient(watchers: readonly PacedWatcher[]): Map<object, numbe
   const pauses = new Map<object, number>();
   for (const watcher of watchers) {
     if (watcher.sink.isSentPerWatch === true) pauses.set(watcher, PAUSE_MS_PER_WATCH);
-    else pauses.set(watcher.sink, PAUSE_MS_PER_SINK);
+    else pauses.set(watcher.sink, PAUSE_MS_PER_CONNECTION);
   }
   return pauses;
 }

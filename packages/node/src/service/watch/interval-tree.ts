@@ -7,7 +7,7 @@ export interface Interval {
   readonly end: string;
 }
 
-interface Branch<Item> {
+interface TreeNode<Item> {
   readonly item: Item;
   left: Tree<Item>;
   right: Tree<Item>;
@@ -16,7 +16,7 @@ interface Branch<Item> {
   maxEnd: string;
 }
 
-type Tree<Item> = Branch<Item> | null;
+type Tree<Item> = TreeNode<Item> | null;
 
 /**
  * A set of distinct intervals, stored in an AVL tree. Adding or removing one takes O(log n).
@@ -70,7 +70,7 @@ function compare(a: Interval, b: Interval): number {
   return a.end < b.end ? -1 : 1;
 }
 
-function insert<Item extends Interval>(tree: Tree<Item>, item: Item): Branch<Item> {
+function insert<Item extends Interval>(tree: Tree<Item>, item: Item): TreeNode<Item> {
   if (tree === null) return { item, left: null, right: null, height: 1, maxEnd: item.end };
   const side = compare(item, tree.item) < 0 ? "left" : "right";
   tree[side] = insert(tree[side], item);
@@ -94,7 +94,7 @@ function removeItem<Item extends Interval>(tree: Tree<Item>, item: Item): Tree<I
   });
 }
 
-function rebalance<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
+function rebalance<Item extends Interval>(tree: TreeNode<Item>): TreeNode<Item> {
   const excess = heightOf(tree.left) - heightOf(tree.right);
   const tallerSide = excess > 0 ? "left" : "right";
   const shorterSide = excess > 0 ? "right" : "left";
@@ -107,7 +107,10 @@ function rebalance<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
 }
 
 /** A rotation: the child on `side` takes the place of `tree`. */
-function rotate<Item extends Interval>(tree: Branch<Item>, side: "left" | "right"): Branch<Item> {
+function rotate<Item extends Interval>(
+  tree: TreeNode<Item>,
+  side: "left" | "right",
+): TreeNode<Item> {
   const other = side === "left" ? "right" : "left";
   const child = tree[side];
   if (child === null) return tree;
@@ -116,7 +119,7 @@ function rotate<Item extends Interval>(tree: Branch<Item>, side: "left" | "right
   return recompute(child);
 }
 
-function recompute<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
+function recompute<Item extends Interval>(tree: TreeNode<Item>): TreeNode<Item> {
   const { item, left, right } = tree;
   tree.height = 1 + Math.max(heightOf(left), heightOf(right));
   tree.maxEnd = item.end;

@@ -5,7 +5,7 @@ import {
   leaseAndReplyLimits,
   GUARANTEED_REPLIES,
   chargedBytes,
-  overdraftBytes,
+  overQuotaAllowanceBytes,
 } from "../../kv/state/store-limits.ts";
 import type { BackupRequests } from "../backup/backup-requests.ts";
 import type { Refusal } from "../refusal.ts";
@@ -20,7 +20,7 @@ export class StoreQuota {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #backups: BackupRequests | undefined;
-  readonly #allowances: ReturnType<typeof leaseAndReplyLimits>;
+  readonly #countLimits: ReturnType<typeof leaseAndReplyLimits>;
 
   /**
    * `backups` reports how many bytes of old values are kept in memory for backups in progress.
@@ -30,7 +30,7 @@ export class StoreQuota {
     this.#backups = backups;
     this.#store = store;
     this.#limits = limits;
-    this.#allowances = leaseAndReplyLimits(limits);
+    this.#countLimits = leaseAndReplyLimits(limits);
   }
 
   /** Returns null if the write is allowed. */
@@ -39,7 +39,7 @@ export class StoreQuota {
   }
 
   #checkLeases(request: WriteRequest): Refusal | null {
-    const { leases } = this.#allowances;
+    const { leases } = this.#countLimits;
     if (request.type !== "LeaseGrant" || this.#store.leaseCount < leases) return null;
     if (request.session !== null && this.#store.hasReplyTo(request.session)) return null;
     const message =
@@ -56,7 +56,7 @@ export class StoreQuota {
    * allowed, and each reply that it acknowledges makes room for another write.
    */
   #checkReplies(request: WriteRequest): Refusal | null {
-    const { extraReplies } = this.#allowances;
+    const { extraReplies } = this.#countLimits;
     if (this.#store.extraReplies < extraReplies) return null;
     const session = "session" in request ? (request.session ?? null) : null;
     if (session === null || session.serial - session.ackedBelow < GUARANTEED_REPLIES) return null;
@@ -71,7 +71,9 @@ export class StoreQuota {
   /** Deletes and compaction are always allowed. */
   #checkBytes(request: WriteRequest): Refusal | null {
     const { maxBytes, keyMinBytes } = this.#limits;
-    if (chargedBytes(this.#store, this.#limits) < maxBytes) return this.#delayForHistory(request);
+    if (chargedBytes(this.#store, this.#limits) < maxBytes) {
+      return this.#checkHistoryBacklog(request);
+    }
     if (!growsStore(request)) return null;
     const isFullByKeyCount = this.#store.payloadBytes < maxBytes;
     const remedy = isFullByKeyCount
@@ -87,8 +89,8 @@ export class StoreQuota {
    * Rejects a write while old versions take the store too far over its quota, because compacted
    * values have not been freed yet. The code is `overloaded`, so clients retry.
    */
-  #delayForHistory(request: WriteRequest): Refusal | null {
-    const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
+  #checkHistoryBacklog(request: WriteRequest): Refusal | null {
+    const ceilingBytes = this.#limits.maxBytes + overQuotaAllowanceBytes(this.#limits);
     const overBytes = this.#store.usedBytes - ceilingBytes;
     if (overBytes < 0 || overBytes < (this.#backups?.retainedBytes ?? 0)) return null;
     if (!this.#store.isSweepBehind || !growsStore(request)) return null;

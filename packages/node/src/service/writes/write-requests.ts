@@ -357,7 +357,7 @@ const FORGOTTEN_REPLY: Refusal = {
  * Returns `{ coversCommands: true }` if sessions also deduplicate application commands, and
  * otherwise `{}`. The result is spread into replies, to inform the client.
  */
-function coverageField(store: ServiceDependencies["store"]): {
+function coversCommandsField(store: ServiceDependencies["store"]): {
   readonly coversCommands?: true;
 } {
   return store.hasApplication && hasFeature(store, "commandSessions")
@@ -391,7 +391,7 @@ function replyFor(
     case "sessionOpened":
     case "sessionKept": {
       const { sessionId, ttlMs } = result;
-      return { type: "SessionReply", requestId, sessionId, ttlMs, ...coverageField(store) };
+      return { type: "SessionReply", requestId, sessionId, ttlMs, ...coversCommandsField(store) };
     }
     case "sessionClosed":
       return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
@@ -413,7 +413,7 @@ function replyFor(
       if (result.isMalformed === true) return MALFORMED_REPLY;
       const { index, term } = result.original ?? applied;
       const { answer } = result;
-      return { type: "ApplyReply", requestId, index, term, answer, ...coverageField(store) };
+      return { type: "ApplyReply", requestId, index, term, answer, ...coversCommandsField(store) };
     }
     case "commandApplied":
       return FORGOTTEN_REPLY;

@@ -29,7 +29,7 @@ const POLL_MS = 5;
  * How long a write may wait for a snapshot's progress before it is refused. Longer waits would
  * outlast clients' timeouts, and abandoned writes would clog their connections.
  */
-const ALLOWANCE_WAIT_MS = 2000;
+const SNAPSHOT_WAIT_MAX_MS = 2000;
 
 const WRITES_OUTPACE_DISK: Refusal = {
   code: "overloaded",
@@ -185,7 +185,7 @@ export class WriteWindow {
       this.#isWindowFull ||= !this.#fits(next.sizeBytes);
       if (this.#isWindowFull && next.sizeBytes >= LARGE_BYTES) continue;
       if (!this.#logGrowthAllowance.tryAdmit(address, next.sizeBytes)) {
-        const isOverdue = this.#node.clock.nowMs() - next.sinceMs >= ALLOWANCE_WAIT_MS;
+        const isOverdue = this.#node.clock.nowMs() - next.sinceMs >= SNAPSHOT_WAIT_MAX_MS;
         if (isOverdue) this.#refuse(address, [...queue], WRITES_OUTPACE_DISK);
         else this.#poll();
         continue;

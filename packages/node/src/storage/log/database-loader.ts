@@ -68,7 +68,7 @@ export class DatabaseLoader {
   }
 
   /** @throws StorageError `damaged` if the database belongs to another program. */
-  checkApplication(): void {
+  checkIsQuorateDatabase(): void {
     if (this.#database.pragma("application_id", { simple: true }) === APPLICATION_ID) return;
     throw damaged(this.#path, "it is not a Quorate database");
   }

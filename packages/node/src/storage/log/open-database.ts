@@ -177,7 +177,7 @@ function connectAndLoad(
   const wal = openVerifiedWal(connection, path, openWal);
   opened.wal = wal;
   const loader = new DatabaseLoader(connection, path);
-  loader.checkApplication();
+  loader.checkIsQuorateDatabase();
   resetWal(connection, wal);
   connection.exec("BEGIN");
   migrate(connection, path);

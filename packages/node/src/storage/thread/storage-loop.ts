@@ -78,13 +78,13 @@ export class StorageLoop {
   #checkpointThresholdBytes: number;
   /** Whether a request has arrived since the idle timer was set. */
   #hadRequest = false;
-  #isFull = false;
+  #isDiskFull = false;
   #retryTimer: Timer | null = null;
   /** Whether a `shrink` request is in progress: the database file is then shrunk even under load. */
   #isShrinking = false;
   #fileCheckTimer: Timer | null = null;
   /** Set once one of the database's files is found deleted, replaced or overwritten. */
-  #loss: FileLoss | null = null;
+  #fileLoss: FileLoss | null = null;
 
   /** `openWal` replaces the default way of opening the write-ahead log. */
   constructor(host: StorageLoopHost, options: StorageThreadOptions, openWal?: OpenWal) {
@@ -130,7 +130,7 @@ export class StorageLoop {
       this.#pending.push(...writes);
       const isCommitted = this.#commitPending(database);
       if (isClosing) this.#close(database);
-      else if (isCommitted && !this.#isFull) this.#maintain(database, false);
+      else if (isCommitted && !this.#isDiskFull) this.#maintain(database, false);
     } catch (error) {
       this.#fail(error);
     }
@@ -157,7 +157,7 @@ export class StorageLoop {
    * Commits the pending writes. Returns false if the disk is full, in which case they stay pending.
    */
   #commitPending(database: LogDatabase): boolean {
-    if (this.#loss !== null) return false;
+    if (this.#fileLoss !== null) return false;
     const last = this.#pending.at(-1);
     if (last === undefined) return true;
     if (!database.commit(this.#pending)) {
@@ -178,14 +178,14 @@ export class StorageLoop {
   }
 
   #waitForSpace({ shortage }: LogDatabase): void {
-    if (!this.#isFull) this.#host.report({ kind: "full", shortage });
-    this.#isFull = true;
+    if (!this.#isDiskFull) this.#host.report({ kind: "full", shortage });
+    this.#isDiskFull = true;
     this.#retryTimer ??= this.#host.after(FULL_RETRY_MS, () => this.#retry());
   }
 
   #clearFull(): void {
-    if (this.#isFull) this.#host.report({ kind: "spaceAvailable" });
-    this.#isFull = false;
+    if (this.#isDiskFull) this.#host.report({ kind: "spaceAvailable" });
+    this.#isDiskFull = false;
   }
 
   #retry(): void {
@@ -243,7 +243,7 @@ export class StorageLoop {
     this.#idleTimer = this.#host.after(delayMs, () => {
       this.#idleTimer = null;
       // While the disk is full, the retry timer does this work.
-      if (this.#isFull || this.#loss !== null) return;
+      if (this.#isDiskFull || this.#fileLoss !== null) return;
       if (this.#hadRequest) this.#scheduleIdleMaintenance(IDLE_MS);
       else this.#maintainWhileIdle();
     });
@@ -268,10 +268,10 @@ export class StorageLoop {
   }
 
   #hasLostFiles(database: LogDatabase): boolean {
-    if (this.#loss !== null) return true;
-    this.#loss = database.findLoss();
-    if (this.#loss !== null) this.#host.report({ kind: "lost", what: this.#loss.what });
-    return this.#loss !== null;
+    if (this.#fileLoss !== null) return true;
+    this.#fileLoss = database.findLoss();
+    if (this.#fileLoss !== null) this.#host.report({ kind: "lost", what: this.#fileLoss.what });
+    return this.#fileLoss !== null;
   }
 
   /**
@@ -296,7 +296,7 @@ export class StorageLoop {
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
     this.#fileCheckTimer?.cancel();
-    if (this.#loss?.mayClose === false) throw new Error(this.#loss.what);
+    if (this.#fileLoss?.mayClose === false) throw new Error(this.#fileLoss.what);
     database.close();
     this.#host.report({ kind: "closed" });
   }

@@ -29,9 +29,9 @@ const SHARED_REQUEST_NUMBER = 1;
 const SHARED_BYTES = 2;
 /** 1 while the storage thread is polling for requests, and so needs no wake-up message. */
 const IS_RECEIVING = 3;
-const WORDS = 4;
+const WORD_COUNT = 4;
 /** Where the shared batch's ticket is stored: the sequence number by which it is reported durable. */
-const TICKET_OFFSET = 4 * WORDS;
+const TICKET_OFFSET = 4 * WORD_COUNT;
 const RECORDS_OFFSET = TICKET_OFFSET + 8;
 
 /** Allocates the memory that both ends of a channel share. */
@@ -50,7 +50,7 @@ export class RequestSender {
 
   constructor(port: Pick<Worker, "postMessage">, memory: SharedArrayBuffer) {
     this.#port = port;
-    this.#words = new Int32Array(memory, 0, WORDS);
+    this.#words = new Int32Array(memory, 0, WORD_COUNT);
     this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
     this.#records = new Uint8Array(memory, RECORDS_OFFSET);
     this.#view = new DataView(memory, RECORDS_OFFSET);
@@ -118,7 +118,7 @@ export class RequestReceiver {
   constructor(port: MessagePort, memory: SharedArrayBuffer) {
     this.#port = port;
     this.#memory = memory;
-    this.#words = new Int32Array(memory, 0, WORDS);
+    this.#words = new Int32Array(memory, 0, WORD_COUNT);
     this.#ticket = new Float64Array(memory, TICKET_OFFSET, 1);
   }
 

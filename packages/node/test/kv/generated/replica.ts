@@ -7,7 +7,7 @@ import { ApplicationReader } from "../../../src/kv/snapshot/application-records.
 import { queueOf } from "../../../src/kv/snapshot/saved-chunks.ts";
 import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../../../src/kv/snapshot/kv-snapshot.ts";
-import { beginLineage } from "../../../src/kv/snapshot/restored-state.ts";
+import { resetForRestoredCluster } from "../../../src/kv/snapshot/restored-state.ts";
 import { systemClock } from "../../../src/server/system-clock.ts";
 import { rangeAt, readAll } from "../store-under-test.ts";
 import { comparable } from "./comparable.ts";
@@ -70,7 +70,7 @@ export class Replica {
       const reader = new ApplicationReader();
       const restorer = new KvRestorer(
         (state) => {
-          beginLineage(state, revision, this.place.lastApplied);
+          resetForRestoredCluster(state, revision, this.place.lastApplied);
           bytes = readAll(
             new KvSnapshot(state, queueOf(reader.chunks), () => undefined),
             CHUNK_BYTES,

@@ -7,7 +7,7 @@ import {
   checkAppended,
   checkCampaign,
   checkCaughtUp,
-  checkInForce,
+  checkActiveConfiguration,
   checkRetiredIds,
   quorumsOverlap,
 } from "../../../src/model/checkers/configuration-safety.ts";
@@ -65,12 +65,12 @@ test("membership checker: catches a change before the leader has committed an en
 
 test("membership checker: catches use of a configuration other than the latest in the log (§6)", () => {
   const latest = { index: 9, configuration: joint };
-  checkInForce("n1", latest, latest);
+  checkActiveConfiguration("n1", latest, latest);
   for (const used of [
     { index: 5, configuration: three },
     { index: 9, configuration: three },
   ]) {
-    assertViolates("Configuration Safety", () => checkInForce("n1", used, latest));
+    assertViolates("Configuration Safety", () => checkActiveConfiguration("n1", used, latest));
   }
 });
 

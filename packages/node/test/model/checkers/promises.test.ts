@@ -1,6 +1,6 @@
 import { test } from "node:test";
 import type { AppendEntriesReply, RequestVote } from "@quorate/wire";
-import { checkOwnVote, checkPromise } from "../../../src/model/checkers/promises.ts";
+import { checkOwnVote, checkDurableBeforeSend } from "../../../src/model/checkers/promises.ts";
 import { assertViolates } from "./violates.ts";
 import { appendReply } from "../../harness/hand-driven/server-under-test.ts";
 
@@ -21,32 +21,39 @@ const campaign = (term: number, candidateId: string): RequestVote => ({
 });
 
 test("durability: a granted vote must be on disk (§5.2)", () => {
-  checkPromise("n1", "n2", grant(3), disk);
-  checkPromise("n1", "n3", grant(2), disk);
-  checkPromise("n1", "n3", { type: "RequestVoteReply", term: 4, voteGranted: false }, disk);
+  checkDurableBeforeSend("n1", "n2", grant(3), disk);
+  checkDurableBeforeSend("n1", "n3", grant(2), disk);
+  checkDurableBeforeSend(
+    "n1",
+    "n3",
+    { type: "RequestVoteReply", term: 4, voteGranted: false },
+    disk,
+  );
   for (const [to, term] of [
     ["n3", 3],
     ["n2", 4],
   ] as const) {
-    assertViolates("Durability Before Promise", () => checkPromise("n1", to, grant(term), disk));
+    assertViolates("Durability Before Promise", () =>
+      checkDurableBeforeSend("n1", to, grant(term), disk),
+    );
   }
 });
 
 test("durability: a candidate's own vote must be on disk before it requests votes (§5.2)", () => {
-  checkPromise("n2", "n3", campaign(3, "n2"), disk);
+  checkDurableBeforeSend("n2", "n3", campaign(3, "n2"), disk);
   assertViolates("Durability Before Promise", () => {
-    checkPromise("n1", "n3", campaign(3, "n1"), disk);
+    checkDurableBeforeSend("n1", "n3", campaign(3, "n1"), disk);
   });
 });
 
 test("durability: entries and the current term must be on disk before the entries are acknowledged (§5.3)", () => {
-  checkPromise("n1", "n2", acknowledgement(3, 5), disk);
-  checkPromise("n1", "n2", { ...acknowledgement(4, 9), success: false }, disk);
+  checkDurableBeforeSend("n1", "n2", acknowledgement(3, 5), disk);
+  checkDurableBeforeSend("n1", "n2", { ...acknowledgement(4, 9), success: false }, disk);
   assertViolates("Durability Before Promise", () => {
-    checkPromise("n1", "n2", acknowledgement(3, 6), disk);
+    checkDurableBeforeSend("n1", "n2", acknowledgement(3, 6), disk);
   });
   assertViolates("Durability Before Promise", () => {
-    checkPromise("n1", "n2", acknowledgement(4, 5), disk);
+    checkDurableBeforeSend("n1", "n2", acknowledgement(4, 5), disk);
   });
 });
 

@@ -17,7 +17,7 @@ const HEAD_BYTES = 32;
  * A client that uploads in Fragments sends Pings and Pongs between them. It sends at most one of
  * each per this many bytes of data.
  */
-const PACED_MIN_BYTES = 1024;
+const DATA_PER_PING_MIN_BYTES = 1024;
 const PING_MAX_BYTES = 24;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -101,7 +101,7 @@ export class AdmittedFrames {
   pushFragment(isFirst: boolean, data: Uint8Array): void {
     if (this.#fragmentReader === null) return;
     if (isFirst) this.#fragmentReader.#reset();
-    if (data.length >= PACED_MIN_BYTES) this.#exemptPings = 2;
+    if (data.length >= DATA_PER_PING_MIN_BYTES) this.#exemptPings = 2;
     this.#fragmentReader.push(data);
   }
 
@@ -124,7 +124,7 @@ export class AdmittedFrames {
   }
 
   #deliver(body: Uint8Array): void {
-    const mayBeFragment = this.#fragmentReader !== null && body.length >= PACED_MIN_BYTES;
+    const mayBeFragment = this.#fragmentReader !== null && body.length >= DATA_PER_PING_MIN_BYTES;
     const dataAt = mayBeFragment ? fragmentDataAt(body, body.length) : null;
     if (this.#exemptPings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
       this.#exemptPings -= 1;

@@ -12,7 +12,7 @@ export interface KeepAliveOptions {
  * A round-trip time is an outlier if it exceeds twice the previous time plus this margin. An
  * outlier is measured again.
  */
-const JUMP_MARGIN_MS = 10;
+const OUTLIER_MARGIN_MS = 10;
 
 /** What a {@link KeepAlive} needs from its connection. */
 export interface KeepAliveConnection {
@@ -89,7 +89,9 @@ export class KeepAlive {
     const sampleMs = this.#stack.nowMs() - this.#pingSentAt;
     this.#pingSentAt = null;
     const expectedMaxMs =
-      this.roundTripMs === null ? this.#options.intervalMs : 2 * this.roundTripMs + JUMP_MARGIN_MS;
+      this.roundTripMs === null
+        ? this.#options.intervalMs
+        : 2 * this.roundTripMs + OUTLIER_MARGIN_MS;
     // Measure an outlier again: a Pong delayed by a partition or a process pause reflects the
     // outage, not the link.
     this.#isRemeasuring = !this.#isRemeasuring && sampleMs > expectedMaxMs;

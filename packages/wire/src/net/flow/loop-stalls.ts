@@ -17,7 +17,7 @@ export class LoopStalls {
   }
 
   /** The loop's busy time since the previous call, in whole ms; 0 if it is negligible. */
-  take(): number {
+  takeStallMs(): number {
     const before = this.#busyMs;
     this.#busyMs = this.#stack.busyMs?.() ?? 0;
     const stallMs = Math.round(this.#busyMs - before);

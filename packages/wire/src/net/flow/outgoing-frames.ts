@@ -4,7 +4,7 @@ import { unclearedBytes } from "../../protocol/bytes.ts";
  * A frame below this size may be a view into the encoder's shared output buffer. Keeping such a
  * frame keeps that whole buffer from being garbage collected.
  */
-const VIEW_BELOW_BYTES: number = 32 * 1024;
+const SHARED_BUFFER_BELOW_BYTES: number = 32 * 1024;
 
 /** The size of the blocks into which `addLongLived` copies small frames. */
 const BLOCK_BYTES: number = 8 * 1024;
@@ -13,7 +13,7 @@ const BLOCK_BYTES: number = 8 * 1024;
  * Frames below this size are concatenated: one small copy costs less than one more buffer in a
  * `writev` call.
  */
-const COPY_BELOW_BYTES = 1024;
+const CONCAT_BELOW_BYTES = 1024;
 
 /**
  * Taken frames leave empty slots at the front of the array. These are removed once there are this
@@ -60,7 +60,7 @@ export class OutgoingFrames {
    * they retain only about their own size in memory.
    */
   addLongLived(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
-    if (end - start >= VIEW_BELOW_BYTES) return this.add(bytes, start, end);
+    if (end - start >= SHARED_BUFFER_BELOW_BYTES) return this.add(bytes, start, end);
     for (let at = start; at < end;) {
       if (this.#blockUsedBytes === this.#copyBlock.length) {
         this.#copyBlock = unclearedBytes(BLOCK_BYTES);
@@ -145,7 +145,7 @@ export class OutgoingFrames {
 
 /** Returns `frame`, or a copy if it may be a view that retains a much larger buffer. */
 export function ownedFrame(frame: Uint8Array): Uint8Array {
-  if (frame.length >= VIEW_BELOW_BYTES) return frame;
+  if (frame.length >= SHARED_BUFFER_BELOW_BYTES) return frame;
   const copy = unclearedBytes(frame.length);
   copy.set(frame);
   return copy;
@@ -155,7 +155,7 @@ function concatSmallFrames(frames: readonly Uint8Array[]): Uint8Array[] {
   const joined: Uint8Array[] = [];
   let smallFrames: Uint8Array[] = [];
   for (const frame of frames) {
-    if (frame.byteLength < COPY_BELOW_BYTES) {
+    if (frame.byteLength < CONCAT_BELOW_BYTES) {
       smallFrames.push(frame);
     } else {
       pushConcatenated(smallFrames, joined);

@@ -91,12 +91,12 @@ export class Pacer {
    * does not mistake them for network delay.
    */
   pongFor(nonce: number): Pong {
-    return { type: "Pong", nonce, busyMs: this.#pingStalls.take() };
+    return { type: "Pong", nonce, busyMs: this.#pingStalls.takeStallMs() };
   }
 
   /** A Pong arrived. Returns whether it acknowledges anything new. */
   onPong({ nonce, busyMs = 0 }: Pong): boolean {
-    this.#window.recordStall(busyMs + this.#pongStalls.take());
+    this.#window.recordStall(busyMs + this.#pongStalls.takeStallMs());
     const bytes = this.#window.onPong(nonce);
     this.#pump();
     return bytes > 0;

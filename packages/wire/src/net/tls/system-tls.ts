@@ -15,9 +15,9 @@ import type { Address } from "../address.ts";
 import type { SecureDial } from "../network-stack.ts";
 import {
   rejectionFrom,
-  serverIsPlaintext,
-  serverRejected,
-  unusableMaterial,
+  plaintextServerError,
+  serverCertificateError,
+  unusableCertificateError,
 } from "./tls-refusals.ts";
 import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls-setup.ts";
 
@@ -49,7 +49,7 @@ const NOT_TLS = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/
  */
 const UNVERIFIED = /^(?:CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|INVALID_PURPOSE$)/u;
 
-const CHAIN_MAX = 10;
+const CHAIN_LENGTH_MAX = 10;
 
 /**
  * TLS contexts are cached, because creating one parses every certificate, which costs as much as a
@@ -72,7 +72,7 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
   try {
     secureContext ??= tlsModule().createSecureContext(options);
   } catch (error) {
-    return new Socket().destroy(unusableMaterial(address, error));
+    return new Socket().destroy(unusableCertificateError(address, error));
   }
   contexts.set(material, secureContext);
   const socket = tlsModule().connect({
@@ -99,9 +99,10 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
     const code: unknown = UNVERIFIED.test(error.code ?? "")
       ? error.code
       : socket.authorizationError;
-    if (typeof code === "string") dial.onFailed(serverRejected(address, rejectionFrom(code)));
-    else if (NOT_TLS.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)) {
-      dial.onFailed(serverIsPlaintext(address));
+    if (typeof code === "string") {
+      dial.onFailed(serverCertificateError(address, rejectionFrom(code)));
+    } else if (NOT_TLS.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)) {
+      dial.onFailed(plaintextServerError(address));
     }
   });
   return socket;
@@ -201,7 +202,7 @@ function userFromCommonName(
 function readChain(first: Partial<DetailedPeerCertificate>): Uint8Array[] {
   const chain: Uint8Array[] = [];
   let link: Partial<DetailedPeerCertificate> | undefined = first;
-  while (link?.raw !== undefined && chain.length < CHAIN_MAX) {
+  while (link?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX) {
     chain.push(link.raw);
     // The chain ends at the root CA, which is its own issuer.
     link = link.issuerCertificate === link ? undefined : link.issuerCertificate;

@@ -110,7 +110,7 @@ function createRefusal(subject: string, { failure, detail }: Rejection): HelloRe
 }
 
 /** The error of a dial that does not accept the server's certificate. */
-export function serverRejected(address: string, rejection: Rejection): ConnectionError {
+export function serverCertificateError(address: string, rejection: Rejection): ConnectionError {
   return createTlsError(
     address,
     createRefusal("the server's certificate", rejection),
@@ -119,7 +119,7 @@ export function serverRejected(address: string, rejection: Rejection): Connectio
 }
 
 /** The error of a dial that offered TLS, and got a plaintext reply. */
-export function serverIsPlaintext(address: string): ConnectionError {
+export function plaintextServerError(address: string): ConnectionError {
   const refusal: HelloRefused = {
     type: "HelloRefused",
     code: "protocolVersion",
@@ -131,7 +131,7 @@ export function serverIsPlaintext(address: string): ConnectionError {
 }
 
 /** The error of a dial whose own certificate or key the TLS library cannot load. */
-export function unusableMaterial(address: string, cause: unknown): ConnectionError {
+export function unusableCertificateError(address: string, cause: unknown): ConnectionError {
   const refusal: HelloRefused = {
     type: "HelloRefused",
     code: "certificate",
@@ -142,7 +142,7 @@ export function unusableMaterial(address: string, cause: unknown): ConnectionErr
 }
 
 /** The error of a dial whose hello the server refused. */
-export function refusedByServer(address: string, refusal: HelloRefused): ConnectionError {
+export function refusedHelloError(address: string, refusal: HelloRefused): ConnectionError {
   if (refusal.code === "certificate") {
     return createTlsError(address, refusal, "ownCertificateRejected");
   }

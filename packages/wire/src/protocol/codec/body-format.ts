@@ -25,7 +25,7 @@ export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUE
  * Locates the first two elements of a MessagePack array. Returns [start of the first, start of the
  * second, end of the second], or null if they are invalid.
  */
-export function findHead(body: Uint8Array): readonly [number, number, number] | null {
+export function findFirstTwoElements(body: Uint8Array): readonly [number, number, number] | null {
   const [format = 0] = body;
   const first = format >= 0x92 && format <= 0x9f ? 1 : LONG_ARRAY_HEADER_BYTES.get(format);
   if (first === undefined) return null;

@@ -1,7 +1,7 @@
 import { Unpackr } from "msgpackr/index-no-eval";
 
 import { DecodeError } from "../errors.ts";
-import { checkBodyFormat, findHead } from "./body-format.ts";
+import { checkBodyFormat, findFirstTwoElements } from "./body-format.ts";
 import type { Fields } from "./schema.ts";
 
 /**
@@ -31,7 +31,7 @@ export function unpackFields(body: Uint8Array, valuesMax?: number): Fields {
  * array if they are unreadable.
  */
 export function unpackHead(body: Uint8Array): Fields {
-  const head = findHead(body);
+  const head = findFirstTwoElements(body);
   if (head === null) return [];
   const [first, second, end] = head;
   return [unpack(body, first, second), unpack(body, second, end)];

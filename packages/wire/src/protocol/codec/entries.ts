@@ -12,7 +12,7 @@
  */
 import { copyShared, unclearedBytes } from "../bytes.ts";
 import { DecodeError, EncodeError } from "../errors.ts";
-import { LASTING_MIN_BYTES, toLasting } from "../lasting-memory.ts";
+import { LASTING_MIN_BYTES, toRetainable } from "../lasting-memory.ts";
 import { ENTRY_DATA_MAX_BYTES } from "../limits.ts";
 import type { EntryKind, LogEntry } from "../log-entry.ts";
 import { ByteParts } from "./byte-parts.ts";
@@ -218,11 +218,11 @@ export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntr
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const entries = decodeEntries(bytes, isChecked);
   const hasLarge = entries.some(({ data }) => data.length >= LASTING_MIN_BYTES);
-  const sharedCopy = hasLarge ? null : toLasting(bytes);
+  const sharedCopy = hasLarge ? null : toRetainable(bytes);
   let at = 0;
   return entries.map(({ index, term, kind, data }) => {
     const end = at + HEADER_BYTES + data.length;
-    const ownedData = sharedCopy?.subarray(at + HEADER_BYTES, end) ?? toLasting(data);
+    const ownedData = sharedCopy?.subarray(at + HEADER_BYTES, end) ?? toRetainable(data);
     const entry = { index, term, kind, data: ownedData };
     cacheChecksum(entry, view.getUint32(at + CHECKSUM_AT));
     at = end;

@@ -6,7 +6,13 @@ import {
   type TraceEvent,
 } from "../../../playback/trace-event.ts";
 import type { LiveEvent } from "../activity.ts";
-import { idsOf, isRecent, reaches, type LiveContext, stateIfStillLeader } from "../live-context.ts";
+import {
+  idsOf,
+  isRecent,
+  mayReach,
+  type LiveContext,
+  stateIfStillLeader,
+} from "../live-context.ts";
 import { firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
 
 type VoteReply = TraceEvent<MessageFact>;
@@ -111,7 +117,7 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
     ? preVoteText(campaign, replies)
     : campaignText(campaign, replies, context);
   const atMs = Math.max(campaign.atMs, replies.at(-1)?.atMs ?? -Infinity);
-  if (hasQuorum(configuration, (id) => reaches(nodeId, id, context))) return { text, atMs };
+  if (hasQuorum(configuration, (id) => mayReach(nodeId, id, context))) return { text, atMs };
   // Nodes in a minority campaign again and again. Give that a low priority, so that it does not
   // displace the narration of the majority.
   const textWithReason = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;

@@ -1,9 +1,9 @@
 import { hasQuorum } from "@quorate/node/playback";
 import type { LiveEvent } from "../activity.ts";
 import {
-  confirmers,
+  readIndexConfirmers,
   isClientRead,
-  reaches,
+  mayReach,
   type LiveContext,
   stateIfStillLeader,
 } from "../live-context.ts";
@@ -45,10 +45,12 @@ function readText(event: LiveEvent, context: LiveContext): string | null {
  */
 export function confirmationText(leader: LiveEvent, context: LiveContext): string | null {
   const { nodeId, detail, configuration } = leader;
-  const confirmedBy = confirmers(detail, context);
+  const confirmedBy = readIndexConfirmers(detail, context);
   if (confirmedBy === null) return null;
   const waitClause = `${nodeId} holds a read until a majority confirms that it still leads`;
-  if (!hasQuorum(configuration, (id) => confirmedBy.includes(id) || reaches(nodeId, id, context))) {
+  if (
+    !hasQuorum(configuration, (id) => confirmedBy.includes(id) || mayReach(nodeId, id, context))
+  ) {
     return `${waitClause}. ${nodeId} cannot reach a majority, so it gives no answer rather than a stale one.`;
   }
   const countClause = `${nodeId} has ${describeQuorumCount(configuration, [nodeId, ...confirmedBy], "confirmations")}…`;

@@ -25,7 +25,7 @@ export function narrateRepairs(context: LiveContext): Narration[] {
     ({ fact }) => fact.kind === "receive" && fact.message.type === "AppendEntries",
   );
   const sentRejections = rejections.filter(({ fact }) => fact.kind === "send");
-  const overwrites = appends.filter((one) => droppedBy(one).length > 0);
+  const overwrites = appends.filter((one) => entriesDroppedBy(one).length > 0);
   const lastOverwrites = lastBatch(overwrites, context);
   return [
     ...narrateRejections(lastBatch(sentRejections, context), lastOverwrites, context),
@@ -129,7 +129,7 @@ function narrateStepBack(batch: readonly Rejection[]): Narration[] {
   return [{ text, atMs: last.atMs, recencyBonus: 0.2 }];
 }
 
-function droppedBy(event: MessageTraceEvent): LoggedEntry[] {
+function entriesDroppedBy(event: MessageTraceEvent): LoggedEntry[] {
   const { detail, detailBefore } = event;
   const firstKnownIndex = detail?.log[0]?.index ?? Infinity;
   return (
@@ -141,7 +141,7 @@ function droppedBy(event: MessageTraceEvent): LoggedEntry[] {
 
 function describeDrops(batch: readonly MessageTraceEvent[]): string {
   const byRange = Map.groupBy(batch, (event) =>
-    entriesText(droppedBy(event)[0]?.index ?? 0, event.before.lastIndex),
+    entriesText(entriesDroppedBy(event)[0]?.index ?? 0, event.before.lastIndex),
   );
   return Array.from(
     byRange,
@@ -154,11 +154,11 @@ function describeDrops(batch: readonly MessageTraceEvent[]): string {
 function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveContext): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
-  const names = namesIn(batch.flatMap(droppedBy), context);
+  const names = formatEntryNames(batch.flatMap(entriesDroppedBy), context);
   // A committed entry can be overwritten only in a lab scenario that disables one of Raft's safety
   // rules.
   const wasCommitted = batch
-    .flatMap(droppedBy)
+    .flatMap(entriesDroppedBy)
     .some((entry) =>
       context.events.some((one) => one.after.commitIndex >= entry.index && hasEntry(one, entry)),
     );
@@ -174,7 +174,7 @@ function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveCon
   return [{ text, atMs: last.atMs, recencyBonus: names === "" ? 0.1 : 0.9 }];
 }
 
-function namesIn(entries: readonly LoggedEntry[], context: LiveContext): string {
+function formatEntryNames(entries: readonly LoggedEntry[], context: LiveContext): string {
   const mentioned = namedEntries(entries, context).filter(
     ({ isWrite, kind }) => isWrite || kind !== "command",
   );
@@ -199,7 +199,7 @@ function catchesUp(event: MessageTraceEvent): boolean {
 function narrateCatchUp(batch: readonly MessageTraceEvent[], context: LiveContext): Narration[] {
   const last = batch.at(-1);
   if (last === undefined) return [];
-  const names = namesIn(
+  const names = formatEntryNames(
     batch.flatMap((one) => entriesBetween(one, one.before.lastIndex)),
     context,
   );

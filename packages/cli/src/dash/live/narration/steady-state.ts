@@ -3,7 +3,7 @@ import type { Configuration } from "@quorate/wire";
 import { formatList } from "../../../output/format-list.ts";
 import type { Scene } from "../../diagram/scene.ts";
 import type { LiveEvent } from "../activity.ts";
-import { countVoters, reaches, type LiveContext } from "../live-context.ts";
+import { countVoters, mayReach, type LiveContext } from "../live-context.ts";
 import { membershipChangeText } from "./membership.ts";
 import { confirmationText } from "./reads.ts";
 import { orphanedWriteText, pendingWriteText } from "./writes.ts";
@@ -58,7 +58,7 @@ function leaderText(leader: LiveEvent, context: LiveContext): string {
     pendingWriteText(leader, context) ??
     membershipChangeText(leader);
   if (waitingText !== null) return waitingText;
-  if (!hasQuorum(configuration, (id) => reaches(nodeId, id, context))) {
+  if (!hasQuorum(configuration, (id) => mayReach(nodeId, id, context))) {
     return `${nodeId} still leads term ${after.term}, as it has heard of no later one. But ${nodeId} cannot reach a majority, so it can commit no new write.`;
   }
   const otherVoters = allVoters(configuration).filter((id) => id !== nodeId);

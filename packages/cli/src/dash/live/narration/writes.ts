@@ -18,7 +18,7 @@ import {
   hasEntry,
   idsOf,
   knownHoldersOf,
-  reaches,
+  mayReach,
   type LiveContext,
   stateIfStillLeader,
 } from "../live-context.ts";
@@ -128,7 +128,7 @@ export function pendingWriteText(leader: LiveEvent, context: LiveContext): strin
       : `knows of ${describeQuorumCount(configuration, knownHolders, "copies", " to commit it")}`;
   const waitClause = hasQuorum(
     configuration,
-    (id) => knownHolders.includes(id) || reaches(nodeId, id, context),
+    (id) => knownHolders.includes(id) || mayReach(nodeId, id, context),
   )
     ? `; ${nodeId} ${countClause}…`
     : `; but ${nodeId} cannot reach a majority, so it does not commit it, and the client is not told "done".`;

@@ -126,7 +126,7 @@ export class Sender {
     if (this.#isAbandoned(pending)) throw timedOut();
     if ("session" in request) {
       const slot = (pending.slot ??= channel.sessions.take());
-      if (slot === null) return this.#submitWithSlot(pending);
+      if (slot === null) return this.#waitForSlotAndSubmit(pending);
       request = { ...request, session: slot.session.operation(slot.serial) };
     }
     return new Promise((resolve) => {
@@ -146,7 +146,7 @@ export class Sender {
     return isEnded || nowMs - (halfClosedRequestAtMs ?? nowMs) > HALF_CLOSED_WAIT_MS;
   }
 
-  async #submitWithSlot(pending: PendingRequest): Promise<ClientReply> {
+  async #waitForSlotAndSubmit(pending: PendingRequest): Promise<ClientReply> {
     const slotOrError = await this.#options.channel.sessions.wait(pending.call);
     if (slotOrError === null) throw timedOut();
     if ("type" in slotOrError) return slotOrError;

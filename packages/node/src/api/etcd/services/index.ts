@@ -15,7 +15,7 @@ import { watchHandlers } from "./watch.ts";
 /** The handler of each method. A method without one is `Unimplemented`. */
 export function createHandlers(backend: Backend): Partial<Handlers> {
   const reads = new RangeReads(backend);
-  const ofStore = delayUntilFirstRevision(backend.parts, {
+  const storeHandlers = delayUntilFirstRevision(backend.parts, {
     ...watchHandlers(backend),
     ...kvHandlers(backend, reads),
     ...leaseHandlers(backend),
@@ -26,5 +26,5 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...clusterHandlers(backend),
     ...maintenanceHandlers(backend, reads.stepQueue),
   });
-  return { ...ofStore, ...HEALTH_HANDLERS };
+  return { ...storeHandlers, ...HEALTH_HANDLERS };
 }

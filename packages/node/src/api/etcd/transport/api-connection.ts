@@ -27,7 +27,7 @@ import type { SessionLimits } from "./session-limits.ts";
 import type { Job, JobQueue, JobScheduler } from "./job-scheduler.ts";
 
 /** The memory budget, schedulers and timers that all connections of the etcd API port share. */
-export interface SharedBudgets {
+export interface SharedConnectionResources {
   readonly budget: MemoryBudget;
   readonly clock: Clock;
   readonly scheduler: ReplyScheduler;
@@ -87,7 +87,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   /** Only for HTTP/1.1: whether the client has closed its side, and when its last request arrived. */
   isHalfClosed = false;
   lastRequestAtMs = 0;
-  readonly #shared: SharedBudgets;
+  readonly #shared: SharedConnectionResources;
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
   readonly #queuedReads = new Set<() => void>();
@@ -103,7 +103,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   constructor(
     socket: ClientSocket,
     refusal: EtcdError | null,
-    shared: SharedBudgets,
+    shared: SharedConnectionResources,
     ownerOf: (caller: Caller) => Owner,
   ) {
     this.address = socket.remoteAddress;

@@ -13,7 +13,7 @@ import { Backend } from "../backend.ts";
 import type { Callers } from "../callers.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { createHandlers } from "../services/index.ts";
-import { ApiConnection, type SharedBudgets } from "./api-connection.ts";
+import { ApiConnection, type SharedConnectionResources } from "./api-connection.ts";
 import { CallGate } from "./calls/call-gate.ts";
 import { toEtcdError } from "./calls/call-outcome.ts";
 import { CallRouter } from "./calls/call-router.ts";
@@ -23,7 +23,7 @@ import { type Exchange, reply } from "./exchange.ts";
 import { refuseJson } from "./calls/gateway-wire.ts";
 import { refuseGrpc } from "./calls/grpc-wire.ts";
 import { type HttpHandlers, HttpServers } from "./http-servers.ts";
-import { OVERHEAD, TURN_MS } from "./limits.ts";
+import { OVERHEAD, TIME_SLICE_MS } from "./limits.ts";
 import { LoginDeadlines } from "./login-deadlines.ts";
 import { OpenCalls, STOPPED } from "./calls/open-calls.ts";
 import { OverheadPoll } from "./overhead.ts";
@@ -75,7 +75,7 @@ export class EtcdPort {
    * limited separately from users. An `OverheadPoll` limits the received bytes that are not request
    * bodies.
    */
-  readonly #budgets: SharedBudgets;
+  readonly #budgets: SharedConnectionResources;
   readonly #connections = new Set<ApiConnection>();
   #security: PortSecurity;
   #serving: ServingState | null = null;
@@ -90,8 +90,8 @@ export class EtcdPort {
       clock,
       scheduler: new ReplyScheduler(clock),
       jobSchedulers: {
-        users: new JobScheduler(clock, TURN_MS.users),
-        strangers: new JobScheduler(clock, TURN_MS.strangers),
+        users: new JobScheduler(clock, TIME_SLICE_MS.users),
+        strangers: new JobScheduler(clock, TIME_SLICE_MS.strangers),
       },
       loginDeadlines: new LoginDeadlines(clock),
       overheadPolls: {
@@ -174,7 +174,7 @@ export class EtcdPort {
     const callers = this.#serving?.callers;
     const connection = new ApiConnection(socket, refusal, this.#budgets, (caller) => {
       assert(callers !== undefined, "a node that does not serve has identified a caller");
-      return callers.ownerOf(caller);
+      return callers.budgetOwnerOf(caller);
     });
     this.#connections.add(connection);
     connection.onClose(() => this.#connections.delete(connection));

@@ -73,7 +73,7 @@ export const SATURATED_BYTES: number = 32 * 1024 * 1024;
  * The maximum time spent on requests in each phase of an event loop iteration. Authenticated
  * clients (`users`) and unauthenticated ones (`strangers`) have separate limits.
  */
-export const TURN_MS = { users: 10, strangers: 2 } as const;
+export const TIME_SLICE_MS = { users: 10, strangers: 2 } as const;
 
 /**
  * Limits on how many request body frames may arrive in one event loop iteration. A connection that

@@ -7,7 +7,7 @@ export interface Permit {
   release(): void;
 }
 
-interface Claim extends Permit {
+interface PermitState extends Permit {
   isGranted: boolean;
   weight: number;
   readonly onGranted: () => void;
@@ -16,7 +16,7 @@ interface Claim extends Permit {
 /** A weighted FIFO semaphore. A weight above its capacity is granted once no other permit is held. */
 export class Semaphore {
   readonly #capacity: number;
-  readonly #waiting = new Set<Claim>();
+  readonly #waiting = new Set<PermitState>();
   #used = 0;
 
   constructor(capacity: number) {
@@ -28,7 +28,7 @@ export class Semaphore {
    * called. Otherwise `onGranted` is called when it is granted.
    */
   acquire(weight: number, onGranted: () => void): Permit {
-    const claim: Claim = {
+    const claim: PermitState = {
       isGranted: this.#waiting.size === 0 && this.#fits(weight),
       weight,
       onGranted,
@@ -47,7 +47,7 @@ export class Semaphore {
     return this.#used === 0 || this.#used + weight <= this.#capacity;
   }
 
-  #shrink(claim: Claim, newWeight: number): void {
+  #shrink(claim: PermitState, newWeight: number): void {
     const freed = Math.max(0, claim.weight - newWeight);
     claim.weight -= freed;
     if (claim.isGranted) this.#used -= freed;

@@ -1,7 +1,7 @@
 import type { WatchEvent, WatchEvents, WatchRequest } from "@quorate/wire";
 import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
 import { FilterType } from "@quorate/wire/etcd";
-import type { GuardedWatch } from "../../../service/node-service.ts";
+import type { RevocableWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { WatchSyncState } from "../../../service/watch/watch-hub.ts";
 import type { Call } from "../rpc.ts";
@@ -78,7 +78,7 @@ export function toNativeWatch(
  */
 export class EtcdWatch {
   readonly id: WatchId;
-  readonly source: GuardedWatch;
+  readonly source: RevocableWatch;
   readonly wantsProgress: boolean;
   /**
    * Whether this watch has sent nothing in the current progress interval. The stream sets the flag
@@ -110,7 +110,7 @@ export class EtcdWatch {
   #isLastFragmentPending = false;
   #permissionRefusal: Refusal | null = null;
 
-  constructor(id: WatchId, source: GuardedWatch, request: WatchCreateRequest) {
+  constructor(id: WatchId, source: RevocableWatch, request: WatchCreateRequest) {
     this.id = id;
     this.source = source;
     this.wantsProgress = request.progressNotify;

@@ -97,7 +97,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { service, responses, clock } = options;
     this.#options = options;
     this.#memory = new EventMemory(options.account, clock, this.#wake);
-    this.#permissionCheck = new PermissionCheck(service.access, () => this.#holdRequests());
+    this.#permissionCheck = new PermissionCheck(service.access, () =>
+      this.#pauseRequestsForCatchUp(),
+    );
     this.#table = new WatchTable({ ...options, onReady: this.#wake });
     this.#idleProgressTimer = clock.after(IDLE_PROGRESS_INTERVAL_MS, () =>
       this.#sendIdleProgress(),
@@ -184,7 +186,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     );
   }
 
-  #holdRequests(): () => void {
+  #pauseRequestsForCatchUp(): () => void {
     this.#isCatchingUp = true;
     return () => {
       this.#isCatchingUp = false;

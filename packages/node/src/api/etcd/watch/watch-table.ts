@@ -52,7 +52,7 @@ export class WatchTable implements WatchSink {
    * would have to skip all deleted entries again.
    */
   #cursor = this.#ready.values();
-  #nextId = 0;
+  #nextWatchId = 0;
 
   constructor(options: WatchTableOptions) {
     this.#options = options;
@@ -73,8 +73,8 @@ export class WatchTable implements WatchSink {
   /** The id that `request` gets, if it is accepted. */
   idFor({ watchId }: WatchCreateRequest): WatchId {
     if (watchId !== 0) return watchId;
-    while (this.#watches.has(this.#nextId)) this.#nextId += 1;
-    return this.#nextId;
+    while (this.#watches.has(this.#nextWatchId)) this.#nextWatchId += 1;
+    return this.#nextWatchId;
   }
 
   /**
@@ -82,7 +82,7 @@ export class WatchTable implements WatchSink {
    * that is cancelled at once.
    */
   useId({ watchId }: WatchCreateRequest): void {
-    if (watchId === 0) this.#nextId += 1;
+    if (watchId === 0) this.#nextWatchId += 1;
   }
 
   /**
@@ -99,8 +99,8 @@ export class WatchTable implements WatchSink {
       const message = `a connection can have at most ${LIMITS.watches.value} watches`;
       return { code: "overloaded", message };
     }
-    const shortfall = account.tryCharge("watches", watchBytes(nativeRequest));
-    if (shortfall !== null) return shortfall;
+    const memoryRefusal = account.tryCharge("watches", watchBytes(nativeRequest));
+    if (memoryRefusal !== null) return memoryRefusal;
     const source = service.watch(nativeRequest, context, this);
     if ("code" in source) {
       account.release("watches", watchBytes(nativeRequest));

@@ -1,5 +1,5 @@
 import type { KeyRange, WatchEvent } from "@quorate/wire";
-import type { GuardedWatch } from "../../../../service/node-service.ts";
+import type { RevocableWatch } from "../../../../service/node-service.ts";
 import type { Refusal } from "../../../../service/refusal.ts";
 import { RefusedError, timedOut } from "../../errors.ts";
 import type { NodeParts } from "../../node-parts.ts";
@@ -21,7 +21,7 @@ export interface KeyChangesOptions {
  */
 export class KeyChanges {
   readonly #options: KeyChangesOptions;
-  readonly #watches: GuardedWatch[] = [];
+  readonly #watches: RevocableWatch[] = [];
   readonly #stopListening: () => void;
   #refusal: Refusal | null = null;
   #wasNotified = false;

@@ -16,7 +16,7 @@ import type { StepQueue } from "./step-queue.ts";
 /** A reply up to this size is built as objects, and encoded by the transport. */
 const SMALL_REPLY_MAX_BYTES = 64 * 1024;
 /** The memory that a record takes as an object, besides its key and value. */
-const RECORD_BYTES = 256;
+const RECORD_OVERHEAD_BYTES = 256;
 /**
  * Converts scanning work to bytes, the unit in which a connection's reads are accounted. Scanning
  * one key takes about as long as sending this many bytes.
@@ -221,7 +221,10 @@ export class RangeReply {
       };
     }
     const sizes = yield* view.pin(this.#format.sizeOf(records));
-    const totalBytes = sizes.reduce((sum, bytes) => sum + bytes + RECORD_BYTES, SLICE_MIN_BYTES);
+    const totalBytes = sizes.reduce(
+      (sum, bytes) => sum + bytes + RECORD_OVERHEAD_BYTES,
+      SLICE_MIN_BYTES,
+    );
     const sliceBytes = Math.min(totalBytes, SLICE_MAX_BYTES);
     if (!this.#memory.tryReserve(versionListBytes + sliceBytes)) {
       return { kind: "wait", bytes: versionListBytes + sliceBytes };
@@ -278,7 +281,7 @@ function estimateReplyBytes({ ranges, records }: RangeView): number {
   let bytes = 0;
   for (const { versions, selection } of ranges) {
     for (const version of versions) {
-      bytes += RECORD_BYTES;
+      bytes += RECORD_OVERHEAD_BYTES;
       bytes += selection.keysOnly ? records.keyBytesOf(version) : records.bytesOf(version);
       if (bytes > SMALL_REPLY_MAX_BYTES) return bytes;
     }

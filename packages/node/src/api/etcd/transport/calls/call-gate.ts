@@ -33,7 +33,7 @@ const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
  * A dummy request that every valid user is allowed to make. Checking permission for it tests
  * whether the caller is a valid user. It is never sent.
  */
-const ANY_USER = { type: "ReadAccess", requestId: 0 } as const;
+const VALID_USER_PROBE = { type: "ReadAccess", requestId: 0 } as const;
 
 const NATIVE_TYPES: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
   [/^(?:DeleteRange|Unlock)$/u, "Delete"],
@@ -112,9 +112,14 @@ export class CallGate {
    */
   async #confirmUser(call: GatedCall, caller: Caller): Promise<void> {
     const { service } = this.#parts;
-    const retries = new Retries(this.#parts, ANY_USER, caller, call);
+    const retries = new Retries(this.#parts, VALID_USER_PROBE, caller, call);
     for (;;) {
-      const denial = await checkPermission(service.access, ANY_USER, caller, auditedAs(call.name));
+      const denial = await checkPermission(
+        service.access,
+        VALID_USER_PROBE,
+        caller,
+        auditedAs(call.name),
+      );
       if (denial === null) return;
       await retries.awaitRetry(service.refuse(0, denial));
     }

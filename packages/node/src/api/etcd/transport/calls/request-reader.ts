@@ -224,15 +224,15 @@ export class RequestReader implements Job {
     ));
     if (bytes > held.bytes && !account.hasRoom("pending", bytes - held.bytes)) {
       const isSmall = message.length <= SMALL_REQUEST_BYTES;
-      const mayUseReserve = isSmall && this.#parse((small) => isEssential(name, small));
+      const mayUseEmergencyMemory = isSmall && this.#parse((small) => isEssential(name, small));
       held.release();
       held.setUploader(null);
       if (isSmall && !isBidirectional) {
         // Fail instead of waiting: a waiting call would hold about as much memory as its small
         // request needs.
-        const shortfall = held.trySet(account, "pending", bytes, mayUseReserve);
+        const shortfall = held.trySet(account, "pending", bytes, mayUseEmergencyMemory);
         if (shortfall !== null) throw new ShortfallError(shortfall);
-      } else if (!this.#reserve(held, "pending", bytes, mayUseReserve)) {
+      } else if (!this.#reserve(held, "pending", bytes, mayUseEmergencyMemory)) {
         return false;
       }
     }
@@ -254,7 +254,12 @@ export class RequestReader implements Job {
    * succeeds, the memory is charged to `held`. Otherwise the call fails or, on a stream, the reader
    * asks again.
    */
-  #reserve(held: HeldRequest, use: MemoryUse, bytes: number, mayUseReserve = false): boolean {
+  #reserve(
+    held: HeldRequest,
+    use: MemoryUse,
+    bytes: number,
+    mayUseEmergencyMemory = false,
+  ): boolean {
     const { account, connection, isBidirectional, requestMemoryUse } = this.#receiver;
     // Lock waits and stream requests do not count towards the user's limit on uploads: they may be
     // held for long, and would block other requests.
@@ -292,7 +297,7 @@ export class RequestReader implements Job {
       settle(shortfall);
       this.resume();
     };
-    const need = { use, bytes, isEssential: mayUseReserve, isUpload, keepsWaiting };
+    const need = { use, bytes, isEssential: mayUseEmergencyMemory, isUpload, keepsWaiting };
     const reservation = account.reserveFor(need, done);
     this.#reservation = reservation;
     if (reservation.isGranted) settle(null);

@@ -7,7 +7,7 @@
 import { ByteQueue } from "./byte-queue.ts";
 
 const PREFACE_BYTES = 24;
-const HEAD_BYTES = 9;
+const FRAME_HEADER_BYTES = 9;
 /**
  * The maximum frame payload that this server allows. node:http2 ends a connection that sends a
  * longer frame.
@@ -61,11 +61,11 @@ export class AuthorityFilter {
     let bytes = queue.buffer.subarray(queue.start, queue.end);
     const receivedBytes = bytes.length;
     let at = this.#passThroughBytes;
-    while (at + HEAD_BYTES <= bytes.length) {
+    while (at + FRAME_HEADER_BYTES <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
       const type = bytes.readUInt8(at + 3);
       const flags = bytes.readUInt8(at + 4);
-      const end = at + HEAD_BYTES + length;
+      const end = at + FRAME_HEADER_BYTES + length;
       const isInspected =
         (type === FRAME.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
       if (isInspected && end > bytes.length) break;
@@ -79,8 +79,9 @@ export class AuthorityFilter {
         bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(end)]);
         continue;
       }
-      if (isInspected) this.#inspectFrame(type, flags, bytes.subarray(at + HEAD_BYTES, end));
-      else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
+      if (isInspected) {
+        this.#inspectFrame(type, flags, bytes.subarray(at + FRAME_HEADER_BYTES, end));
+      } else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
       at = end;
     }
     const forwarded = bytes.subarray(0, at);

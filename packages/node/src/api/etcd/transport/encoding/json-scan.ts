@@ -16,9 +16,9 @@ const DEPTH_MAX = 512;
  * name than on a repeated one. `max` is over five times what any message type needs. Names are
  * counted only after the first `afterValues` values, so small requests are not checked.
  */
-const NAMES = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
+const NAME_LIMIT = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
-  `quorate: a large request in JSON can have at most ${NAMES.max} different member names: leave out the unknown ones`,
+  `quorate: a large request in JSON can have at most ${NAME_LIMIT.max} different member names: leave out the unknown ones`,
 );
 /**
  * Numbers with at least this many characters may lose precision as a double. Shorter integers are
@@ -44,7 +44,7 @@ export class JsonScan {
   #longNumberCount = 0;
   /**
    * The offset at which the next property name begins, or 0 if that name is not counted toward
-   * {@link NAMES}.
+   * {@link NAME_LIMIT}.
    */
   #nameStart = 0;
   #names: Set<string> | null = null;
@@ -122,7 +122,7 @@ export class JsonScan {
 
   #countValue(byte: number): void {
     if (++this.#valueCount > this.#valuesMax) throw this.#tooManyValues();
-    if (this.#valueCount > NAMES.afterValues) {
+    if (this.#valueCount > NAME_LIMIT.afterValues) {
       this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
     }
   }
@@ -136,7 +136,7 @@ export class JsonScan {
   #noteName(bytes: Buffer): void {
     const name = bytes.toString("latin1", this.#nameStart, this.length - 1).trim();
     this.#nameStart = 0;
-    if ((this.#names ??= new Set()).add(name).size > NAMES.max) throw TOO_MANY_NAMES;
+    if ((this.#names ??= new Set()).add(name).size > NAME_LIMIT.max) throw TOO_MANY_NAMES;
   }
 }
 

@@ -32,7 +32,7 @@ interface Failure {
   readonly error: ConnectionError;
 }
 
-export interface NamedDialOptions {
+export interface HostNameDialOptions {
   /** `host:port`, as the caller gave it. */
   readonly address: string;
   readonly host: string;
@@ -46,8 +46,8 @@ export interface NamedDialOptions {
  * Dials a host name: resolves it, then tries its IP addresses until a handshake with the expected
  * node succeeds. The connect timeout applies to each address, and does not include the lookup.
  */
-export class NamedDial {
-  readonly #options: NamedDialOptions;
+export class HostNameDial {
+  readonly #options: HostNameDialOptions;
   readonly #outcome = deferred<Connection>();
   readonly #attempts = new Map<string, Attempt>();
   readonly #failures: Failure[] = [];
@@ -56,7 +56,7 @@ export class NamedDial {
   #nextAttemptTimer: StackTimer | null = null;
   #wasAccepted = false;
 
-  constructor(options: NamedDialOptions) {
+  constructor(options: HostNameDialOptions) {
     this.#options = options;
     // A caller that cancels need not handle the rejection.
     this.connected.catch(() => undefined);

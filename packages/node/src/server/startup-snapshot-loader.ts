@@ -14,7 +14,7 @@ const LOG_INTERVAL_MS = 1000;
  * Restores the store from the snapshot at startup. Loading a million keys takes longer than reading
  * the log, so it does not wait for the log, which another thread reads meanwhile.
  */
-export class StartingState {
+export class StartupSnapshotLoader {
   readonly #store: KvStateMachine;
   readonly #clock: Clock;
   readonly #log: Log;

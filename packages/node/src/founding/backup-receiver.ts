@@ -2,15 +2,15 @@ import type { OriginId, RestorePlan, UploadReply, UploadRequest } from "@quorate
 import { QuorateError } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
 import { ApplicationError } from "../kv/application-error.ts";
-import { collectDropped } from "../kv/memory/dropped-memory.ts";
+import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Log } from "../reports/log.ts";
 import type { RestoreDependencies } from "./backup-loader.ts";
 import { BackupLoader } from "./backup-loader.ts";
 import type { RestoreStaging } from "../storage/directory/waiting-directory.ts";
 
-export type IntakeProgress = Omit<UploadReply, "type" | "requestId">;
+export type ReceiveProgress = Omit<UploadReply, "type" | "requestId">;
 
-export interface RestoreIntakeOptions extends RestoreDependencies {
+export interface BackupReceiverOptions extends RestoreDependencies {
   /** The on-disk staging area that holds the restored state until the cluster is created. */
   readonly stage: RestoreStaging;
   readonly log: Log;
@@ -37,12 +37,12 @@ interface Attempt {
  * Receives a backup on a node without data, and durably stores the restored cluster's initial
  * state.
  */
-export class RestoreIntake {
-  readonly #options: RestoreIntakeOptions;
+export class BackupReceiver {
+  readonly #options: BackupReceiverOptions;
   #attempt: Attempt | null = null;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(options: RestoreIntakeOptions) {
+  constructor(options: BackupReceiverOptions) {
     this.#options = options;
   }
 
@@ -50,7 +50,7 @@ export class RestoreIntake {
    * Accepts a chunk of the backup for the restore that this node has agreed to (`plan`). Returns
    * the progress, or why the backup cannot be restored.
    */
-  accept(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): IntakeProgress | string {
+  accept(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): ReceiveProgress | string {
     if (this.#attempt?.origin !== origin) this.#attempt = null;
     const { state } = this.#options.stage;
     if (state?.origin === origin) {
@@ -125,7 +125,7 @@ function createAttempt(
 ): Attempt {
   // Garbage-collect the state that an earlier attempt loaded, or that this node held as a member
   // before a recovery.
-  collectDropped();
+  forceGarbageCollection();
   const loader = new BackupLoader(plan, dependencies);
   return { origin, loader, receivedBytes: 0, writtenBytes: 0, failure: null };
 }

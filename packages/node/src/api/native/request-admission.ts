@@ -18,13 +18,13 @@ const RETRY_NOW: Refusal = {
   message: "the node's memory budget had no room for the request when it arrived: retry it now",
 };
 
-export interface RequestIntakeOptions {
+export interface RequestAdmissionOptions {
   readonly clock: Clock;
   readonly connection: Connection;
   readonly memory: ClientMemory;
   readonly readScheduler: ReadScheduler;
   /** While this is true, no frame is read. The owner calls `update` when it changes. */
-  readonly isHolding: () => boolean;
+  readonly isReadingBlocked: () => boolean;
   /**
    * Checks whether the client may send a large frame. Returns null if it may, and a refusal if not.
    * Returns `wait` if the permission check is still pending, and reading must then stop.
@@ -44,8 +44,8 @@ export interface RequestIntakeOptions {
  * Its refusal is then delayed until the memory is available, so that the client does not keep
  * resending megabytes in vain.
  */
-export class RequestIntake implements FrameAdmission, StoppedReader {
-  readonly #options: RequestIntakeOptions;
+export class RequestAdmission implements FrameAdmission, StoppedReader {
+  readonly #options: RequestAdmissionOptions;
   readonly #memoryWait: MemoryWait;
   readonly #discarded: RequestId[] = [];
   #retryTimer: Timer | null = null;
@@ -53,7 +53,7 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   #awaitsMemory = false;
   #isPaused = false;
 
-  constructor(options: RequestIntakeOptions) {
+  constructor(options: RequestAdmissionOptions) {
     this.#options = options;
     this.#memoryWait = new MemoryWait(options.memory.account, "requests", (shortfall) =>
       this.#onMemoryDecided(shortfall),
@@ -68,16 +68,16 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   }
 
   isReady(): boolean {
-    const { isHolding, readScheduler } = this.#options;
-    if (isHolding()) return false;
+    const { isReadingBlocked, readScheduler } = this.#options;
+    if (isReadingBlocked()) return false;
     if (readScheduler.hasTime()) return true;
     readScheduler.add(this);
     return false;
   }
 
   admit(bodyBytes: number, requestId: RequestId | null): "read" | "wait" | "skip" {
-    const { isHolding, checkLargeFrame, refuse } = this.#options;
-    const decision = isHolding()
+    const { isReadingBlocked, checkLargeFrame, refuse } = this.#options;
+    const decision = isReadingBlocked()
       ? "wait"
       : (checkLargeFrame() ?? this.#requestMemory(bodyBytes, requestId));
     if (decision === "granted") return "read";
@@ -102,8 +102,8 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   }
 
   update(): void {
-    const { connection, readScheduler, isHolding } = this.#options;
-    const isStopped = this.#awaitsMemory || isHolding();
+    const { connection, readScheduler, isReadingBlocked } = this.#options;
+    const isStopped = this.#awaitsMemory || isReadingBlocked();
     const isPaused = isStopped || this.#hasTooManyPending;
     // Schedule the waiting frames instead of reading them now, because the Raft driver may be in
     // the middle of applying entries.

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { InstallSnapshot } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { SnapshotChunk } from "../../src/raft/index.ts";
-import { SnapshotIntake } from "../../src/driver/snapshot-intake.ts";
+import { SnapshotChunkReceiver } from "../../src/driver/snapshot-chunk-receiver.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 
 const TOTAL_BYTES = 300;
@@ -17,7 +17,7 @@ class IntakeFixture {
   isInstalled = true;
   isSound = true;
   hasRoom = true;
-  readonly intake: SnapshotIntake = new SnapshotIntake({
+  readonly intake: SnapshotChunkReceiver = new SnapshotChunkReceiver({
     store: new SimSnapshotStore({
       files: this.files,
       current: () => ({ lastIncludedIndex: 0, lastIncludedTerm: 0 }),
@@ -76,7 +76,7 @@ function piece(offset: number, changes: Partial<InstallSnapshot> = {}, from = "n
   return { from, message };
 }
 
-test("SnapshotIntake: chunks are written in order, and each is acknowledged once stored", () => {
+test("SnapshotChunkReceiver: chunks are written in order, and each is acknowledged once stored", () => {
   const scene = new IntakeFixture();
   scene.take(piece(0));
   scene.take(piece(100));
@@ -89,7 +89,7 @@ test("SnapshotIntake: chunks are written in order, and each is acknowledged once
   assert.deepEqual(scene.received, ["n2 40"]);
 });
 
-test("SnapshotIntake: a chunk at the wrong offset is answered with the expected offset", () => {
+test("SnapshotChunkReceiver: a chunk at the wrong offset is answered with the expected offset", () => {
   const scene = new IntakeFixture();
   scene.take(piece(200));
   assert.deepEqual(scene.answers, ["n2 0"]);
@@ -114,7 +114,7 @@ test("when a follower already has a whole snapshot file from an interrupted tran
   assert.deepEqual(scene.received, ["n2 40"]);
 });
 
-test("SnapshotIntake: no new transfer starts until the received snapshot is verified and installed", () => {
+test("SnapshotChunkReceiver: no new transfer starts until the received snapshot is verified and installed", () => {
   const scene = new IntakeFixture();
   for (const offset of [0, 100, 200]) scene.take(piece(offset));
   for (let stored = 0; stored < 3; stored++) scene.endCall();
@@ -130,7 +130,7 @@ test("SnapshotIntake: no new transfer starts until the received snapshot is veri
   assert.equal(scene.calls.length, 1);
 });
 
-test("SnapshotIntake: a newer leader's snapshot cancels the current transfer, even during a chunk write", () => {
+test("SnapshotChunkReceiver: a newer leader's snapshot cancels the current transfer, even during a chunk write", () => {
   const scene = new IntakeFixture();
   scene.take(piece(0));
   const other = { term: 6, snapshotId: "b" };
@@ -142,7 +142,7 @@ test("SnapshotIntake: a newer leader's snapshot cancels the current transfer, ev
   assert.equal(scene.intake.progress?.from, "n2", "the core lets no earlier term through");
 });
 
-test("SnapshotIntake: a late chunk of an older snapshot from the same term is ignored", () => {
+test("SnapshotChunkReceiver: a late chunk of an older snapshot from the same term is ignored", () => {
   const scene = new IntakeFixture();
   scene.take(piece(0, { lastIncludedIndex: 50, snapshotId: "b" }));
   scene.take(piece(0));
@@ -153,7 +153,7 @@ test("SnapshotIntake: a late chunk of an older snapshot from the same term is ig
   assert.equal(scene.intake.progress?.index, 60);
 });
 
-test("SnapshotIntake: a corrupt snapshot is requested again from offset 0, and an obsolete snapshot is deleted", () => {
+test("SnapshotChunkReceiver: a corrupt snapshot is requested again from offset 0, and an obsolete snapshot is deleted", () => {
   const scene = new IntakeFixture();
   scene.isSound = false;
   for (const offset of [0, 100, 200]) scene.take(piece(offset));
@@ -174,7 +174,7 @@ test("SnapshotIntake: a corrupt snapshot is requested again from offset 0, and a
   assert.notEqual(scene.intake.progress, null, "it is ready for another");
 });
 
-test("SnapshotIntake: a chunk whose offset, size and done flag are inconsistent is ignored", () => {
+test("SnapshotChunkReceiver: a chunk whose offset, size and done flag are inconsistent is ignored", () => {
   const scene = new IntakeFixture();
   scene.take(piece(250));
   scene.take(piece(0, { done: true }));
@@ -182,7 +182,7 @@ test("SnapshotIntake: a chunk whose offset, size and done flag are inconsistent 
   assert.equal(scene.intake.progress, null);
 });
 
-test("SnapshotIntake: a transfer is abandoned once the commit index reaches the snapshot's index", () => {
+test("SnapshotChunkReceiver: a transfer is abandoned once the commit index reaches the snapshot's index", () => {
   const scene = new IntakeFixture();
   scene.take(piece(0));
   scene.intake.committed(39);
@@ -193,7 +193,7 @@ test("SnapshotIntake: a transfer is abandoned once the commit index reaches the 
   assert.equal(scene.files.count, 0);
 });
 
-test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () => {
+test("SnapshotChunkReceiver: a snapshot is accepted only once it fits on the disk", () => {
   const scene = new IntakeFixture();
   for (const hasRoom of [false, true]) {
     scene.hasRoom = hasRoom;
@@ -203,7 +203,7 @@ test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () 
   }
 });
 
-test("SnapshotIntake: when the commit index reaches a received snapshot's index during verification, the snapshot is not installed", () => {
+test("SnapshotChunkReceiver: when the commit index reaches a received snapshot's index during verification, the snapshot is not installed", () => {
   const scene = new IntakeFixture();
   for (const offset of [0, 100, 200]) {
     scene.take(piece(offset));

@@ -16,7 +16,7 @@ const CHUNK_TIMEOUT_MS = 30_000;
  * Reads a surviving node's copy of its data during a recovery. The copy is a backup file that the
  * node builds from its whole log. Methods throw RecoveryError.
  */
-export class NodeCopy {
+export class SurvivorBackup {
   readonly #caller: NodeCaller;
   readonly #source: PlannedSurvivor;
 
@@ -27,14 +27,14 @@ export class NodeCopy {
 
   /**
    * Polls until the node has written the file, and returns the file's size.
-   * @param onWork Gets the number of bytes that the node has processed so far. If it returns false,
+   * @param shouldKeepWaiting Gets the number of bytes that the node has processed so far. If it returns false,
    * the wait fails.
    */
-  async waitUntilWritten(onWork: (workedBytes: number) => boolean): Promise<number> {
+  async waitUntilWritten(shouldKeepWaiting: (workedBytes: number) => boolean): Promise<number> {
     for (;;) {
       const { sizeBytes, workedBytes } = await this.#requestChunk(Number.MAX_SAFE_INTEGER);
       if (sizeBytes !== null) return sizeBytes;
-      if (!onWork(workedBytes)) throw this.#unreachableError("it has made no progress");
+      if (!shouldKeepWaiting(workedBytes)) throw this.#unreachableError("it has made no progress");
       await pauseBeforeRetry(this.#caller);
     }
   }

@@ -16,7 +16,7 @@ interface PendingOpen {
  * current. After a crash the newest file may be unreferenced, in which case the right one is read
  * instead.
  */
-export class OpeningSnapshot {
+export class SnapshotPrefetcher {
   readonly #folder: string;
   readonly #listener: Pick<DirectoryListener, "onSnapshotRead" | "onSnapshotAgain">;
   #opening: PendingOpen | null = null;

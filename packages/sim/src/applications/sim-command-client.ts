@@ -8,7 +8,7 @@ const PAUSE_MEAN_MS = 120;
  * A simulated client that sends unique commands to the application (a user's replicated state
  * machine), one or two at a time.
  */
-export class SimCommander {
+export class SimCommandClient {
   readonly program: SimProgram;
   writes = 0;
   readonly #ledger: CommandLedger;

@@ -36,7 +36,7 @@ const SCRATCH = "a/";
  * namespace. Their results are checked against the cluster's lineages. A lineage is its history of
  * changes since it was created, rebuilt or restored.
  */
-export class ValueUsers {
+export class ValueWorkload {
   readonly programs: readonly SimProgram[];
   readonly #testbed: Testbed;
   readonly #cluster: Deployment;
@@ -172,7 +172,7 @@ export class ValueUsers {
     seen.push(...(await space.deleteRange(keys, { prevKv: true })).prevKvs);
     // Wait with a timeout: the cluster may have been rebuilt or restored before the watch opened,
     // and then lacks the put.
-    const first = await Promise.race([resultOrError(watch.next()), this.#after(TTL_MS)]);
+    const first = await Promise.race([resultOrError(watch.next()), this.#sleep(TTL_MS)]);
     if (first !== null && !(first instanceof RequestError)) {
       seen.push(...(first.value?.events.map(({ kv }) => kv) ?? []));
     }
@@ -184,7 +184,7 @@ export class ValueUsers {
     );
   }
 
-  #after(delayMs: number): Promise<null> {
+  #sleep(delayMs: number): Promise<null> {
     return new Promise((resolve) => this.#testbed.after(delayMs, () => resolve(null)));
   }
 

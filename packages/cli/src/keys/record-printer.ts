@@ -16,7 +16,7 @@ export function hexText(bytes: Uint8Array): string {
  * Prints keys and values as etcdctl does, each followed by a newline. The bytes are exact, except
  * that control characters are escaped on a terminal. Memory use is bounded.
  */
-export class RecordText {
+export class RecordPrinter {
   readonly #printer: Printer;
   #chunks: Uint8Array[] = [];
   #bytes = 0;

@@ -15,7 +15,7 @@ type LoggedCommand = ClientCommand & CommandEnvelope;
 const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticated"]);
 
 /** Checks that the store allows or denies each logged command exactly as the reference model does. */
-export class VerdictChecker {
+export class AuthorizationChecker {
   readonly timeline: AccessTimeline = new AccessTimeline();
   /** The sender of each value. Clients register a value here before they put it. */
   readonly senderByValue: Map<string, Principal> = new Map();

@@ -32,7 +32,7 @@ export function deviceOf({ settings }: SimNode): SimDevice {
  * A three-node cluster on simulated disks, with the server's default limits, and liveness checks
  * for disk fault scenarios.
  */
-export class GuardSite {
+export class DiskFaultHarness {
   readonly testbed: Testbed;
   readonly cluster: Deployment;
   readonly client: QuorateClient;

@@ -9,7 +9,7 @@ import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 /** Limit on chunks queued for the disk. A leader has only a few in flight. */
 const QUEUE_MAX_BYTES = 1024 * 1024;
 
-export interface SnapshotIntakeOptions {
+export interface SnapshotChunkReceiverOptions {
   readonly store: SnapshotStore;
   /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
   readonly room?: SnapshotDiskSpace | undefined;
@@ -43,15 +43,15 @@ interface IncomingSnapshot {
  * If a chunk has an unexpected offset, the reply gives the expected offset, so that the leader
  * knows where to resume.
  */
-export class SnapshotIntake {
-  readonly #options: SnapshotIntakeOptions;
+export class SnapshotChunkReceiver {
+  readonly #options: SnapshotChunkReceiverOptions;
   #incoming: IncomingSnapshot | null = null;
   /** Operations still in flight on abandoned files. */
   #abandonedIoCount = 0;
   /** A received snapshot is being installed. No other is accepted until that is done. */
   #isInstalling = false;
 
-  constructor(options: SnapshotIntakeOptions) {
+  constructor(options: SnapshotChunkReceiverOptions) {
     this.#options = options;
   }
 
