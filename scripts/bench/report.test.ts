@@ -76,7 +76,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
   ]);
 });
 
-test("bench: the comparison of two followers' CPU use is not biased by node order or by changes in machine speed", () => {
+test("bench: node order and machine speed do not bias the CPU comparison between followers", () => {
   // The second place costs a fifth more, and the machine is half as fast in the second round.
   const judged = (ourCost: number) =>
     summarizeFollowers(

@@ -51,7 +51,7 @@ test("build lock: when the lock's holder has exited, the lock is taken over, eve
   release();
 });
 
-test("build lock: when it is unknown whether the holder is alive, the lock is taken over after a period of inactivity", async (t) => {
+test("build lock: a waiter takes over after a timeout if it cannot tell whether the holder is alive", async (t) => {
   const path = lockPath(t);
   for (const text of ["", "1", JSON.stringify({ pid: 1, start: "1", place: "elsewhere" })]) {
     writeFileSync(path, text);

@@ -57,14 +57,14 @@ test("build inventory: a step is repeated if its inputs changed or it was interr
   assert.equal(inventory.isIntact("v1"), false);
 });
 
-test("build output still counts as intact after the project folder is copied and a stray file is added", (t) => {
+test("build output still passes its integrity check in a copy of the project folder", (t) => {
   const copy = join(temporaryFolder(t), "a copy");
   fs.cpSync(finishStep(t).root, copy, { recursive: true, verbatimSymlinks: true });
   fs.writeFileSync(join(copy, "out/.DS_Store"), "");
   assert.ok(new Inventory(copy, "saved.json").isIntact("v1"));
 });
 
-test("build inventory: when file sizes are ignored, a rewritten output file counts as intact, but an empty one does not", (t) => {
+test("build inventory: an emptied output file counts as damaged even with the ignoresSizes option", (t) => {
   const { root, inventory } = finishStep(t, { ignoresSizes: true });
   fs.writeFileSync(join(root, "out/bin/tool"), "a longer program");
   assert.ok(inventory.isIntact("v1"));

@@ -76,7 +76,7 @@ test("setup: check-node.sh removes node_modules/.bin/node only if that binary ca
   for (const broken of ["", NO_LOADER, failing("no library")]) assert.ok(!survives(broken));
 });
 
-test("setup: scripts regain their executable bits and line endings", (t) => {
+test("setup: repairs a script that has CRLF line endings and is not executable", (t) => {
   const { root, write } = makeClone(t);
   const script = write("bin/quorate.js", "#!/bin/sh\r\necho runs\r\n", 0o644);
   const library = write("bin/start.js", "export {};\n", 0o644);

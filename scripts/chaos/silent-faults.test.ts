@@ -10,7 +10,7 @@ assert.ok(one !== undefined && leader !== undefined);
 const fired = { kind: "fired", effect: "" } as const;
 const idle = { kind: "idle", why: "" } as const;
 
-test("chaos: a kind of fault, such as pausing a node, is reported as ineffective if no fault of that kind has taken effect", () => {
+test("chaos: reports a kind of fault that never took effect", () => {
   assert.deepEqual(findUnfiredFaults(PAUSES, []).ofSilentKinds, PAUSES);
   const records = [{ fault: leader, outcome: idle }];
   assert.deepEqual(findUnfiredFaults(PAUSES, records).ofSilentKinds, PAUSES);
@@ -18,7 +18,7 @@ test("chaos: a kind of fault, such as pausing a node, is reported as ineffective
   assert.deepEqual(seen, { ofSilentKinds: [], shapes: [] });
 });
 
-test("chaos: a fault variant is reported as ineffective after three injections without effect", () => {
+test("chaos: reports a specific fault that has had no effect after three attempts", () => {
   const miss = { fault: leader, outcome: idle };
   const hit = { fault: one, outcome: fired };
   assert.deepEqual(findUnfiredFaults(PAUSES, [hit, miss, miss]).shapes, []);

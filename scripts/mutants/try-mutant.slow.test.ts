@@ -42,7 +42,7 @@ test("mutation testing: a mutant is reported as unusable if its test already fai
   assert.ok(attempt.kind === "unfit" && attempt.why.endsWith("is red anyway"));
 });
 
-test("mutation testing: when a test file exits nonzero, the mutant counts as caught only if that file passes without the mutation", async () => {
+test("mutation testing: a nonzero exit code catches a mutant only if the original code passes", async () => {
   const anyway = await tryMutant(MUTANT, testThat("anyway", "process.exitCode = 3;"));
   assert.equal(anyway.kind, "unfit");
   const leaves = testThat("broken", `if (${IS_BROKEN}) process.exitCode = 3;`);

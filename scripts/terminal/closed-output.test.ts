@@ -14,7 +14,7 @@ function throughHead(program: string): string {
   return execFileSync("sh", ["-c", pipeline, process.execPath, source], { encoding: "utf8" });
 }
 
-test("a script that only prints output exits silently when its stdout pipe is closed", () => {
+test("a script exits silently when its stdout pipe is closed", () => {
   assert.equal(throughHead(""), "a line\n");
 });
 

@@ -50,7 +50,7 @@ test("test isolation: a child process keeps the environment variables that its t
   );
 });
 
-test("test isolation: the first import of the benchmark and of every verification script is the module that isolates the environment", () => {
+test("test isolation: the benchmark and verification scripts import the isolation module first", () => {
   for (const script of ["bench.ts", ...PROOFS.map(({ whole }) => whole.command[0] ?? "")]) {
     const source = readFileSync(join(import.meta.dirname, "..", script), "utf8");
     assert.equal(/^import .*/mu.exec(source)?.[0], `import "${MODULE}";`, script);

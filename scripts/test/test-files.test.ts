@@ -34,7 +34,7 @@ test("test durations: test files are ordered slowest first, and a file with no r
   assert.deepEqual(longestFirst(files, new Map([[FAST, 99]])), [FAST, SLOW, SYSTEM, MAIN]);
 });
 
-test("test durations: the saved durations are updated for files that ran, kept for the others and dropped for deleted files", (t) => {
+test("test durations: saving merges new timings with the old ones, and forgets deleted files", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-durations-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const [path, one, other] = [join(folder, "table"), import.meta.filename, import.meta.dirname];

@@ -4,7 +4,7 @@ import { SETTINGS } from "../../packages/node/src/config/settings.ts";
 import { commandsPage } from "./commands-page.ts";
 import { settingRows } from "./configuration-page.ts";
 
-test("configuration reference: the documented values of each setting match the parser's numeric range or the help text", () => {
+test("configuration reference: lists the correct allowed values for each setting", () => {
   const values = settingRows().map(([, value = ""]) => value);
   for (const [at, [key, { placeholder, parse }]] of Object.entries(SETTINGS).entries()) {
     const range = /^([\d,]+) to ([\d,]+)$/u.exec(values[at] ?? "")?.slice(1);

@@ -42,7 +42,7 @@ test("shell snippet lint: a document's shell blocks and prompt lines are checked
   assert.deepEqual(faultyLines("a.md", ...shell, ...transcript, ...others), [2, 5, 9]);
 });
 
-test("shell snippet lint: commands in the source code's hints and examples are checked as they would be printed", () => {
+test("shell snippet lint: checks the commands in the CLI's hints and help examples", () => {
   const source = [
     "const wrong = `quorate put ${key} <value>`;",
     'const right = ["quorate up   (a local cluster)", "--out <file>"];',

@@ -378,7 +378,7 @@ test("violation report: draws a timeline of only the operations involved in the 
   assert.equal(formatVerdict(verdict), EXPECTED_REPORT);
 });
 
-test("the checker rejects a history as unusable if no operation completed, a client's calls overlap, or the store was not empty", () => {
+test("the checker explains why a history cannot be checked", () => {
   const reasons = [
     ["A 0 ? put x 1", "empty"],
     ["A 0 9 put x 1\nA 5 12 put x 2", "overlap"],
@@ -476,7 +476,7 @@ test("the checker's time budget is measured with the injected clock", () => {
   assert.ok(verdict.kind === "unknown" && verdict.why === "time", formatVerdict(verdict));
 });
 
-test("linearizability checker: when a retry's log index puts a write out of order, operations are ordered by revision instead", () => {
+test("linearizability checker: orders operations by revision if a retry makes log indexes misleading", () => {
   const operations = read(`
     A 0 9 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
     B 10 19 [{"kind":"delete","key":"x"},{"revision":2,"deleted":true}]
@@ -496,7 +496,7 @@ test("linearizability checker: when a retry's log index puts a write out of orde
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "witness", formatVerdict(verdict));
 });
 
-test("an inconclusive linearizability check names the first operation that is invalid in log order", () => {
+test("an inconclusive linearizability check reports where a replay in log order first fails", () => {
   const writers = Array.from({ length: 9 }, (_, at) => `W${at} 0 100 cas x v${at} v${at + 1} ok`);
   const operations = read([...writers, "A 0 100 put x v0"].join("\n")).map(
     (operation, at) => ({ ...operation, index: at + 1 }) as Operation,

@@ -149,7 +149,7 @@ for (const [line, code, field] of BAD_LINES) {
   });
 }
 
-test("history: a transaction is rejected if its result count does not match the executed branch", async () => {
+test("history: the parser rejects a transaction with the wrong number of results", async () => {
   const operation = OPERATIONS[4];
   assert.ok(operation?.op.kind === "txn" && operation.outcome === "ok");
   const bad = { ...operation, result: { succeeded: false, results: [{}, {}] } };

@@ -65,7 +65,7 @@ for (const [name, options, tier] of WORKLOADS) {
   });
 }
 
-test(`scale: ${OPERATIONS} reads and puts on one key are checked without log positions`, (context) => {
+test(`scale: the checker verifies ${OPERATIONS} operations on one key without knowing their log positions`, (context) => {
   const options: GeneratorOptions = { ...HUNDRED_KEYS, keys: 1, kinds: ["get", "put"] };
   const operations = new HistoryGenerator(options, createRandom(7)).run();
   const verdict = check(context, "one key", operations);

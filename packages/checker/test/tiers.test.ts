@@ -55,7 +55,7 @@ function runAllTiers(compiled: CompiledHistory, partition: Partition): Map<strin
   return said;
 }
 
-test("checker: all algorithms that reach a verdict on a group of keys agree", () => {
+test("checker: the linearizability algorithms never contradict each other", () => {
   const tally: Record<string, number> = {};
   for (let seed = 0; seed < sampled(1_500); seed++) {
     const random = createRandom(seed);

@@ -55,7 +55,7 @@ function problemOf(verdict: Verdict): string {
   return verdict.kind === "violation" ? verdict.problem : verdict.kind;
 }
 
-test("watch: streams that deliver every change in their range once and in order are valid", () => {
+test("watch: the checker accepts streams that deliver each change once and in order", () => {
   const verdict = check(
     watch({ events: ALL }, "whole"),
     watch({ events: ALL.slice(0, 2) }, "begun"),
@@ -118,7 +118,7 @@ test("watch: two streams that deliver different changes for one revision are a v
   assert.equal(problemOf(check(...unknown, one, other)), "watchPhantom");
 });
 
-test("watch checker: treats a key's text and base64 forms as equal, and does not confuse delete('a=1') with put('a', '1')", () => {
+test("watch checker: matches events to writes by their exact bytes, whether given as text or base64", () => {
   const bytes = { b64: "YQ==" };
   const told = watch({ events: [put(1, "a", "1")], throughRevision: 1 });
   const operations = [
@@ -134,7 +134,7 @@ test("watch checker: treats a key's text and base64 forms as equal, and does not
   assert.equal(problemOf(confused), "watchPhantom");
 });
 
-test("watch checker: once one stream delivers a write whose outcome was unknown, other streams must deliver that write too", () => {
+test("watch checker: if one stream delivers an unacknowledged write, the other streams must too", () => {
   const op = { kind: "put", key: "d", value: "7" } as const;
   const unknown: Operation = { client: "u", call: 60, op, outcome: "info" };
   const one = watch({ events: [...ALL, put(6, "d", "7")] }, "one");
@@ -142,7 +142,7 @@ test("watch checker: once one stream delivers a write whose outcome was unknown,
   assert.equal(problemOf(check(unknown, one, other)), "watchGap");
 });
 
-test("watch checker: when a transaction deletes a key, a delete event is required only if the key is known to have existed", () => {
+test("watch checker: expects a delete event only for a key that is known to have existed", () => {
   const problemWith = (putKey: string, deletedKey: string, told: object): string => {
     const success = [
       { kind: "put", key: putKey, value: "6" },

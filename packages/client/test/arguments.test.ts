@@ -275,7 +275,7 @@ test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", 
   }
 });
 
-test("a client created without endpoints rejects puts until it learns a node's address from a status(address) call", async (t) => {
+test("a client with no endpoints can write only after status(address) gives it a node", async (t) => {
   const { nodes } = await setUp(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());

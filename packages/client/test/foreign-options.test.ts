@@ -137,7 +137,7 @@ test("a transaction with misnamed fields is rejected instead of dropping conditi
   ]);
 });
 
-test("unknown option properties are ignored if they would not change the call's meaning", async () => {
+test("the client ignores harmless unknown options", async () => {
   const own = { id: 7, name: "billing", version: "1.2", retries: 3, prefix: "users/", max: 5 };
   const query = { ...USERS, limit: 10 };
   const steps = [STEP];

@@ -52,7 +52,7 @@ async function awaitLoss({ signal }: Lease): Promise<string> {
   return reason.code;
 }
 
-test("lease: the client sends one keep-alive at a time until a node reports the lease as expired", async (t) => {
+test("lease: the client never has more than one keep-alive in flight", async (t) => {
   let unanswered = 0;
   let answered = 0;
   const { client } = await setUp(t, 1500, (requestId, leaseId) => {
@@ -76,7 +76,7 @@ test("lease: counts as lost after its TTL if keep-alives get no reply", async (t
   assert.ok(group.node(0).count("LeaseKeepAlive") > 0);
 });
 
-test("lease: after a process pause longer than the TTL, the first check of the lease's AbortSignal shows it as aborted", async (t) => {
+test("lease: the signal is already aborted when a paused process resumes after the TTL", async (t) => {
   const { client, stop } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   stop(TTL_MS / 2);

@@ -8,7 +8,7 @@ function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
   return { ...clientHello("n2", bootId), clusterId: "c", ...directory, epochs };
 }
 
-test("after connecting to a node's clone, a client accepts the original node only if the two report a shared cluster history", () => {
+test("a client can switch from a cloned node to the original only if they share a cluster history", () => {
   const epoch = { number: 1, id: 7, revision: 0 };
   for (const [epochs, kind] of [
     [[epoch], undefined],

@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  "put: when the only running node has an untrusted certificate, the client keeps retrying until a trusted node is back",
+  "put: keeps retrying until a node with a trusted certificate is available",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS, OURS, FOREIGN);

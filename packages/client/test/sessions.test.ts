@@ -230,7 +230,7 @@ test("session: if an extra session cannot be opened, writes continue in the firs
   );
 });
 
-test("session: when a write is cancelled while waiting for an additional session, the client stops trying to open that session", async (t) => {
+test("session: the client stops opening an extra session if the write that needs it is cancelled", async (t) => {
   const { group, client, leader } = await start(t, 1);
   await client.put("k", "v");
   holdPuts(group, (node, request) =>
@@ -248,7 +248,7 @@ test("session: when a write is cancelled while waiting for an additional session
   }
 });
 
-test("session: an extra session is kept alive while it has a write in flight, and closed once idle", async (t) => {
+test("session: the client keeps a second session open only until that session's writes finish", async (t) => {
   const { group, client, leader } = await start(t);
   const answerPuts = holdPuts(group, (node, request) => {
     const reply = group.answer(node, request);
@@ -333,7 +333,7 @@ test("session: cancelling one write while the session opens does not fail the ot
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: when the only write waiting for a session is cancelled, the next write sends a new OpenSession request", async (t) => {
+test("session: a cancelled write's unanswered OpenSession request does not block the next write", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);

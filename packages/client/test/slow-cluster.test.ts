@@ -43,7 +43,7 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
   });
 }
 
-test("session: when the cluster runs with --slow, the client sends OpenSession only once, even with a short timeout", async (t) => {
+test("session: the client does not resend OpenSession to a cluster that runs with --slow", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.hello = { isSlow: true };

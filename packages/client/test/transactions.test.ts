@@ -163,7 +163,7 @@ test("delete and deleteRange return the previous values with prevKv", async (t) 
   assert.deepEqual(new Uint8Array(operation.rangeEnd), bytes("l"));
 });
 
-test("on a failed condition, putIfAbsent returns the current record, while put with ifRevision rejects", async (t) => {
+test("putIfAbsent returns the existing record on a conflict, but put with ifRevision throws", async (t) => {
   const { client, last } = await setUp(t, {
     succeeded: false,
     responses: [{ kind: "range", kvs: [RECORD], count: 1, more: false }],
@@ -246,7 +246,7 @@ test("client: a read that needs a newer server version is sent to the only upgra
   }
 });
 
-test("store errors such as keyNotFound are returned with their code and are not retried", async (t) => {
+test("the client reports errors such as 'keyNotFound' without retrying the transaction", async (t) => {
   const group = await cluster(t);
   const client = new QuorateClient(
     { endpoints: group.endpoints, timeoutMs: 60_000 },

@@ -179,7 +179,7 @@ test("watch: buffers at most 1 MiB for a slow consumer, and loses no event", asy
   assert.deepEqual(told, ["1:k", "2:k", "3:k", "4:k", "5:k", "6:k", "7:k", "8:k"]);
 });
 
-test("watch: a revision larger than the 1 MiB buffer is delivered in full to a waiting consumer", async (t) => {
+test("watch: a waiting consumer gets all events of a revision, even if they exceed the 1 MiB buffer", async (t) => {
   const { watch, stream } = await openWatch(t, { startRevision: 1 });
   const first = await stream();
   const pending = watch.next();

@@ -179,7 +179,7 @@ test("put: waits through an election, and is applied once", async (t) => {
   assert.deepEqual(putCounts(group), [1, 0, 1]);
 });
 
-test("put: the first retry delay is 10 ms for a down node, and 3 ms for a node without a leader", async (t) => {
+test("put: retries after 10 ms if the node is down, and after 3 ms if there is no leader", async (t) => {
   const group = await cluster(t, 2);
   group.leader = null;
   await group.node(0).stop();
@@ -415,7 +415,7 @@ test("moveLeader: is sent to the leader, and returns the new leader and term", a
   assert.equal(group.node(0).count("MoveLeader"), 1);
 });
 
-test("put: when backpressure keeps large writes queued in the client until they time out, they are reported as not applied", async (t) => {
+test("put: a write that times out in the client's send queue is reported as not applied", async (t) => {
   const group = await cluster(t, 1);
   const client = clientOf(t, group, { timeoutMs: 1500 });
   await client.put("k", "v");

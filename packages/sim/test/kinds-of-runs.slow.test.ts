@@ -51,7 +51,7 @@ for (const [kind, run] of Object.entries(KINDS)) {
   });
 }
 
-test("simulator: after a restore, only the committed entries included in the backup must stay unchanged", async () => {
+test("simulator: a restore may discard newer entries, but must not change the entries in the backup", async () => {
   let Core = RaftCore;
   const stage = new Testbed(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),

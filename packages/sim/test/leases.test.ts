@@ -58,7 +58,7 @@ for (const seed of ["a", "b", "c"]) {
   });
 }
 
-test("lease: a lease lasts its full TTL even if a new leader accepts a command before it has applied the lease grant", async () => {
+test("lease: a lease lasts its full TTL even if the leader fails right after granting it", async () => {
   const group = new RaftGroup(3, { seed: "behind", hasHousekeeping: true, delayMeanUs: 8000 });
   const old = await group.checkOneLeader();
   await change(group, { kind: "upgrade", level: 2 });

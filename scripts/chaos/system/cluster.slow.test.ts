@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("chaos on loopback: when a node restarts, only the network faults on that node's own links are injected again", async (t) => {
+test("chaos on loopback: a restarted node gets its own network faults back, and no others", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);

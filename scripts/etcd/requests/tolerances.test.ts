@@ -9,7 +9,7 @@ function namesOf(name: MethodName, message: Fields, theirs: string, ours: string
   return "names" in result ? result.names : null;
 }
 
-test("etcd comparison: Quorate may differ from etcd by refusing an overlong key, but only in puts and single-key permission grants", () => {
+test("etcd comparison: tolerates Quorate's key length limit only for puts and single-key permissions", () => {
   const key = Buffer.alloc(4097, "k");
   const open = { key, rangeEnd: Buffer.of(0) };
   const limits = REFUSALS.find(({ differs }) => differs === "limits");
@@ -48,7 +48,7 @@ test("etcd comparison: sorted results may differ from etcd's only among items th
   }
 });
 
-test("etcd comparison: Quorate may batch watch events differently, but may not split a revision or exceed the batch header's revision", () => {
+test("etcd comparison: Quorate may batch watch events differently, but must not split a revision", () => {
   const response = (revision: number, ...revisions: number[]): string => {
     const events = revisions.map((one) => ({ kv: { mod_revision: `${one}` } }));
     return `${JSON.stringify({ header: { revision: `${revision}` }, events })}\n`;

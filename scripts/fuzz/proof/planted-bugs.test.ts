@@ -29,7 +29,7 @@ async function firstFinding(target: Target): Promise<Finding> {
   return assert.fail(`the bug went unnoticed through ${EXECUTIONS_MAX} inputs`);
 }
 
-test("fuzz: catches a decoder that allocates memory based on an unchecked length prefix, and reports a tiny failing input", async () => {
+test("fuzz: catches a decoder that allocates memory without checking the length prefix", async () => {
   class TrustingDecoder extends FrameDecoder {
     override push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       if (chunk.length >= 4) {

@@ -17,7 +17,7 @@ test("restore: when the target falls in a gap in the archive, the error suggests
   assert.match(JSON.stringify(error), /--to \S+:03\.000Z.*--to \S+:08\.000Z +\(revision 8/u);
 });
 
-test("when a restore from an archive is refused, the error warns that the listed restorable time ranges may contain gaps", () => {
+test("a restore error that lists the archive's time ranges warns that they may contain gaps", () => {
   const lineages = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
   for (const kind of ["ambiguous", "outside"] as const) {
     assert.match(

@@ -77,7 +77,7 @@ async function checkEnd(archive: MemoryArchive, cluster: StoredCluster, { to }: 
 }
 
 for (let seed = 1; seed <= scaled(4, 100); seed++) {
-  test(`archive status: reports the archive as intact only if every restore point still yields the exact data (seed ${seed})`, async () => {
+  test(`archive status: never reports 'intact' if damage has broken a restore point (seed ${seed})`, async () => {
     const { cluster, objects } = await generateArchive(seed);
     const whole = new MemoryArchive(objects);
     const before = await statusOf(whole);

@@ -92,7 +92,7 @@ for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
   });
 }
 
-test("point-in-time restore: when a full backup includes a delete made after the target time, that backup is not used", async () => {
+test("point-in-time restore: does not use a backup that includes a delete made after the target time", async () => {
   const { cluster, clock, kill, restart, outcomeAt } = setUp("no log");
   cluster.followerErrorMs = -40_000;
   for (const refusal of ["outside", "broken"]) {
@@ -135,7 +135,7 @@ test("archive: a follower whose clock is ahead does not extend the restorable ti
   }
 });
 
-test("archive: a leader whose clock was briefly ahead does not extend the restorable time range", async () => {
+test("archive: refuses to restore to a future time, even if the leader's clock once jumped ahead", async () => {
   const { cluster, clock, restart, outcomeAt } = setUp("jump");
   await restart();
   cluster.clockErrorMs = DAY_MS;
@@ -147,7 +147,7 @@ test("archive: a leader whose clock was briefly ahead does not extend the restor
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
-test("point-in-time restore: a clock jump on an idle cluster does not make times outside the archive appear restorable", async () => {
+test("point-in-time restore: refuses a time outside the archive even after an idle cluster's clock jumps", async () => {
   const { cluster, clock, archive, kill, restart, outcomeAt } = setUp("quiet jump");
   await restart();
   cluster.write();
@@ -199,7 +199,7 @@ test("archive: a point-in-time restore warns of missing changes if the clock may
   }
 });
 
-test("point-in-time restore: a slow clock on the backup's node does not hide the warning that leases may be newer than the target time", async () => {
+test("point-in-time restore: warns that leases may be too new, even if a node's clock was slow", async () => {
   const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
@@ -261,7 +261,7 @@ test("archiver: lease renewals are batched for minutes, while other changes are 
   await assertArchived();
 });
 
-test("archiver: a lease expiry is archived within seconds, even if the node was polled midway through applying the expiry", async () => {
+test("archiver: does not miss a lease expiry that the node is still applying", async () => {
   const { cluster, clock, archive, restart } = setUp("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();

@@ -250,7 +250,7 @@ test("S3: a multipart upload survives an outage, but aborts if its final 200 rep
   );
 });
 
-test("S3: a download is retried throughout an outage, but is tried only three times if the server has never replied to any request", async (t) => {
+test("S3: a download keeps retrying through an outage, unless the server has never replied", async (t) => {
   const { target } = await scriptedTarget(t, [...OUTAGE, reply(200, "value")], {
     failsFast: false,
   });
@@ -334,7 +334,7 @@ test("a mistyped archive URL is rejected instead of being treated as a directory
   }
 });
 
-test("a folder whose name looks like a URL is accepted only if it contains an archive", async (t) => {
+test("a path that looks like a URL is rejected unless a local archive exists at that path", async (t) => {
   const before = process.cwd();
   t.after(() => process.chdir(before));
   process.chdir(temporaryFolder(t));

@@ -279,7 +279,7 @@ test("cluster status: flags a node with a full disk or lost data, and suggests t
   assert.equal(report.health, "noQuorum");
 });
 
-test("cluster status: when a disk is full, compaction is advised only if old revisions exist and the cluster can still commit", () => {
+test("cluster status: suggests compaction for a full disk only if compaction can free space", () => {
   const short = { storageState: "full", storageShortage: NO_SNAPSHOT_ROOM } as const;
   const assess = (
     own: Partial<NodeStatus>,
@@ -399,7 +399,7 @@ test("cluster status: a link counts as cut even if only one of its ends reports 
   assert.equal(report.health, "degraded");
 });
 
-test("when the CLI waits for a node to catch up, the target is the commit index from the start of the wait", () => {
+test("the CLI counts a node as caught up once it has applied what was committed before the wait began", () => {
   const catchUp = new CatchUpTracker();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
@@ -428,7 +428,7 @@ test("cluster status: a node that is loading its data is shown as starting, with
   assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
-test("when the CLI waits for a cluster, a node's startup or catch-up counts as progress, but new writes and new terms do not", () => {
+test("a waiting CLI counts node startup and catch-up as progress, but ignores new writes and terms", () => {
   const moves = (...nodes: readonly NodeObservation[]): string =>
     progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));

@@ -23,7 +23,7 @@ function remedyOf(report: ClusterReport, wanted: string): string {
   return causes.find(({ code }) => code === wanted)?.remedy ?? "";
 }
 
-test("cluster status: while a replacement node awaits confirmation, the cluster is healthy and 'member promote' is suggested", () => {
+test("cluster status: suggests 'member promote' for an unconfirmed replacement node", () => {
   const report = reportCluster(IDS.map((id) => answered(id)));
   assert.equal(report.health, "healthy");
   assert.match(report.nodes[2]?.note ?? "", /^provisional.*member promote n3\.0a1b2c$/u);
@@ -46,7 +46,7 @@ test("'quorate status' and 'quorate why' report a node that needs an operator's 
   assert.match(remedyOf(report, "needsConfirmation"), /quorate member replace n1 n1\.ffffff/u);
 });
 
-test("cluster status: when a replaced node returns with old data, a wipe is advised only while the cluster has a leader", () => {
+test("cluster status: advises wiping a replaced node's old data only if the cluster has a leader", () => {
   const leaderless = { role: "follower", leaderId: null } as const;
   const returned = answered(SUCCESSOR, { ...leaderless, nodeId: "n3", retired: true });
   const led = reportCluster([answered("n1"), answered("n2"), returned]);

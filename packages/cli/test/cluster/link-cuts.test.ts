@@ -16,7 +16,7 @@ import {
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 
-test("link cuts: each end of a cut link gets a drop rule for each cut direction", () => {
+test("link cuts: the sender and the receiver both get a rule to drop the link's messages", () => {
   const cuts = cutsBetween([["n1"], ["n2", "n3"]]);
   assert.equal(cuts.length, 4);
   const at = (id: string): string[] =>

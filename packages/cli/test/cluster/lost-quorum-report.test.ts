@@ -51,7 +51,7 @@ test("lost quorum: the advice is to restart the missing nodes first, and to reco
   );
 });
 
-test("lost quorum: 'quorate recover' is not suggested if a quorum is up or can be started, or if no node replies", () => {
+test("lost quorum: the report does not suggest 'quorate recover' while a quorum may still exist", () => {
   for (const nodes of [
     [SURVIVOR, down("n2", { localState: "down" }), down("n3", WIPED)],
     [SURVIVOR, answered("n2", IDS, LEADERLESS), down("n3")],
@@ -61,7 +61,7 @@ test("lost quorum: 'quorate recover' is not suggested if a quorum is up or can b
   }
 });
 
-test("lost quorum: whether members are down or rejected by peers, the advice is 'quorate recover', not 'member replace'", () => {
+test("lost quorum: the report suggests 'quorate recover', not 'member replace'", () => {
   const wiped = reportCluster([SURVIVOR, down("n2", WIPED), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(wiped.nodes), ["quorate recover"]);
   const refusal = "n2 has lost its data; replace it with a new node: quorate member replace n2";
@@ -90,7 +90,7 @@ test("after a recovery from quorum loss, status suggests removing the lost local
   assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
 });
 
-test("cluster status: when the endpoints reach both a restored cluster and the larger original, the restored cluster is shown", () => {
+test("cluster status: shows the restored cluster even if most nodes still run the original one", () => {
   const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
   const lineage = { origin: "new", replaces: ["old"] };
   const report = reportCluster([
@@ -123,7 +123,7 @@ test("if the endpoints reach two unrelated clusters, status names both and advis
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("cluster status: when two of three nodes are banned from the cluster, both show as refused and 'quorate recover' is suggested", () => {
+test("cluster status: suggests 'quorate recover' when two of three nodes are banned", () => {
   const exclusion = "it is a copy; run quorate member replace";
   const copies = ["n2", "n3"].map((id) => answered(id, IDS, { ...LEADERLESS, exclusion }));
   const report = reportCluster([SURVIVOR, ...copies]);
@@ -132,7 +132,7 @@ test("cluster status: when two of three nodes are banned from the cluster, both 
   assert.match(adviceOf(report), /quorate recover/u);
 });
 
-test("cluster status: when a stray node lists this cluster's members as peers, the node is reported as a separate cluster", () => {
+test("cluster status: reports a stray node as a separate cluster, even if it claims to be a member", () => {
   const status = statusOf("n1", IDS);
   const members = status.members.map((one) =>
     one.id === "n1" ? { ...one, address: "stray:1" } : one,
@@ -149,7 +149,7 @@ test("cluster status: when a stray node lists this cluster's members as peers, t
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("cluster status: two wiped nodes that elect their own leader are reported as a separate cluster, but a single wiped node is not", () => {
+test("cluster status: reports a separate cluster when two wiped nodes elect their own leader", () => {
   const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
   const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });
@@ -161,7 +161,7 @@ test("cluster status: two wiped nodes that elect their own leader are reported a
   assert.equal(reportCluster([wiped, old]).mixedClusters, undefined);
 });
 
-test("mixed clusters: a warning is given if the original cluster still has a leader after a restore", () => {
+test("mixed clusters: after a restore, the CLI warns if the original cluster still has a leader", () => {
   const copy = { address: "copy:1", status: statusOf("n1", IDS, { origin: "b", replaces: ["a"] }) };
   const beside = (leaderId: string | null): string | null =>
     describeWorkingPredecessor([

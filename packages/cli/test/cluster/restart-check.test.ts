@@ -30,7 +30,7 @@ test("rolling restart check: warnings mark the cluster as degraded, but do not b
   }
 });
 
-test("a rolling restart is not blocked by mixed versions, an unconfirmed replacement member or a postponed snapshot", () => {
+test("harmless conditions, such as mixed versions, do not block a rolling restart", () => {
   const members = statusOf("n2", IDS).members.map((one) =>
     one.id === "n3" ? { ...one, provisional: true as const } : one,
   );
@@ -42,7 +42,7 @@ test("a rolling restart may proceed even if the leader's whole log has been comp
   assert.equal(obstaclesOf({ n2: { logTail: [] } }), "");
 });
 
-test("rolling restart check: each kind of node fault blocks a restart, even when a store size warning is also present", () => {
+test("rolling restart check: a store size warning does not hide a fault that blocks the restart", () => {
   const faults: readonly (readonly [Changes, RegExp])[] = [
     [{ n3: { storageState: "full" } }, /^n3 cannot write/u],
     [{ n3: { storageState: "stalled" } }, /^n3's disk is stalled$/u],
@@ -70,7 +70,7 @@ test("a rolling restart does not proceed until the restarted node and the other 
   assert.equal(obstaclesOf(inbound), "n1 has no connection to n3 yet");
 });
 
-test("under write load, a rolling restart waits for members to reach a fixed commit index, not the ever-growing latest one", () => {
+test("a rolling restart waits for members to reach a fixed commit index, even as new writes commit", () => {
   const at = (commitIndex: number, n3: Partial<NodeStatus>): ClusterReport => {
     const log = { commitIndex, lastApplied: commitIndex, lastLogIndex: commitIndex };
     const peers = statusOf("n2", IDS).peers.map((peer) => ({ ...peer, matchIndex: commitIndex }));

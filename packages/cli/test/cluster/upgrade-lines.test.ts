@@ -22,7 +22,7 @@ function linesOf(...changes: readonly Partial<NodeStatus>[]): string {
   return upgradeLines({ ...report, nodes }, (_tone, text) => text, hints).join("\n");
 }
 
-test("upgrade status: prints nothing when all nodes run the same version, even if a node has yet to apply the upgrade's log entry", () => {
+test("upgrade status: prints nothing when all nodes run the same version", () => {
   assert.equal(linesOf(OLD, OLD, OLD), "");
   assert.equal(linesOf(FINISHED, FINISHED, HELD), "");
 });
@@ -37,7 +37,7 @@ test("upgrade status: lists the nodes' differing versions, and says whether the 
   assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
 });
 
-test("upgrade status: a node is reported as downgradable only if it replies and has not begun finalizing the upgrade", () => {
+test("upgrade status: reports which nodes can still be downgraded", () => {
   const begun = { ...HELD, format: 8 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");

@@ -234,7 +234,7 @@ test("the 'no local cluster' error does not list a leftover folder as an existin
   assert.doesNotMatch(stderr, /there is "gone"/u);
 });
 
-test("when no local cluster exists, commands that act on nodes exit 3 and suggest 'quorate up', but 'down' and 'ps' exit 0", async (context) => {
+test("commands that need a local cluster exit 3 and suggest 'quorate up' if there is none", async (context) => {
   for (const args of [["kill", "n1"], ["start"], ["stop", "all"], ["pause", "n1"], ["logs"]]) {
     const { code, stderr } = await runIsolated(context, args);
     assert.equal(code, 3, args.join(" "));

@@ -59,7 +59,7 @@ test("key create: another cluster's key, or any other file, is never overwritten
   assert.equal((await run("create", file, "--cluster-id", "a/b")).code, 2);
 });
 
-test("'key rotate' and 'key retire' are idempotent, and 'key retire' needs a reachable cluster or --force", async (t) => {
+test("running 'key rotate' or 'key retire' a second time changes nothing", async (t) => {
   const { file, run, json, text } = prepare(t);
   const created = await json("create", file, "--cluster-id", "prod");
   const rotated = await json("rotate", file);

@@ -158,7 +158,7 @@ test("quorate new --update: keeps a user-edited file from version 0.2.0, and wri
   }
 });
 
-test("quorate new --update: after a conflict is merged, rerunning the command prints the update steps", async (t) => {
+test("quorate new --update: prints the next steps once the user has resolved a file conflict", async (t) => {
   const folder = await Folder.released(t, "kubernetes");
   folder.edit("kubernetes.yaml", "10Gi", "77Gi");
   const change = ["--update", "-n", "3", "--image", "registry.example/quorate:b"];
@@ -277,7 +277,7 @@ test("quorate new --update: Compose restarts one node at a time, and stops at th
   assert.doesNotMatch(ended.stdout, /exec n1 quorate status/u);
 });
 
-test("quorate new --update: when a Compose cluster shrinks, the printed steps remove surplus members before stopping their containers", async (t) => {
+test("quorate new --update: the steps to shrink a Compose cluster remove members before stopping them", async (t) => {
   const ended = await (await Folder.released(t, "compose")).run("--update", "-n", "3");
   const calls = (members: string, failing?: string): string[] =>
     dockerCalls(ended, members, failing).flatMap((call) => /remove n\d|^up/u.exec(call) ?? []);

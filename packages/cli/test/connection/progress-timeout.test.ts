@@ -19,7 +19,7 @@ function pollEachSecond(
   return ["wait", 1_000];
 }
 
-test("ProgressTimeout: never expires while there is progress and no total limit", () => {
+test("ProgressTimeout: without an overall deadline, keeps waiting as long as progress continues", () => {
   const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
     pollEachSecond(limits, (second) => String(Math.floor(second / 4))),

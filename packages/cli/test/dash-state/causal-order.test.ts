@@ -107,7 +107,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)", "n1 lost n3"]);
   });
 
-  it("dashboard: the end of a partition is listed before the reconnections, even if a node reports the end late", () => {
+  it("dashboard: lists a partition's end before the reconnections that it causes", () => {
     const cluster = new SyntheticCluster(THREE);
     const cut = (peer: string) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const;
     cluster.report();
@@ -122,7 +122,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed().slice(-2), ["cluster is no longer partitioned", "n2 found n1"]);
   });
 
-  it("dashboard: when a disconnect happened long before a node's crash, the two events are not reordered", () => {
+  it("dashboard: lists a disconnect before a crash that happened much later", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.pass(5_000);
@@ -130,7 +130,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("dashboard: when a node requests pre-votes twice, a rejection of the second request is listed after both requests", () => {
+  it("dashboard: lists a pre-vote rejection after the candidate's latest request", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };
@@ -164,7 +164,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
   });
 
-  it("dash --plain: when an event's cause has not been reported yet, the event is printed only after a short delay", () => {
+  it("dash --plain: waits briefly for an event's cause to arrive before printing the event", () => {
     const cluster = new SyntheticCluster(THREE);
     const printed: string[] = [];
     const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });

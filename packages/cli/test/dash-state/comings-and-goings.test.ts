@@ -72,7 +72,7 @@ test("dashboard: a rebuilt cluster is announced once, and the old cluster's term
   );
 });
 
-test("dashboard: detects a local cluster rebuilt with more nodes, even if a new node replies first", () => {
+test("dashboard: detects that the local cluster was rebuilt, even if an added node replies first", () => {
   const cluster = stopped();
   const address = addressOf("n4");
   cluster.input({ kind: "local", nodes: [{ id: "n4", address, state: "running", pid: 4 }] });
@@ -112,7 +112,7 @@ test("dashboard: a new node at a removed node's address is not reported as being
   assert.doesNotMatch(cluster.feed().join("\n"), /is back/u);
 });
 
-test("dashboard: after a full restart, the regained quorum is listed before the new commits", () => {
+test("dashboard: a restarted cluster's event feed shows 'regained its quorum' before any new commit", () => {
   const cluster = stopped();
   cluster.report(["n1"], { bootId: "new", uptimeMs: 2000 });
   const details = { firstIndex: 1046, lastIndex: 1046 };

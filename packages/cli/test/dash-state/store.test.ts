@@ -34,7 +34,7 @@ describe("dashboard state: events from before the dashboard connected", () => {
     assert.equal(cluster.state.feed[0]?.atMs, NOON - 8_000);
   });
 
-  it("dashboard: when past events are loaded, anything older than 12 hours is skipped, and so is every commit event", () => {
+  it("dashboard: loading the event history skips all commits and anything older than 12 hours", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const details = { firstIndex: 1, lastIndex: 9 };
     cluster.events(
@@ -133,7 +133,7 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.equal(said, "n3 is unreachable (no answer in time); n1 last heard from it 4.1 s ago");
   });
 
-  it("dashboard: when a node's boot ID changes, a restart is reported along with the node's lag in entries", () => {
+  it("dashboard: reports that a node has restarted, and how many entries it is behind", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.pass(12_000);
@@ -179,7 +179,7 @@ describe("dashboard state: the event feed", () => {
     assert.equal(cluster.feed().at(-1), "cluster committed entry 1045");
   });
 
-  it("dashboard: when a slower node reports commits that are already shown, they are not counted twice", () => {
+  it("dashboard: a commit is counted once, even if a slower node reports it again", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const commit = (id: string, firstIndex: number, lastIndex: number) => {
       const details = { firstIndex, lastIndex };
@@ -225,7 +225,7 @@ describe("dashboard state: the event feed", () => {
 });
 
 describe("dashboard state: quorum, leader and rates", () => {
-  it("dashboard: losing or regaining the quorum is reported, except while the dashboard is still connecting", () => {
+  it("dashboard: reports when the cluster loses and regains its quorum", () => {
     const cluster = new SyntheticCluster(THREE);
     for (const id of THREE) {
       cluster.report([id]);

@@ -58,7 +58,7 @@ describe("keymap", () => {
 });
 
 describe("dashboard actions triggered by key presses", () => {
-  it("dashboard: before an action takes a node down, a preview shows the remaining nodes and their failure tolerance", () => {
+  it("dashboard: before taking a node down, shows how many more failures the cluster could survive", () => {
     const effects = (ids: readonly string[], stopped: readonly string[]) => {
       const view = viewOf(ids, stopped);
       const row = view.rows[0];

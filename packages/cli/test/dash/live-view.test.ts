@@ -132,7 +132,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
   ]);
 });
 
-test("dashboard: on an 80x24 terminal, the Raft logs replace the diagram during a write, without flickering between the two views", async () => {
+test("dashboard: an 80x24 terminal shows the Raft logs instead of the diagram during a write", async () => {
   const watched = new LiveViewFixture(1);
   let pictures = "";
   for (let frame = 0; frame < 28; frame++) {

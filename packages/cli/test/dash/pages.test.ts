@@ -8,7 +8,7 @@ import { mouseTargets } from "../../src/dash/controls/mouse.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
 import { eventOf } from "./synthetic.ts";
 
-test("dashboard rewind: moves back and forward by step or by election while the cluster keeps changing", () => {
+test("dashboard rewind: the user can step back and forward through the cluster's past states", () => {
   const { press, cluster } = afterFailover();
   const leaderAfter = (...keys: string[]) => press(...keys).view.report.leader?.id ?? null;
   assert.deepEqual(
@@ -64,7 +64,7 @@ test("dashboard: a command shows its effect before it runs, and is refused when 
   }
 });
 
-test("dashboard: when previewing a node removal or a partition, voters with full disks do not count towards the quorum", () => {
+test("dashboard: quorum warnings treat voters with full disks as unavailable", () => {
   const { press, cluster, screen, commands } = driven();
   cluster.report(["n4", "n5"], { storageState: "full" });
   press("d");

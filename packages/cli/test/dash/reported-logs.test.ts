@@ -19,12 +19,12 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 
-test("dashboard: current-term entries that only a follower has reported so far are also shown in the leader's log", () => {
+test("dashboard: fills in the leader's newest log entries from a follower's report", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
   for (const line of lines) assert.match(line, /│7┃7│7│ /u);
 });
 
-test("dashboard: the leader's log does not include a follower's extra entries from an earlier term", () => {
+test("dashboard: does not draw a follower's stale entries in the leader's log", () => {
   const lines = leaderLines({
     commitIndex: 1000,
     lastLogTerm: 6,
@@ -33,7 +33,7 @@ test("dashboard: the leader's log does not include a follower's extra entries fr
   for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
 });
 
-test("dashboard: when a follower's status is newer than the leader's, the leader is shown with the follower's higher log indexes", () => {
+test("dashboard: updates the leader's log indexes from a follower's more recent status", () => {
   const figuresWith = (follower: Partial<NodeStatus>, leader: Partial<NodeStatus> = {}) => {
     const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
     cluster.report(cluster.ids, leader);

@@ -249,7 +249,7 @@ describe("dash: on a terminal", () => {
 });
 
 describe("dash: key bindings", () => {
-  it("pressing x shows the effect of killing the selected node, and kills it only after y", async (t) => {
+  it("pressing x asks for confirmation before killing the selected node", async (t) => {
     const { terminal, processes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press("jj");

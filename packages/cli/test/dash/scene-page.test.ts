@@ -201,7 +201,7 @@ test("dashboard: identical requests from two nodes are drawn as one arrow that m
   assert.ok(late.indexOf("◄") < early.indexOf("◄"));
 });
 
-test("live view: at 60 columns, words are dropped before log indexes and other numbers", () => {
+test("live view: log indexes stay visible on a 60-column screen", () => {
   const scene = { ...PAGES["figure-7"], messages: [request("n1", "n2", "entries 10-11")] };
   const screen = draw(scene, { columns: 60, rows: 13 }).join("\n");
   assert.match(screen, /4 +5 +6 +7 +8 +9 +10 +11 +12/u);

@@ -113,7 +113,7 @@ describe("dashboard screens: a cluster under load", () => {
     assert.match(screen(), /leads term 7.*\n.*committed \D*1055/u);
   });
 
-  it("bursts of connection events are merged on the first page, but a connection warning stays visible", () => {
+  it("the overview page merges connection events into one line, but shows a warning separately", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     for (const id of ["n1", "n3", "n4", "n5"]) {
       const connected = [1, 2].map((at) =>

@@ -106,7 +106,7 @@ test("the sequence diagram distinguishes requests, refusals and losses, and scro
   assert.match(await after("W", "6"), /client +n1 +n2 +n3/u);
 });
 
-test("the slow-motion and sequence pages fit every size with their captions, and print no control characters", async () => {
+test("the slow-motion and sequence pages fit terminals from 40x8 to 200x60", async () => {
   const { after, at } = withEpisodes();
   const hostile = withEpisodes([withHostileText(ELECTION)]);
   for (const keys of [["e", "right", "right", "right"], ["6"]]) {

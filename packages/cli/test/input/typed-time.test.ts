@@ -51,7 +51,7 @@ test("parseTime: uses the local time zone unless the input names a zone", () => 
   }
 });
 
-test("parseTime: a time without a date uses today's date in that time's zone", () => {
+test("parseTime: the date defaults to today in the input's time zone", () => {
   assert.equal(parsedIn("Pacific/Auckland", "03:00"), "2026-11-20T14:00:00Z");
   assert.equal(parsedIn("Pacific/Auckland", "03:00Z"), "2026-11-20T03:00:00Z");
 });

@@ -45,7 +45,7 @@ test("Raft demo: without the current-term commit rule, Figure 8 shows an old-ter
   );
 });
 
-test("Raft demo: when the current-term commit rule is off, Figure 8's captions say that the leader commits an old entry by counting replicas", () => {
+test("Raft demo: the captions of Figure 8 explain how a faulty leader commits an entry from an old term", () => {
   const moments = figure8.steps.map(({ frameAt }) => frameAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);

@@ -70,7 +70,7 @@ for (const [writer, asWritten] of WRITERS) {
     assert.deepEqual(readdirSync(directory, { recursive: true }), before);
   });
 
-  test(`a copied cluster.json${writer}: deleting the copy keeps the original's data`, (context) => {
+  test(`a copied cluster.json${writer}: deleting the duplicate cluster keeps the original cluster's data`, (context) => {
     const stateRoot = stateRootIn(context);
     const outside = join(temporaryFolder(context), "data");
     const places = { demo: join(stateRoot, "demo"), far: outside };
@@ -98,7 +98,7 @@ for (const [writer, asWritten] of WRITERS) {
   });
 }
 
-test("when a cluster folder has been both copied and renamed, the renamed folder is recognized as the original", (context) => {
+test("a renamed cluster folder still counts as the original, even if a copy exists", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   cpSync(directory, join(stateRoot, "a-copy"), { recursive: true });
@@ -106,7 +106,7 @@ test("when a cluster folder has been both copied and renamed, the renamed folder
   assert.deepEqual([kindOf(stateRoot, "renamed"), kindOf(stateRoot, "a-copy")], ["own", "copy"]);
 });
 
-test("when two copies of a deleted cluster folder exist, starting the cluster is refused until one copy is moved away", (context) => {
+test("a cluster refuses to start if its original folder is gone and two copies remain", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const name of ["one", "two"]) cpSync(directory, join(stateRoot, name), { recursive: true });

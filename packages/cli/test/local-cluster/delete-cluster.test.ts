@@ -96,7 +96,7 @@ test("deleting a cluster: core dumps and crash reports are deleted too", (contex
   assert.deepEqual(readdirSync(stateRoot), []);
 });
 
-test("deleting a cluster: nodes with damaged databases are deleted if they are in the cluster's own folder", (context) => {
+test("deleting a cluster: removes the cluster's folder even if the databases in it are damaged", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const id of ["n1", "n2"]) {
@@ -121,7 +121,7 @@ test("deleting a cluster: an external data directory is kept if nothing shows wh
 });
 
 for (const moved of ["nodes", "nodes/n1", "nodes/n1/data"]) {
-  test(`deleting a copied cluster: keeps the original's data when both share ${moved} by symlink`, (context) => {
+  test(`deleting a copied cluster: keeps the original's data even if ${moved} is a shared symlink`, (context) => {
     const stateRoot = temporaryFolder(context);
     const { directory } = storeCluster(stateRoot, "demo");
     const disk = join(temporaryFolder(context), "disk");

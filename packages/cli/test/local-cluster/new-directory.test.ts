@@ -70,7 +70,7 @@ test("up --dir: refuses another cluster's folder, or a folder inside a node's da
   assert.equal(file.directory, join(elsewhere, "free"));
 });
 
-test("up --dir: accepts a folder with unrelated files left after a cluster was deleted", async (context) => {
+test("up --dir: reuses a deleted cluster's folder even if unrelated files remain in it", async (context) => {
   const { elsewhere, create } = await createFixture(context);
   const before = await create("demo", elsewhere);
   const notes = join(elsewhere, "nodes", "n1", "notes");

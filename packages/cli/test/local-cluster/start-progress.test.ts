@@ -44,7 +44,7 @@ test("start progress: the progress file is ignored unless it is valid and from t
   assert.equal(readStartProgress(runningNode(context, "n1", null)), null);
 });
 
-test("when a node's process refuses connections, the node is shown as starting only if that process has never replied", (context) => {
+test("an unreachable node is shown as starting only if its process has never replied", (context) => {
   const node = runningNode(context, "n1", null);
   assert.equal(inferStartProgress(node, null)?.percent, 0);
   assert.ok(node.run !== null);

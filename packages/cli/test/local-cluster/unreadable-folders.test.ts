@@ -27,7 +27,7 @@ import {
 import { withoutRights } from "./without-rights.ts";
 import { storeCluster } from "./stored-folders.ts";
 
-test("another user's unreadable cluster is reported with the reason, and other clusters still open", (context) => {
+test("an unreadable cluster folder is reported, and does not stop other clusters from opening", (context) => {
   const stateRoot = temporaryFolder(context);
   chmodSync(stateRoot, 0o755);
   const theirs = storeCluster(stateRoot, "theirs").directory;

@@ -51,7 +51,7 @@ test("-o simple in a pipe: prints tab-separated rows without headings, and keeps
   assert.equal(stdout.text, "n1\t7\t\nnode-2\t1024\tpaused\n");
 });
 
-test("-o simple: when output is piped, a table that is meant for humans is still printed with headings", () => {
+test("-o simple: a human-readable table keeps its headings when output is piped", () => {
   const { printer, stdout } = printerOn(false, "simple");
   printer.table(TABLE, "readable");
   assert.equal(stdout.text.split("\n")[0], "NODE    TERM  NOTE");

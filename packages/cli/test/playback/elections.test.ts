@@ -117,7 +117,7 @@ test("election replay: gives a reason for every role change and refused vote und
   assert.ok(refusals > 0);
 });
 
-test("election replay: when a node that refused a vote has no trace, the refusal is shown without a reason", () => {
+test("election replay: shows no reason for a refused vote if the voter's trace is missing", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   const [behind = "", ahead = ""] = real.running.filter((id) => id !== leader);
@@ -138,7 +138,7 @@ test("election replay: when a node that refused a vote has no trace, the refusal
   );
 });
 
-test("election replay: if re-executing a trace gives different outputs, the recorded steps are shown without explanations", () => {
+test("election replay: omits its explanations if the Raft core cannot reproduce the trace", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.cluster.block(leader, real.running.find((id) => id !== leader) ?? "");
@@ -164,7 +164,7 @@ test("election replay: if re-executing a trace gives different outputs, the reco
   assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);
 });
 
-test("election replay: when a forged vote is inserted into a node's trace, the replay does not show a false election win", () => {
+test("election replay: a forged vote in a trace does not make the candidate appear to win", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.drops = ({ type }) => type === "RequestVoteReply";
@@ -180,7 +180,7 @@ test("election replay: when a forged vote is inserted into a node's trace, the r
   assert.doesNotMatch(text, /wins term 2/u);
 });
 
-test("election replay: omits earlier pre-votes that failed to unseat the leader", () => {
+test("election replay: omits failed pre-votes from before the leader died", () => {
   const real = new TracedCluster({ seed: 2, size: 3 });
   const leader = real.settle();
   const [cut = ""] = real.running.filter((id) => id !== leader);
@@ -200,7 +200,7 @@ test("election replay: omits earlier pre-votes that failed to unseat the leader"
   assert.ok((steps.at(-1)?.offsetMs ?? Infinity) < 200);
 });
 
-test("election replay: when nodes were down during a long election, their traces are reported as missing or partial", () => {
+test("election replay: reports gaps in the traces of nodes that were down during the election", () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const [other = ""] = real.running.filter((id) => id !== leader);
@@ -258,7 +258,7 @@ test("election replay: a five-node failover collapses to a few steps, without me
   }
 });
 
-test("election replay: the steps of an election without pre-votes can also be collapsed", () => {
+test("election replay: the condensed view also works for an election without pre-votes", () => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const real = new TracedCluster({ seed, size: 5, plainElections: true, delayMaxMs: 10 });
     const leader = real.settle();

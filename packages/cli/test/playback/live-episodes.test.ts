@@ -185,7 +185,7 @@ test("election replay: shows the unfinished election when there is no quorum", a
   assert.equal(gaps.length, 2);
 });
 
-test("dashboard: when a node refuses a trace request or the wrong node answers, the trace is reported as missing", async () => {
+test("dashboard: explains why it could not fetch a node's trace", async () => {
   const real = new TracedCluster({ seed: 4, size: 3 });
   const leader = real.settle();
   const [refusing = "", balanced = ""] = real.running.filter((id) => id !== leader);
@@ -207,7 +207,7 @@ test("dashboard: when a node refuses a trace request or the wrong node answers, 
   );
 });
 
-test("the dashboard refetches an election's traces when a missing node connects later", async () => {
+test("the dashboard fetches a node's missing election trace once that node connects", async () => {
   const real = new TracedCluster({ seed: 5, size: 3 });
   const first = real.settle();
   const [next = "", late = ""] = real.running.filter((id) => id !== first);
@@ -244,7 +244,7 @@ test("the dashboard discards captured elections when the cluster is rebuilt", as
   assert.equal((await watched.find("election")).title, `${leader} wins term 1`);
 });
 
-test("election replay: when an election follows a long outage, the timestamp shows when the election was won", async () => {
+test("election replay: shows when the election was won, not when the preceding outage began", async () => {
   const real = new TracedCluster({ seed: 8, size: 3 });
   real.settle();
   const watched = new EpisodesFixture(real);
@@ -257,7 +257,7 @@ test("election replay: when an election follows a long outage, the timestamp sho
   assert.ok(wonAtMs > restartMs && wonAtMs < real.nowMs);
 });
 
-test("dashboard: when election traces were fetched before the new leader's first commit, they are fetched again", async () => {
+test("dashboard: fetches an election's traces again if they lack the new leader's first commit", async () => {
   const real = new TracedCluster({ seed: 9, size: 3 });
   const first = real.settle();
   const watched = new EpisodesFixture(real);
@@ -283,7 +283,7 @@ test("a trace request does not time out when a busy node takes four seconds to r
   assert.deepEqual((await watched.find("election")).gaps, []);
 });
 
-test("election replay: when the leader's exit makes an election timer expire early, the caption says 'shortened timer'", async () => {
+test("election replay: a caption says that the election timer was shortened after the leader died", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new EpisodesFixture(real);
@@ -295,7 +295,7 @@ test("election replay: when the leader's exit makes an election timer expire ear
   assert.doesNotMatch(text, /its timer expires/u);
 });
 
-test("election replay: a message loss is attributed to a partition only if the dashboard knew of the partition at the time", async () => {
+test("election replay: blames a lost message on a partition only if the dashboard saw that partition", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new EpisodesFixture(real);

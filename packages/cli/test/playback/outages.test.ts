@@ -19,7 +19,7 @@ function absenceOfN1(traced: string[]) {
   return outages.annotate(episode as unknown as Episode).unavailableNodes?.get("n1");
 }
 
-test("election replay: when a leader hands over and exits, it is drawn as down only if its trace is missing", () => {
+test("election replay: after a leadership transfer, shows the old leader as down if its trace is missing", () => {
   const down = { condition: "down", term: 1, lastIndex: 8, commitIndex: 8 };
   assert.deepEqual(absenceOfN1(["n2"]), down);
   assert.equal(absenceOfN1(["n1", "n2"]), undefined);

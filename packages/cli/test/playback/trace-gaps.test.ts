@@ -55,7 +55,7 @@ function gapsIfFirstTraceEndsAt(endMs: number): string[] {
   return coverage.findGaps(NODES).map(({ text }) => text);
 }
 
-test("trace gaps: a complete trace is not reported as partial when another node's clock is ahead", () => {
+test("trace gaps: clock skew between nodes does not make a complete trace look incomplete", () => {
   assert.deepEqual(gapsIfFirstTraceEndsAt(1150), []);
 });
 

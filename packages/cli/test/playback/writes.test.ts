@@ -117,7 +117,7 @@ test("write replay: picks the last client write, ignoring later internal entries
   }
 });
 
-test("write replay: when the leader's trace ends before the latest write, the previous write is replayed", () => {
+test("write replay: shows the previous write if the latest one is missing from the leader's trace", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.write(leader);

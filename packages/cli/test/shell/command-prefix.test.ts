@@ -56,7 +56,7 @@ test("suggested commands start with 'npx quorate' when the CLI runs through npx 
   assert.equal(detectCommandPrefix({ ...started, workingDirectory: within }), "npx quorate");
 });
 
-test("command hints use the shell-quoted script path if neither PATH nor npx finds the program", (context) => {
+test("suggested commands use the script's full path if neither PATH nor npx finds quorate", (context) => {
   const root = join(temporaryFolder(context), "it's here");
   const { script, elsewhere } = installed(root);
   const found = detectCommandPrefix({

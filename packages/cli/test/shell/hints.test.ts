@@ -45,7 +45,7 @@ test("hints: a key that looks like a flag is not mistaken for a cluster option",
   assert.equal(named.rewrite("quorate get 'a b' --name 'x y'"), "quorate get 'a b' --name 'x y'");
 });
 
-test("hints: --endpoints is repeated in suggested client commands, but not in quorate up", () => {
+test("hints: suggested client commands include the user's --endpoints flag, but 'quorate up' does not", () => {
   const named = hints("quorate");
   named.setEndpoints(["10.0.0.1:7001", "[::1]:7001"]);
   assert.equal(
@@ -63,7 +63,7 @@ test("hints: text that mentions quorate without being a command is left unchange
   }
 });
 
-test("hints: examples in help text get the invocation prefix, but no --name", () => {
+test("hints: help examples are rewritten to use 'npx quorate', without adding --name", () => {
   const named = hints();
   named.setCluster("ux");
   const text = "Usage: quorate [options]\n  quorate up -n 5\n  zcat x.gz | quorate check-history -";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("'quorate bench failover': after isolating the leader or killing a follower, leaves a healthy cluster and no test keys", async (context) => {
+test("'quorate bench failover': leaves the cluster healthy and deletes its test keys", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
   const failOver = async (flag: string) => {

@@ -252,7 +252,7 @@ await app.apply("positive");`,
   assertCompilesStrictly("caller.ts");
 });
 
-test("installed package: the client's types accept null option values without breaking wrapper functions written for version 0.4", () => {
+test("installed package: TypeScript wrappers written for the 0.4 client still compile", () => {
   writeProgram(
     "wrapper.ts",
     `import { QuorateClient, type PutOptions, type QuorateClientOptions } from "quorate/client";

@@ -88,7 +88,7 @@ async function change({ auth }: QuorateClient, changes: readonly AuthChange[]): 
   });
 }
 
-test("commands and library methods have the same effects", async (context) => {
+test("CLI commands have the same effects as the matching client library methods", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--secure");
   const credentials = join(quorate.stateHome, "root.creds");

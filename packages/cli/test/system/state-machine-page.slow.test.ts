@@ -143,7 +143,7 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   await transfer();
 });
 
-test("single-node cluster: a restart runs the application module only once, and a broken module is rejected without data loss", async (t) => {
+test("single-node cluster: a restart rejects a broken application module without losing data", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const runs = join(quorate.stateHome, "runs");
   const count = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(runs)}, "x")`;
@@ -186,7 +186,7 @@ test("when a rolling upgrade changes the application's hash function and hashVer
   assert.equal(status.match(/"applicationHash": ?"1:/gu)?.length, 3);
 });
 
-test("'quorate up' and 'quorate restart' accept an application module that needs the node's real name in order to load", async (t) => {
+test("'quorate up' and 'quorate restart' accept an application that reads the node's name while loading", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const lookUp = '({ n1: "a", n2: "b" })[process.argv[process.argv.indexOf("--name") + 1]].length';
   await quorate.up("-n", "2", "--app", ledgerWith(quorate, "ledger", `setting: ${lookUp}`));
@@ -232,7 +232,7 @@ test("member replace: when the application module fails to load for the new memb
   await transfer();
 });
 
-test("quorate restart: the application module is first test-loaded under a node name that no real node uses", async (t) => {
+test("quorate restart: checks the application module first, using a dummy node name", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   await quorate.up("-n", "1", "--app", ledgerWith(quorate, "ledger", ""));
   await quorate.succeed("add-node", "n0");

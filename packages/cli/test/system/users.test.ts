@@ -114,7 +114,7 @@ test("the user and role commands manage access on a secure cluster", async (cont
   );
 
   await context.test(
-    "user passwd: when a password is piped in with a BOM and CRLF, the user can log in with that password",
+    "user passwd: the CLI strips a BOM and CRLF from a piped password",
     async () => {
       const added = await quorate.run(
         ["user", "add", "alice", "--password-stdin"],

@@ -75,7 +75,7 @@ test("--config supplies the members, the cluster ID and a key path relative to t
   assert.equal((await choose(["--credentials", SHOP])).target?.clusterKey, undefined);
 });
 
-test("flags override environment variables, and explicit credentials override a configuration's cluster key", async () => {
+test("connection flags take precedence over environment variables", async () => {
   const cases: readonly (readonly [readonly string[], object, string])[] = [
     [[], { QUORATE_CREDENTIALS: SHOP }, "from QUORATE_CREDENTIALS; from QUORATE_CREDENTIALS"],
     [["--config", CONFIG, "--credentials", SHOP], {}, "from --config; from --credentials"],

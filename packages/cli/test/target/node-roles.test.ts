@@ -35,7 +35,7 @@ test("a member with a generated ID suffix can be selected by its name alone, unl
   assert.throws(() => resolve("n3", "n3.old"), /there is no node "n3"/u);
 });
 
-test("the CLI finds a stopped node's last role in the node's log file, ignoring a step-down during shutdown", (context) => {
+test("the CLI reads a stopped node's last role from its log file", (context) => {
   const folder = temporaryFolder(context);
   const won = { event: "electionWon", term: 2 };
   const handover = [

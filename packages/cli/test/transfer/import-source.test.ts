@@ -81,7 +81,7 @@ test("import: incomplete etcd output, as from --limit or --keys-only, causes a w
   ]);
 });
 
-test("import: the line length limit for Quorate exports does not apply to single-line etcd output", async () => {
+test("import: accepts etcd output that is a single line of several megabytes", async () => {
   const value = Buffer.alloc(1024 * 1024, "v").toString("base64");
   const kvs = ["YQ==", "Yg==", "Yw==", "ZA==", "ZQ=="].map((key) => ({ key, value }));
   const { keys } = await read(etcd(`,"kvs":${JSON.stringify(kvs)}`).trimEnd());

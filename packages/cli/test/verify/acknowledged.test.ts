@@ -25,7 +25,7 @@ test("lost-write check: a different value at the acknowledged revision counts as
   assert.notEqual(acknowledged.lossAt("k", found("z", 3)), null);
 });
 
-test("lost-write check: an unacknowledged value may appear in the store only if it came from a write with an unknown outcome", () => {
+test("lost-write check: allows an unacknowledged value only if its write had an unknown outcome", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "a", 3);
   assert.notEqual(acknowledged.lossAt("k", found("b", 4)), null);

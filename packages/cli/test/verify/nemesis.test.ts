@@ -10,7 +10,7 @@ import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";
 import { Nemesis } from "../../src/verify/nemesis.ts";
 
-test("quorate verify: the recovery time after a fault is recorded even if a write succeeds before the fault injection call returns", async (context) => {
+test("quorate verify: records the recovery time even if writes resume before inject() returns", async (context) => {
   const availability = new Availability(realTimeMs());
   const controller = new AbortController();
   const monitor = new ClusterMonitor({ endpoints: [], rule: "a test", cluster: null }, 1);

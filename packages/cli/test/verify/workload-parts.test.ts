@@ -33,7 +33,7 @@ test("round-robin picker: an item that the caller puts back is returned again at
   assert.equal(round[2], first);
 });
 
-test("round-robin picker: when the caller keeps putting one item back, the other items still get equal turns", () => {
+test("round-robin picker: putting one item back repeatedly does not starve the others", () => {
   const dice = new Dice("1");
   const rotation = new Rotation(["a", "b", "impossible"]);
   const used: string[] = [];
@@ -72,7 +72,7 @@ test("history recording: rounding timestamps to microseconds never makes one cli
   assert.deepEqual(clock.record({ callMs: 1.5009, returnMs: 2 }), { call: 1500, return: 2000 });
 });
 
-test("availability tracker: measures the longest gap between acknowledged writes, and the time until a newly sent write succeeds", async () => {
+test("availability tracker: measures the longest write outage and the time until writes resume", async () => {
   const availability = new Availability(0);
   assert.equal(availability.longestGapMs(500), 500);
   availability.acknowledged(10, 100);

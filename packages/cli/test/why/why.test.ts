@@ -48,7 +48,7 @@ test("'quorate why not-committed' explains an entry that has too few replicas, d
   );
 });
 
-test("'quorate why no-leader': names missing peer connections as the cause, citing only events since the last election", () => {
+test("'quorate why no-leader': names missing peer connections as the cause", () => {
   const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
   const evidence = evidenceOf({ n1: { peers }, n2: { role: "follower" } });
   evidence.events.set("n3", [

@@ -58,7 +58,7 @@ test("history: a key's changes are listed with timestamps, and revisionAt maps e
   await scene.until(body());
 });
 
-test("history: a paged listing in a namespace omits other namespaces' changes and any write made after the listing began", async (scene) => {
+test("history: a namespace lists only its own changes, across several pages", async (scene) => {
   const client = await clientIn(scene, ["n1"]);
   const space = client.namespace("app/");
   const keys = Array.from({ length: 1100 }, (_, at) => String(1000 + at));

@@ -22,7 +22,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
   }
 });
 
-test("backup: when members' states diverge, the backup holds the majority's state, or is marked as disputed if no majority agrees", async (scene) => {
+test("backup: saves the majority's state if one member has diverged", async (scene) => {
   let created = 0;
   const cluster = await scene.cluster({
     applicationOf: () => {

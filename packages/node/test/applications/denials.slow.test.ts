@@ -88,7 +88,7 @@ test("revoked access: a watch, an election observer and a lease survive a short 
   assert.equal(await leaseOf(), lease);
 });
 
-test("revoked access: a lock is lost at once, and watches and election observers fail after their timeouts", async (scene) => {
+test("revoked access: the user's locks, watches and election observers fail with 'permissionDenied'", async (scene) => {
   const { shop, revoke } = await setUp(scene);
   const denied = { code: "permissionDenied" };
   const lock = await scene.until(shop.lock("lock"));

@@ -23,7 +23,7 @@ const HOLDERS: Record<string, (client: QuorateClient, name: string) => Promise<H
 };
 
 for (const [kind, hold] of Object.entries(HOLDERS)) {
-  test(`${kind}: after a process pause, the abort signal shows the lease's expiry before any timer fires`, async (scene) => {
+  test(`${kind}: the abort signal immediately reports a lease that expired during a process pause`, async (scene) => {
     const { endpoints } = await scene.cluster({ hosts: ["n1"] });
     const app = scene.program("app", { endpoints });
     const take = async (name: string) => (await scene.until(hold(app.client, name))).signal;
@@ -49,7 +49,7 @@ test("revert: a time in the future is refused", async (scene) => {
   await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
 });
 
-test("auth: requiring TLS while plaintext clients are connected gives a warning by default, and is refused with force: false", async (scene) => {
+test("auth: requireTls warns that it locks out the connected plaintext clients", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   scene.streams.setCertificate(
     "admin",

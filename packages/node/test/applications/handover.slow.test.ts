@@ -56,7 +56,7 @@ for (const order of ["before", "after"] as const) {
   });
 }
 
-test("lock: a client that waited without polling still notices when its lock key is deleted after the lock is acquired", async (scene) => {
+test("lock: after waiting for a lock, the new holder notices if its lock key is deleted", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = connect(scene, cluster, "holder");
   const lock = await scene.until(holder.lock("m"));

@@ -53,7 +53,7 @@ for (const [name, clients, each, syncMs, increment] of [
   });
 }
 
-test("hot key: updates of one key through different namespaces each run once and are applied in order", async (scene) => {
+test("hot key: updates of one key apply in order, even when sent through different namespaces", async (scene) => {
   const { client, other } = await setUp(scene, 20);
   const watch = other.watch("a/b/n", { startRevision: 1 });
   const names = [
@@ -158,7 +158,7 @@ test("hot key: a queued update that times out or is aborted fails, and is report
   assert.equal((await stored())?.value, 501);
 });
 
-test("hot key: queued updates do not time out when a slow read is followed by a slow commit", async (scene) => {
+test("hot key: queued updates succeed even if both the read and the commit are slow", async (scene) => {
   const { client, cluster, stored } = await setUp(scene);
   scene.streams.block("n1", "app");
   scene.after(3000, () => scene.streams.unblock("n1", "app"));
@@ -217,7 +217,7 @@ for (const functionMs of [0, 50, 300, 2000]) {
   });
 }
 
-test("hot key: an update that always conflicts still times out while the client's other updates succeed", async (scene) => {
+test("hot key: a client's successful updates do not stop its conflicting update from timing out", async (scene) => {
   const { client, other, sleep } = await setUp(scene);
   let isBusy = true;
   const steady = async (): Promise<void> => {
@@ -234,7 +234,7 @@ test("hot key: an update that always conflicts still times out while the client'
   await scene.until(stopped);
 });
 
-test("hot key: an invalid value is reported with the revision that stored it", async (scene) => {
+test("hot key: an 'invalidValue' error includes the value's modRevision", async (scene) => {
   const { client, stored } = await setUp(scene);
   const strict = client.json<number>(() => assert.fail("not a number"));
   const [, error] = await scene.until(
@@ -247,7 +247,7 @@ test("hot key: an invalid value is reported with the revision that stored it", a
 });
 
 for (let seed = 1; seed <= 8; seed++) {
-  test(`hot key: the reported outcomes of random updates match the stored value despite faults (${seed})`, async (scene) => {
+  test(`hot key: each update correctly reports whether it was applied, despite random faults (${seed})`, async (scene) => {
     const { random } = scene;
     const { cluster, clientOf, stored, sleep } = await setUp(scene, random.pick([0, 20]), [
       "n1",

@@ -4,7 +4,7 @@ import { test } from "./scene.ts";
 
 const VALUE = "x".repeat(2000);
 
-test("history: deleted values stay readable at old revisions, even after a failover or restart, until new keys need the space", async (scene) => {
+test("history: deleted values stay readable at old revisions until new keys need the space", async (scene) => {
   const cluster = await scene.cluster({ storeLimits: { ...STORE_LIMITS, maxBytes: 100_000 } });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const fill = (prefix: string): Promise<unknown> =>

@@ -68,7 +68,7 @@ test("client.lead: a waiting candidate leaves the queue when its client closes",
   await assert.rejects(candidate(b.client).ended, { code: "closed" });
 });
 
-test("client.lead: a waiting candidate leaves the queue even if its client closes during a failover", async (scene) => {
+test("client.lead: closing the client withdraws its candidacy, even during a failover", async (scene) => {
   const { cluster, a, b } = await setUp(scene);
   await scene.until(a.client.campaign("e", ""));
   candidate(b.client);

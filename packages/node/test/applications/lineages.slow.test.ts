@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("even if one member has never started, a client does not fail over to another cluster with the same name", async (scene) => {
+test("a client of a partly started cluster does not fail over to another cluster with the same name", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -57,7 +57,7 @@ test("cluster identity: a client refuses a new cluster's node that reuses a memb
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`client: on contacting the former ${first}, detects a re-created cluster, even if an initial member never started`, async (scene) => {
+  test(`client: detects a re-created cluster when it contacts the former ${first}`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -113,7 +113,7 @@ test("client: when another cluster's node takes over a member's address, writes 
   assert.equal(stranger.lineage.revision, 0);
 });
 
-test("each time the cluster is wiped and re-created, an idle client's first call fails and later calls succeed", async (scene) => {
+test("after the cluster is re-created, a client's next call fails and later calls succeed", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("k", "first"));

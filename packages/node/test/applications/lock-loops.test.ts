@@ -43,7 +43,7 @@ test("lock: calling release again on an old lock handle does not release a newer
   assert.notEqual(await holderLease(), undefined);
 });
 
-test("lock: once the application has read lock.key, the next acquisition uses a different key", async (scene) => {
+test("lock: the client does not reuse a lock key that the application has seen", async (scene) => {
   const { client, other } = await setUpLoop(scene);
   const keys = new Set();
   for (let turn = 0; turn < 2; turn += 1) {
@@ -56,14 +56,14 @@ test("lock: once the application has read lock.key, the next acquisition uses a 
   assert.equal(keys.size, 4);
 });
 
-test("lock: when a release fails, the lock still expires after the TTL, even if the client reuses one lease across acquisitions", async (scene) => {
+test("lock: a lock still expires after its TTL if release() fails", async (scene) => {
   const { client, other } = await setUpLoop(scene);
   const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
   await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));
   await scene.until(other.lock("m"), 5000);
 });
 
-test("lock: can be acquired again after another client revoked the reused lease", async (scene) => {
+test("lock: a client can lock again after another client revokes its lease", async (scene) => {
   const { client, other, holderLease } = await setUpLoop(scene);
   const lock = await scene.until(client.lock("m"));
   await scene.until(other.revokeLease(String(await holderLease())));
@@ -71,7 +71,7 @@ test("lock: can be acquired again after another client revoked the reused lease"
   assert.equal((await scene.until(client.lock("m"))).signal.aborted, false);
 });
 
-test("lock: under contention, releasing and re-queueing take about one log entry per acquisition", async (scene) => {
+test("lock: a contended lock costs about one log entry per acquisition", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("looper", { endpoints: cluster.endpoints });
   const takeTurns = async (count: number): Promise<void> => {

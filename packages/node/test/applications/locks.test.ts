@@ -18,7 +18,7 @@ test("lock: a holder keeps the lock even if each event loop turn takes a third o
   assert.equal(lock.signal.reason, undefined);
 });
 
-test("lock: when the lock is released after a waiter's read but before the waiter's watch starts, the release is not missed", async (scene) => {
+test("lock: a waiter gets the lock even if the holder releases it just before the waiter starts watching", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
@@ -85,7 +85,7 @@ test("lock: a holder keeps the lock while other clients saturate a slow link wit
   );
 });
 
-test("lock: a holder reconnects even if each event loop turn exceeds the connect timeout", async (scene) => {
+test("lock: a holder with a very slow event loop still reconnects and keeps the lock", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));

@@ -76,7 +76,7 @@ test("watch: stays on a healthy node when the client's own link is the bottlenec
   await scene.until(reading);
 });
 
-test("watch: leaves a partitioned member even if no key has changed", async (scene) => {
+test("watch: fails over from a partitioned member even if no key has changed", async (scene) => {
   const cluster = await scene.cluster();
   const isolated = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(isolated !== undefined);
@@ -88,7 +88,7 @@ test("watch: leaves a partitioned member even if no key has changed", async (sce
   assert.equal(connects, 2);
 });
 
-test("client-side cache: onStateChange is first called after the cache has finished opening, even if the initial load is slow", async (scene) => {
+test("client-side cache: does not call onStateChange until the cache is open", async (scene) => {
   const { app, writer } = await setUp(scene);
   await scene.until(writer.put("services/web/a", "1"));
   const json = (value: unknown) => app.sleep(7000).then(() => value);

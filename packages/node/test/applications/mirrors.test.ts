@@ -122,7 +122,7 @@ test("client-side cache: after a short disconnection, its state returns to 'curr
   assert.deepEqual(seen, ["disconnected 1", "current 2"]);
 });
 
-test("client-side cache: when the revisions missed during a disconnection were compacted, changes() reports each key's net change", async (scene) => {
+test("client-side cache: changes() reports each key's net change if the missed events were compacted", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   await scene.until(writer.put("c/same", "0"));
   const mirror = await scene.until(client.mirror(CONFIG));
@@ -262,7 +262,7 @@ test("client-side cache: opening fails on invalid options, an aborted signal or 
   await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "unreachable" });
 });
 
-test("client-side cache: when opened as a client's first call after the cluster was re-created, fails with a 'historyChanged' error", async (scene) => {
+test("client-side cache: opening fails once with 'historyChanged' after the cluster is re-created", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.get("c/a"));
   cluster.rebuild();
@@ -332,7 +332,7 @@ test("client-side cache: readers cannot mutate the maps, sets, dates or buffers 
   assert.deepEqual(bytes.entries()[0]?.value, Uint8Array.of(7));
 });
 
-test("client-side cache: copies a validator's result instead of freezing the application's own objects", async (scene) => {
+test("client-side cache: does not freeze the original objects that a validator returns", async (scene) => {
   const { client } = await setUp(scene);
   class Registry extends Map<string, number> {}
   const tags: string[] = [];

@@ -25,7 +25,7 @@ async function setUp(scene: Scene) {
 
 for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "all members now start" : "a different member is now missing";
-  test(`client: on first contact with a node, detects a re-created cluster, even if an original member never started (${rebuilt})`, async (scene) => {
+  test(`client: detects a re-created cluster even if an initial member never started (${rebuilt})`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.partition("app", [met]);
     const joinFirst = scene.partition("app", ["n1"]);
@@ -40,14 +40,14 @@ for (const hasOrigin of [false, true]) {
   });
 }
 
-test("client: when an initial member never started, failing over to an unfamiliar node is not mistaken for a re-created cluster", async (scene) => {
+test("client: can fail over to a node that it has never contacted, even if an initial member never started", async (scene) => {
   const { client, start, unmet, join } = await setUp(scene);
   await start(["n1", unmet]);
   join();
   assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
 });
 
-test("client: after connecting before the first election, can read from both running members, even if the third member never starts", async (scene) => {
+test("client: can read from either running member of a new cluster whose third member never starts", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   const joinPeers = scene.partition("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();

@@ -33,7 +33,7 @@ for (const clusterId of ["main", "other"]) {
   });
 }
 
-test("until all initial members have started, a client distinguishes clusters with the same name by their member lists", async (scene) => {
+test("a client tells two clusters with the same name apart, even before all their members have started", async (scene) => {
   const main = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of main.servers.slice(1)) server.start();
   await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
@@ -50,7 +50,7 @@ test("client: when the endpoints span two clusters, uses the cluster given by th
   assert.match(warnings.join(), /other at other:7001/u);
 });
 
-test("endpoints: when an unresponsive endpoint later turns out to belong to another cluster, the client warns once and keeps working", async (scene) => {
+test("endpoints: a working client only warns if it later finds another cluster at one of its endpoints", async (scene) => {
   const { main, other, endpoints } = await twoClusters(scene);
   const { client, name, warnings } = scene.program("app", { endpoints });
   const join = scene.partition(name, other.hosts);
@@ -65,7 +65,7 @@ test("endpoints: when an unresponsive endpoint later turns out to belong to anot
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 
-test("client: warns when the only responding node lists none of the client's other endpoints as members", async (scene) => {
+test("client: warns if the only node that responds seems to belong to a different cluster", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
   scene.partition(right.name, main.hosts.slice(1));
@@ -78,7 +78,7 @@ test("client: warns when the only responding node lists none of the client's oth
 });
 
 for (const clusterId of ["main", "other"]) {
-  test(`endpoints: the client ignores a leaderless node from another cluster (named ${clusterId}) that answers at a member's address`, async (scene) => {
+  test(`endpoints: the client ignores a stray node of another cluster (${clusterId}) at a member's address`, async (scene) => {
     const stray = await scene.cluster({ name: "stray", hosts: ["other", "gone", "n3"], clusterId });
     stray.stop();
     const main = await scene.cluster();
@@ -104,7 +104,7 @@ for (const clusterId of ["main", "other"]) {
 }
 
 for (const at of [0, 1, 2]) {
-  test(`endpoints: when n${at + 1} runs on an earlier cluster's data volume, a new client's first call still succeeds`, async (scene) => {
+  test(`endpoints: a new client can write even if n${at + 1} was started with an earlier cluster's data`, async (scene) => {
     const earlier = await scene.cluster({ name: "earlier", clusterId: "main" });
     earlier.stop();
     const main = await scene.cluster();
@@ -119,7 +119,7 @@ for (const at of [0, 1, 2]) {
   });
 }
 
-test("client: when the endpoints span two clusters, a put fails with a 'mixedClusters' error even if the member lists share an address", async (scene) => {
+test("client: detects that its endpoints span two clusters, even if the clusters share a member address", async (scene) => {
   const other = await scene.cluster({ name: "other", hosts: ["other", "second", "n3"] });
   other.servers[2]?.crash(true);
   const main = await scene.cluster();

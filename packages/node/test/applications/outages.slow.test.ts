@@ -40,7 +40,7 @@ for (const kind of OUTAGE_KINDS) {
   });
 }
 
-test("a lease's TTL does not run down during a quorum loss, even one that is shorter than the minimum TTL", async (scene) => {
+test("even a brief quorum loss does not count against a lease's TTL", async (scene) => {
   const cluster = await scene.cluster();
   const { client, lease } = await abandonKey(scene, cluster, 2000);
   await scene.runFor(660);
@@ -104,7 +104,7 @@ test("a write succeeds exactly once through an outage longer than its session's 
   assert.equal((await scene.until(put)).revision, 2);
 });
 
-test("a lock lost during an outage goes to the next waiter as soon as the cluster returns", async (scene) => {
+test("if a lock expires during an outage, the next waiter gets it as soon as the cluster is back", async (scene) => {
   const cluster = await scene.cluster();
   const client = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
   const lock = await scene.until(client("holder").lock("m", { ttlMs: 3000 }));

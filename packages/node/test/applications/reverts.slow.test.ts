@@ -114,7 +114,7 @@ revertTest(
 );
 
 revertTest(
-  "reverting keys to an earlier revision skips lock keys and keys whose leases have ended, but restores keys with live leases",
+  "a revert skips lock keys and keys whose leases have ended",
   {},
   async ({ client }) => {
     const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
@@ -194,7 +194,7 @@ revertTest(
 );
 
 revertTest(
-  "reverting maximum-size keys and values works by spilling them to an unlinked temporary file",
+  "a revert of maximum-size keys and values buffers them in a temporary file",
   ONE_NODE,
   async ({ client }) => {
     const space = client.namespace(Buffer.alloc(KEY_MAX_BYTES - 1, 0xff));
@@ -240,7 +240,7 @@ revertTest(
 );
 
 revertTest(
-  "reverting keys succeeds in a full store if deleting the unwanted keys frees enough space",
+  "reverting keys works in a full store if the revert itself frees enough space",
   SMALL,
   async ({ client }) => {
     const { revision: toRevision } = await client.put("app/port", "80");

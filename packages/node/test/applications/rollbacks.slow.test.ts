@@ -32,7 +32,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const order of ["before", "after"]) {
-  test(`a client-side cache discards rolled-back writes, even if their events arrive ${order} the client reaches the restored cluster`, async (scene) => {
+  test(`a client-side cache discards a rolled-back write that arrives ${order} the client notices the rollback`, async (scene) => {
     const { writer, client, rollBack, meetOther, fresh } = await setUp(scene);
     const mirror = await scene.until(client.mirror({ prefix: "flags/" }));
     const release = await rollBack(() => writer.put("flags/a", "undone"));
@@ -49,7 +49,7 @@ for (const order of ["before", "after"]) {
   });
 }
 
-test("when a cluster rollback undoes a lock release, a waiter does not get the lock, even if the release event arrives afterwards", async (scene) => {
+test("a waiting client does not get a lock whose release was rolled back", async (scene) => {
   const { writer, client, rollBack, meetOther } = await setUp(scene);
   const held = await scene.until(writer.lock("m", { ttlMs: 600_000 }));
   const waited = assert.rejects(client.lock("m", { ttlMs: 600_000, timeoutMs: 20_000 }), {
@@ -62,7 +62,7 @@ test("when a cluster rollback undoes a lock release, a waiter does not get the l
   await scene.until(waited, 20_000);
 });
 
-test("after a cluster rollback undoes a write, the client ignores the write's delayed acknowledgement and resends the write", async (scene) => {
+test("the client resends a write if the cluster is rolled back before the acknowledgement arrives", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: ["n1:7001"] });
   await scene.until(client.put("k", "1"));
@@ -83,7 +83,7 @@ test("after a cluster rollback undoes a write, the client ignores the write's de
 });
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  test(`a client detects that a ${hosts.length}-node cluster was rolled back, even if a new write immediately reuses the lost revision`, async (scene) => {
+  test(`a client detects the rollback of a ${hosts.length}-node cluster, even if the lost revision is reused`, async (scene) => {
     const cluster = await scene.cluster({ hosts });
     const { endpoints } = cluster;
     const { client } = scene.program("app", { endpoints });

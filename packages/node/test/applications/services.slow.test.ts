@@ -120,7 +120,7 @@ test("service registry: a running instance registers again after the cluster is 
   }
 });
 
-test("service registry: when a new instance has taken over a key, the old instance's expiry or deregistration leaves the key intact", async (scene) => {
+test("service registry: a replaced instance never removes its successor's key", async (scene) => {
   const { program, web, untilListed, untilState } = await setUp(scene);
   const dead = program("dead");
   await scene.until(dead.client.register("web", "dead", WEB_1));
@@ -147,7 +147,7 @@ test("service registry: a superseded instance registers again when its successor
   await untilState(old, "registered");
 });
 
-test("service registry: an instance is removed at once if its signal is aborted, but only after its TTL if the client is closed", async (scene) => {
+test("service registry: a registration ends when its signal is aborted or its client closes", async (scene) => {
   const { program, web, untilListed } = await setUp(scene);
   const { client } = program("app");
   const controller = new AbortController();

@@ -76,7 +76,7 @@ test("memory budget: a transaction is not proposed until there is memory for its
   assert.equal((await scene.until(large, 200)).revision, revision + 2);
 });
 
-test("when a transaction's reply needs more memory than estimated, the reply is delayed, and the transaction is applied only once", async (scene) => {
+test("a transaction is applied only once, even if its reply has to wait for memory", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
   const { revision } = await scene.until(client.put("grows", ""));
@@ -105,7 +105,7 @@ test("memory budget: one user's many watches do not stop another user from openi
   await untilFree(scene, cluster);
 });
 
-test("when a node drops a watch to free memory for connections, the client is notified and the watch later resumes", async (scene) => {
+test("a watch resumes after the node drops it to free memory", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { endpoints } = cluster;
   const { client } = scene.program("app", { endpoints });

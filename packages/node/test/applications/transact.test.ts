@@ -59,7 +59,7 @@ const LIMITED_RACES: readonly (readonly [string, number, ConcurrentWrite])[] = [
   ["a key beyond the limit is deleted", 1, (other) => other.delete("r/5")],
 ];
 for (const [what, attempts, meddle] of LIMITED_RACES) {
-  test(`transact: a callback that lists with a limit runs ${attempts} time(s) if ${what}`, async (scene) => {
+  test(`transact: a callback that calls list({ limit }) runs ${attempts} time(s) if ${what}`, async (scene) => {
     const { client, other } = await setUp(scene);
     await scene.until(other.txn({ success: [2, 3, 4, 5].map((at) => op.put(`r/${at}`, "")) }));
     const run = async (tx: Tx): Promise<number> => {

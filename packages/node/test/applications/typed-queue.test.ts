@@ -49,7 +49,7 @@ test("job queue state machine: with 50 waiting workers, each job is taken exactl
   );
 });
 
-test("job queue state machine: a RefusalError or invalid input fails only that call, and the log shows the call as refused", async (scene) => {
+test("job queue state machine: a refused or invalid call fails without affecting later calls", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application<typeof jobQueue>();

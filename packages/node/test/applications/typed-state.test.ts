@@ -139,7 +139,7 @@ test("typed state machine: an unserializable value is rejected in the initial st
   }
 });
 
-test("typed state machine: a state reference that is kept after its command has finished cannot modify the state", () => {
+test("typed state machine: a command cannot modify the state after returning", () => {
   const { run } = createMember({ lists: [] as number[][] });
   const own = [1];
   let leaked: number[][] = [];
@@ -164,7 +164,7 @@ test("typed state machine: __proto__ and constructor are ordinary keys", () => {
   }
 });
 
-test("typed state machine: after an upgrade adds a state field, loading an old snapshot and replaying the log give the same state", () => {
+test("typed state machine: a newly added field gets its initial value when an old snapshot is loaded", () => {
   const initial = { a: 0, added: 7, gone: 0 };
   const [old, replayed] = [createMember({ a: 0, gone: 0 }), createMember(initial)];
   for (const { run } of [old, replayed]) {
@@ -224,7 +224,7 @@ test("typed state machine: a call that the leader rejected stays rejected when a
   assert.deepEqual(next.hash(), old.hash());
 });
 
-test("typed state machine: when a handler mutates an argument that came from a schema default, later calls get the original default", () => {
+test("typed state machine: mutating a default argument does not affect later calls", () => {
   const schema = z.object({ log: z.array(z.number()) }).default({ log: [] });
   const application = defineApplication({}).command("add", schema, (_, { log }) => log.push(1))();
   application.apply(Buffer.from("add"));
@@ -246,7 +246,7 @@ test("typed state machine: when a constant object is stored in the state, mutati
   }
 });
 
-test("typed state machine: when a command creates an object, __proto__ and constructor behave as ordinary keys of that object", () => {
+test("typed state machine: __proto__ and constructor are ordinary keys in a newly created object", () => {
   const { run } = createMember({ user: {} as Record<string, { n?: number }> });
   for (const key of ["__proto__", "constructor"]) {
     run((state) => {
@@ -260,7 +260,7 @@ test("typed state machine: when a command creates an object, __proto__ and const
   }
 });
 
-test("typed state machine: when an old application version loads and saves a newer version's snapshot, unknown fields are preserved", () => {
+test("typed state machine: an old application version preserves snapshot fields that it does not know", () => {
   const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
   next.run((state) => state.added++);
   let snapshot = next.application.save();

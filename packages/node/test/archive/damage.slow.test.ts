@@ -78,7 +78,7 @@ async function checkOutcome(
   return false;
 }
 
-test("archive: when any stored object is damaged, a restore either yields exactly the right data or reports the damaged object", async () => {
+test("archive: restoring a damaged archive either gives the right data or names the damaged object", async () => {
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new SeededRandom(`damage ${seed}`);

@@ -54,7 +54,7 @@ test("archive: despite injected faults, a restored store has the same state hash
   assert.ok(hashes >= 20, `only ${hashes} hashes were compared`);
 });
 
-test("archive: after random workloads, a restored store has the live store's hash, in every store format version and across upgrades", async (t) => {
+test("archive: a restored store has the same hash as the original in every store format version", async (t) => {
   let hashes = 0;
   for (let seed = 1; seed <= 2 * NEWEST_LEVEL * FACTOR; seed++) {
     await t.test(`seed ${seed}`, async () => {

@@ -74,7 +74,7 @@ test("archive: a restore can stop at a revision between two writes of the same l
   );
 });
 
-test("archive: when one log entry expires several leases, a restore can stop at the revision of any single expiry", async () => {
+test("archive: a restore can stop partway through a log entry that expires several leases", async () => {
   const live = new LiveStore();
   for (const leaseId of ["1", "2", "3"]) {
     live.apply({ kind: "leaseGrant", leaseId, ttlMs: 5000 });
@@ -96,7 +96,7 @@ test("archive: when one log entry expires several leases, a restore can stop at 
   assert.equal((await archive.restore()).store.stateHash(), live.store.stateHash());
 });
 
-test("archive: a point-in-time restore includes all entries proposed by that time, however late they were archived", async () => {
+test("archive: a point-in-time restore selects entries by when they were proposed, not archived", async () => {
   const live = new LiveStore();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 5 });
@@ -159,7 +159,7 @@ test("archive: restoring the same revision gives identical bytes after the archi
   }
 });
 
-test("archive: when log entries are missing, revisions before the gap and from the next full backup onwards can still be restored", async () => {
+test("archive: revisions on both sides of a gap in the log can still be restored", async () => {
   const live = new LiveStore().puts(8);
   const gap = [5, 8] as const;
   const open = live.archive({ gap });
@@ -276,7 +276,7 @@ test("archive: a restore reads only the segments between the full backup and the
   assert.ok(reads < 70, `${reads} reads`);
 });
 
-test("when an archive holds several clusters, a restore uses the newest cluster, and fails if the choice is ambiguous", async () => {
+test("a restore picks the newest of several clusters in an archive", async () => {
   const archive = new LiveStore().puts(3).archive();
   const second = new LiveStore(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();
@@ -353,7 +353,7 @@ test("archive: an outage of the archive storage is not reported as corruption", 
   }
 });
 
-test("archive verification reports a missing full backup, unless the whole archive is being deleted during the check", async () => {
+test("archive verification reports a missing full backup", async () => {
   const bare = deleteObjects(archiveWithTimes(2), /snap$/u);
   assert.match(JSON.stringify(await checkArchive(bare)), /"spans":\[\].*no full backup/u);
   assert.match(
@@ -365,7 +365,7 @@ test("archive verification reports a missing full backup, unless the whole archi
   assert.deepEqual(await checkArchive(expiring), []);
 });
 
-test("archive: a point-in-time restore warns that changes may be missing if the archive's 'head' metadata object is lost", async () => {
+test("archive: a point-in-time restore warns of possible data loss if the 'head' object is missing", async () => {
   const { header, bypassed } = await deleteObjects(archiveWithTimes(2, 3), /head$/u).restore({
     timeMs: timeAt(2),
   });
@@ -386,7 +386,7 @@ test("archive: if the clock went backwards, a point-in-time restore fails and su
   }
 });
 
-test("archive: when two archivers have stored the same entries, the duplicates are not mistaken for a backward clock jump", async () => {
+test("archive: a restore does not mistake duplicate entries for a backward clock jump", async () => {
   const live = new LiveStore();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 1 }, live.archive({ segmentEntries: 5 }));

@@ -99,7 +99,7 @@ test("when client memory is exhausted, the heaviest user loses a connection so t
   assert.deepEqual([small.outcome, evicted], [null, ["a"]]);
 });
 
-test("memory budget: when deletes have used up the emergency reserve, a heavy user is evicted to make room for a light user", () => {
+test("memory budget: evicts a heavy user to make room for a light user once the reserve is used up", () => {
   const { clock, open, fill, evicted } = setUp();
   const app = open("app");
   app.charge("replies", 500 * KIB);
@@ -115,7 +115,7 @@ test("memory budget: when deletes have used up the emergency reserve, a heavy us
   assert.deepEqual(evicted, ["a"]);
 });
 
-test("a stalled connection is evicted when its user needs memory, but a slow connection is not", () => {
+test("the memory budget evicts a stalled connection, but not one that is merely slow", () => {
   for (const isReading of [true, false]) {
     const { clock, open, fill, evicted } = setUp();
     const readers = fill("app", "replies");

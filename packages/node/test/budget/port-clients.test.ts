@@ -19,20 +19,20 @@ function setUp() {
   return { connect, closed };
 }
 
-test("when a port reaches its connection limit, the heaviest user's connections are evicted until all users have equal shares", () => {
+test("at the connection limit, a node closes one user's connections to give another an equal share", () => {
   const { connect, closed } = setUp();
   assert.deepEqual([connect("hog", 20), connect("other", 20), connect("hog", 20)], [10, 5, 0]);
   assert.deepEqual(closed, ["hog 10", "hog 9", "hog 8", "hog 7", "hog 6"]);
 });
 
-test("PortClients: an administrator is admitted at the connection limit, even if each user has only one connection", () => {
+test("PortClients: at the connection limit, an administrator can displace a user's only connection", () => {
   const { connect, closed } = setUp();
   for (let at = 0; at < 10; at++) connect(`u${at}`, 1);
   assert.deepEqual([connect("late", 1), connect("root", 1, "privileged")], [0, 1]);
   assert.deepEqual(closed, ["u0 1"]);
 });
 
-test("PortClients: at the connection limit, a few unauthenticated clients may connect, but never evict a user", () => {
+test("PortClients: unauthenticated clients never evict a logged-in user at the connection limit", () => {
   const { connect, closed } = setUp();
   connect("hog", 10);
   connect("stranger", 10, "stranger");

@@ -33,7 +33,7 @@ function restarted(view: Partial<RaftView>, rows = new Map<string, PeerBoot>()):
   return testNode({ identity, rows, view: () => viewOf(view) }).participation;
 }
 
-test("disk rollback detection: a peer that has forgotten its vote is detected, unless the peer has moved to a later term", () => {
+test("disk rollback detection: catches a peer that has forgotten its vote in the current term", () => {
   const granted = { type: "RequestVoteReply", term: 3, voteGranted: true } as const;
   assert.match(lossAfter([granted], {}), /its vote for n1 in term 3/u);
   assert.match(lossAfter([granted], { term: 2 }), /had reached term 3/u);
@@ -43,7 +43,7 @@ test("disk rollback detection: a peer that has forgotten its vote is detected, u
   assert.match(lossAfter([requestVote("n2", 3)], {}), /its vote for n2/u);
 });
 
-test("when a peer has lost entries that it acknowledged, a disk rollback is reported, unless a newer leader may have truncated them", () => {
+test("a node reports a disk rollback when a peer has lost entries that the peer had acknowledged", () => {
   const replies = [10, 9].map((matchIndex) => appendReply({ term: 3, matchIndex }));
   assert.match(lossAfter(replies, { lastIndex: 9 }), /entry 10, and its log ends at 9/u);
   assert.equal(lossAfter(replies, { lastIndex: 10 }), "nothing");
@@ -66,7 +66,7 @@ test("rollback detection: losing state that was never durable does not count as 
   assert.match(lossAfter(messages, { votedFor: "n2" }), /entry 1,/u);
 });
 
-test("when a peer shows that a running node has lost acknowledged entries, that node permanently stops taking part in Raft", () => {
+test("a running node leaves Raft for good once it learns that it has lost acknowledged entries", () => {
   const rows = new Map<string, PeerBoot>();
   const view = { currentTerm: 3, lastLogIndex: 5 };
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
@@ -78,7 +78,7 @@ test("when a peer shows that a running node has lost acknowledged entries, that 
   assert.match(restarted(view, rows).exclusion?.message ?? "", /acknowledged entry 6/u);
 });
 
-test("when a node has lost acknowledged entries through known log damage, the loss is not mistaken for a disk rollback", () => {
+test("a node does not mistake known log damage for a disk rollback", () => {
   const node = restarted({ currentTerm: 3, lastLogIndex: 2, voteFloor: { index: 5, term: 3 } });
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   node.checkReply(clientHello({ acknowledged }));

@@ -17,7 +17,7 @@ async function startSite(t: TestContext, size: number): Promise<CopySite> {
 }
 
 // Rules: 36
-test("when a node's disk is rolled back to a time when the node was the only voter, the node steps down permanently", async (t) => {
+test("a node steps down permanently if its disk is rolled back to when it was the only voter", async (t) => {
   const site = await startSite(t, 1);
   const { leadingHost: first } = site;
   const image = first.data.copy();

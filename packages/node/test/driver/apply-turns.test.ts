@@ -90,7 +90,7 @@ const EXPIRY = entriesOf(
   6500,
 );
 
-test("RaftDriver: when an entry scans many keys, applying it is spread over many event loop turns, and reads wait until it is done", () => {
+test("RaftDriver: yields to the event loop while applying entries that scan many keys", () => {
   const bench = new Bench(["n1"]);
   const { driver, machine } = bench;
   bench.leadAlone();
@@ -120,7 +120,7 @@ test("RaftDriver: when an entry scans many keys, applying it is spread over many
   assert.equal(driver.lastApplied, commitIndex + 1);
 });
 
-test("RaftDriver: when a follower applies entries slowly, its log stays bounded, writes are not delayed, and it eventually catches up", () => {
+test("RaftDriver: a slow follower's backlog of unapplied entries stays bounded", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
   for (const id of cluster.ids) cluster.start(id);
   const leaderId = cluster.leader();
@@ -155,7 +155,7 @@ test("EntryApplier: installing a snapshot discards the backlog of unapplied entr
   assert.ok(!applier.hasBacklog);
 });
 
-test("EntryApplier: when many leases expire together, incremental and all-at-once processing give the same revisions and hash", () => {
+test("EntryApplier: expiring many leases in steps gives the same state as expiring them all at once", () => {
   const [whole, parts] = [new KvStateMachine(), new KvStateMachine()];
   for (const entry of LEASED) whole.apply(entry);
   const hashBefore = whole.stateHash();
@@ -204,7 +204,7 @@ test("EntryApplier: after a large entry, old key versions are cleaned up increme
   assert.ok(!machine.isSweepBehind && turns.length > 1, turns.join());
 });
 
-test("EntryApplier: slow application commands are spread over event loop turns by a time budget", () => {
+test("EntryApplier: yields to the event loop more often when application commands are slow", () => {
   const turnsAt = (costMs: number): number => {
     let nowMs = 0;
     const apply = (): Uint8Array => {

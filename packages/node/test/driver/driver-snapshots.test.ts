@@ -189,7 +189,7 @@ test("snapshots: a follower that restarts after installing a snapshot catches up
   assert.equal(eventsWith(cluster, "sending").length, 1, cluster.told.join());
 });
 
-test("snapshots: three lagging followers catch up even if the write rate exceeds a third of the snapshot transfer rate (§7)", () => {
+test("snapshots: three lagging followers all catch up under heavy write load (§7)", () => {
   const { cluster, leader, stragglers } = withStragglers(3, BUSY);
   // Reads are slow enough for two transfers to overlap.
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
@@ -197,7 +197,7 @@ test("snapshots: three lagging followers catch up even if the write rate exceeds
   writeUntilCaughtUp(cluster, stragglers);
 });
 
-test("snapshots: when one follower stops catching up after its snapshot transfer, a second follower still gets a snapshot", () => {
+test("snapshots: a stuck follower does not keep another follower from getting a snapshot", () => {
   const { cluster, stragglers } = withStragglers(2, BUSY);
   const [first, second] = startInOrder(cluster, stragglers);
   loseEntriesTo(cluster, first);
@@ -239,7 +239,7 @@ test("snapshots: a follower installs the snapshot it is verifying, even if the l
   assert.ok(cluster.told.includes(`${straggler}: installed ${snapshotIndex}`), cluster.told.join());
 });
 
-test("snapshots: under write load, when transfers to one follower always arrive corrupt, another follower still gets its snapshot (§7)", () => {
+test("snapshots: repeated corrupt transfers to one follower do not starve another follower (§7)", () => {
   const { cluster, stragglers } = withStragglers(2, {
     ...BUSY,
     isSound: (_bytes, id) => id !== stragglers[0],
@@ -352,7 +352,7 @@ test("snapshots: when a leader steps down, it compacts the log entries that it h
   cluster.runUntil("the next", () => driver.snapshotStatus().index > snapshotIndex);
 });
 
-test("snapshots: when a snapshot becomes due while another is being taken, it starts afterwards without needing a new write (§7)", () => {
+test("snapshots: an overdue snapshot starts once the previous one ends, even without new writes (§7)", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1024 * KIB });
   const { driver, machine } = cluster.start("n1");
   machine.tape = Buffer.alloc(3500 * KIB);

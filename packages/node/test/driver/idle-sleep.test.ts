@@ -94,7 +94,7 @@ function recordRun(seed: number, createCore?: CreateCore): string[] {
   return trio.history;
 }
 
-test("when idle nodes skip timer ticks, the timing of their messages, disk syncs and replies does not change", () => {
+test("idle nodes behave the same whether or not they skip timer ticks", () => {
   for (let seed = 1; seed <= 8; seed++) {
     const sleepless = recordRun(seed, (...given) => new SleeplessCore(...given));
     assert.ok(sleepless.length > 100);
@@ -114,7 +114,7 @@ test("in an idle cluster, the leader wakes once per heartbeat, and the followers
   );
 });
 
-test("when an idle node postpones timer ticks, its trace still records them, and never with a wrong timestamp", () => {
+test("an idle node's trace records postponed timer ticks without distorting their times", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
   const trio = new Trio((...given) => {

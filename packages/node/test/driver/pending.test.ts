@@ -81,7 +81,7 @@ test("PendingProposals: after leadership is lost, an undecided proposal times ou
   assert.equal(pending.size, 0);
 });
 
-test("PendingProposals: proposals never time out while the node leads in their term", () => {
+test("PendingProposals: a proposal never times out as long as the node remains leader", () => {
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   pending.noteLeadership(2, 1);
@@ -98,7 +98,7 @@ test("PendingProposals: a proposal from an earlier term times out even if the no
   assert.deepEqual([...outcomes.keys()], ["old"]);
 });
 
-test("PendingProposals: when a proposal's entry is overwritten locally, the outcome is unknown, because peers may still have the entry", () => {
+test("PendingProposals: a proposal's outcome is unknown if a newer proposal takes its log index", () => {
   const { outcomes, propose } = proposals();
   propose("old", 4, 2);
   propose("new", 4, 5);

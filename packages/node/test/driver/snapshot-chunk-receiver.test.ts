@@ -100,7 +100,7 @@ test("SnapshotChunkReceiver: a chunk at the wrong offset is answered with the ex
   assert.equal(scene.calls.length, 0, "it is not written twice");
 });
 
-test("when a follower already has a whole snapshot file from an interrupted transfer, a new transfer completes after the first chunk", () => {
+test("a snapshot transfer completes after one chunk if the follower already has the whole file", () => {
   const scene = new IntakeFixture();
   const file = scene.files.create(
     { lastIncludedIndex: 40, lastIncludedTerm: 4, snapshotId: "a" },
@@ -203,7 +203,7 @@ test("SnapshotChunkReceiver: a snapshot is accepted only once it fits on the dis
   }
 });
 
-test("SnapshotChunkReceiver: when the commit index reaches a received snapshot's index during verification, the snapshot is not installed", () => {
+test("SnapshotChunkReceiver: discards a snapshot that becomes obsolete while it is being verified", () => {
   const scene = new IntakeFixture();
   for (const offset of [0, 100, 200]) {
     scene.take(piece(offset));

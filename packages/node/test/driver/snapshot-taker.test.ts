@@ -147,7 +147,7 @@ test("SnapshotTaker: a transfer to a follower delays the next snapshot, up to a 
 });
 
 // Rules: 41
-test("SnapshotTaker: while a large snapshot is being sent, the log may grow to that snapshot's size (Raft §7)", () => {
+test("SnapshotTaker: sending a large snapshot raises the log size that triggers the next one (Raft §7)", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 10_000;
   assert.equal(scene.takingAfter(7, 9000), null);
@@ -169,7 +169,7 @@ test("SnapshotTaker: a small state is snapshotted only when the log reaches the 
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
-test("log entries that share memory with the state machine do not count toward the log size that triggers a snapshot", () => {
+test("log entries do not trigger a snapshot while they share memory with the state machine", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -177,7 +177,7 @@ test("log entries that share memory with the state machine do not count toward t
   assert.equal(scene.takingAfter(2, 1), 2);
 });
 
-test("when the log reaches 16 times its size limit, a snapshot is taken even if the entries share memory with the state machine", () => {
+test("a log at 16 times its size limit triggers a snapshot, even if that would free no memory", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 15_000;
   assert.equal(scene.takingAfter(1, 15_000), null);
@@ -185,7 +185,7 @@ test("when the log reaches 16 times its size limit, a snapshot is taken even if 
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("a leader may keep a longer log for a lagging follower if the log's entries share memory with the state machine", () => {
+test("a leader keeps more log entries for a lagging follower if they take no extra memory", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
@@ -209,7 +209,7 @@ test("SnapshotTaker: a log at 4 times its limit is compacted, even while the sta
   assert.equal(scene.takingAfter(2, 100), 2);
 });
 
-test("SnapshotTaker: an explicitly configured log limit is not extended for a growing state", () => {
+test("SnapshotTaker: takes a snapshot at the user's configured log limit, even while the state is growing", () => {
   for (const limit of [LIMIT / 2, 2 * LIMIT]) {
     const scene = new TakerFixture(limit);
     scene.machine.grownBytes = limit;
@@ -233,7 +233,7 @@ test("SnapshotTaker: delays a snapshot while the state machine is freeing memory
   assert.equal(scene.taker.takingIndex, 1);
 });
 
-test("while the state machine is freeing memory, a due snapshot is postponed, but only until the log has doubled in size", () => {
+test("a snapshot waits while the state machine frees memory, unless the log doubles in size", () => {
   const scene = new TakerFixture();
   scene.machine.isFreeing = true;
   for (const [first, bytes] of [
@@ -306,7 +306,7 @@ test("when a commit takes more than twice as long as usual, the node pauses the 
   assert.equal(continuesAfter(underLoad(50, 5), 11), true, "a small one is soon over");
 });
 
-test("when a node has paused writing a snapshot because commits stalled, it writes the next chunk as soon as commits resume", () => {
+test("a node continues writing a paused snapshot as soon as commits resume", () => {
   const scene = underLoad(70, 5);
   assert.equal(continuesAfter(scene, 20), false);
   scene.apply(100, 0);

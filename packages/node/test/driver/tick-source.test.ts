@@ -76,7 +76,7 @@ test("TickSource: after a long pause, only a bounded burst of the missed ticks i
 });
 
 // Rules: 7
-test("TickSource: a timer tick waits for pending messages to be read only if that tick would start an election", () => {
+test("TickSource: lets the node read pending messages before a tick that would start an election", () => {
   const logs = [1, 2].map((ticksUntilElection) => {
     const bench = createBench();
     bench.source.start();
@@ -135,7 +135,7 @@ function createIdleBench(): Bench & { readonly hear: () => void } {
   return { ...bench, source, hear };
 }
 
-test("TickSource: when an idle node has skipped ticks, it catches up on them before handling the next message or tick", () => {
+test("TickSource: an idle node catches up on skipped ticks as soon as it wakes", () => {
   const bench = createIdleBench();
   run(bench, 45);
   bench.hear();

@@ -16,7 +16,7 @@ function twoNodes(): SnapshotCluster {
   return cluster;
 }
 
-test("snapshots: when a joining node takes a snapshot before it knows the cluster configuration, the snapshot is discarded", () => {
+test("snapshots: a joining node keeps no snapshot of its own before it knows the membership", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runUntilEqual("n2");
@@ -35,7 +35,7 @@ test("snapshots: no snapshot starts while an entry is partly applied", () => {
   assert.deepEqual(cluster.told, ["n1: taken 2"]);
 });
 
-test("snapshots: when a newer snapshot replaces the file that is about to be sent, the chunks carry the newer snapshot's index", () => {
+test("snapshots: if a snapshot is replaced just before a transfer, the leader sends the new snapshot's index", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runFor(100);

@@ -4,7 +4,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import { assertCounts, EmbeddedMembers, LONG_TIMEOUT } from "./embedded-members.ts";
 import { countIn, FATAL, FatalCounters } from "./lost-reply.ts";
 
-test("when the leader dies before replying to an application command, every member applies the command once, with the same context", async (t) => {
+test("every member applies an application command once, even if the leader dies before replying", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const counters = new FatalCounters();
   const nodes = await members.startThree(() => ({ counter: counters.create() }));

@@ -102,7 +102,7 @@ test("startNode: when a member's data directory is wiped, the member cannot rest
   await assertCounts([a, d], 2);
 });
 
-test("startNode: a node on a stale copy of a data directory stops, and the error explains when to delete the copy", async (t) => {
+test("startNode: a node stops with an explanation if its data directory is a stale copy", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const [, , c] = await members.startThree();
   const [data, image] = [join(members.folder, "c"), join(members.folder, "image")];
@@ -121,7 +121,7 @@ test("startNode: a node on a stale copy of a data directory stops, and the error
   );
 });
 
-test("when wiped members have bootstrapped a second cluster, they shut down as soon as a member with the original data returns", async (t) => {
+test("wiped members that formed a second cluster shut down when an original member returns", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   await Promise.all((await members.startThree()).map((node) => node.stop()));
   for (const id of ["a", "b"]) members.wipe(id);

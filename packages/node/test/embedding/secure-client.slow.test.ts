@@ -117,7 +117,7 @@ test("a user limited to one prefix can use locks, elections and discovery under 
   await assert.rejects(client.register("web", "here", LONG), denied);
 });
 
-test("when a user may access only one key prefix, the client's health checks do not disconnect that user's idle watch", async (t) => {
+test("the client's health checks do not break the watch of a user with limited permissions", async (t) => {
   await addUser("quiet");
   const credentials = join(temporaryFolder(t), "quiet.creds");
   await issue("quiet", credentials);
@@ -147,7 +147,7 @@ test("when a user may access only one key prefix, the client's health checks do 
   );
 });
 
-test("revoking a user's role fails both a held lock and a waiting lock call with a 'permissionDenied' error", async (t) => {
+test("revoking a user's role gives 'permissionDenied' to both the holder of a lock and its waiter", async (t) => {
   const [client] = await userWithFile(t, "locker");
   const lock = await client.lock("locker/lock", LONG);
   const ended = assert.rejects(client.lock("locker/lock", LONG), { code: "permissionDenied" });

@@ -13,7 +13,7 @@ import { startCluster } from "../../src/embedding/index.ts";
 /** Its window lasts for months, so the puts of a test share a lease. */
 const TTL = { ttlMs: 1e12 };
 
-test("puts with a TTL still succeed after the user loses access to the lease that earlier puts shared", async (t) => {
+test("a user can still put keys with a TTL after losing access to a shared lease", async (t) => {
   await using cluster = await startCluster({ size: 1, secure: true });
   const { endpoints } = cluster;
   const platform = steppedPlatform();

@@ -33,7 +33,7 @@ async function follower(scene: Scene) {
   return { call, halfClosed, count, isolate: () => scene.partition(id, others) };
 }
 
-test("after a client half-closes its connection, a follower forwards the client's write to the leader only within a short grace period", async (scene) => {
+test("a follower stops forwarding a client's writes shortly after the client half-closes its connection", async (scene) => {
   const { halfClosed, count } = await follower(scene);
   const prompt = await scene.until(halfClosed().unary("Put", pair("prompt")));
   const late = await scene.until(halfClosed(600).unary("Put", pair("late")));
@@ -63,7 +63,7 @@ test("a partitioned member does not forward a write whose client disconnected du
   assert.equal(await count(), 1);
 });
 
-test("etcd Election: when a client cancels a Campaign call at a partitioned leader and campaigns elsewhere, the newer value is kept", async (scene) => {
+test("etcd Election: a cancelled Campaign call does not overwrite the value of a later call", async (scene) => {
   const frontEnds: FrontEnd[] = [];
   const cluster = await scene.cluster({
     etcd: {

@@ -79,7 +79,7 @@ async function connectHttp2(t: TestContext, ackWaitMs = GENEROUS_MS) {
   return { client, seen, stopWaiting, sendSplit, untilRequests };
 }
 
-test("a URL as the HTTP/2 :authority is accepted, before or after the client's SETTINGS acknowledgement", async (t) => {
+test("the server accepts a URL in the HTTP/2 :authority header, before or after the SETTINGS ACK", async (t) => {
   const first = request(1, URL_AUTHORITY);
   for (const frames of [
     [ACK, first],
@@ -95,7 +95,7 @@ test("a URL as the HTTP/2 :authority is accepted, before or after the client's S
   }
 });
 
-test("the malformed :authority of etcd client 3.5.0 is accepted on any request of a connection", async (t) => {
+test("the server accepts etcd client 3.5.0's malformed :authority header on every request", async (t) => {
   for (const authority of MARKED_AUTHORITIES) {
     const { client, seen, sendSplit, untilRequests } = await connectHttp2(t);
     await sendSplit(request(1, authority), ACK);
@@ -107,7 +107,7 @@ test("the malformed :authority of etcd client 3.5.0 is accepted on any request o
   }
 });
 
-test("an invalid :authority is rewritten even if the HTTP/2 session starts before the first request", async (t) => {
+test("the server repairs an invalid :authority header even if the client's first request comes late", async (t) => {
   const pinging = await connectHttp2(t);
   pinging.client.write(frame(6, 0, 0, Buffer.alloc(8)));
   const idle = await connectHttp2(t);
@@ -119,7 +119,7 @@ test("an invalid :authority is rewritten even if the HTTP/2 session starts befor
   }
 });
 
-test("when a client does not acknowledge the HTTP/2 SETTINGS frame, its request is buffered only up to a time and size limit", async (t) => {
+test("the server does not wait forever for a client to acknowledge the HTTP/2 SETTINGS frame", async (t) => {
   const silent = await connectHttp2(t, 1);
   silent.client.write(request(1, URL_AUTHORITY));
   await silent.untilRequests(1);

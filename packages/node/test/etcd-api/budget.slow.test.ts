@@ -159,7 +159,7 @@ budgetTest("a user's request with too many elements is refused before it is deco
 });
 
 budgetTest(
-  "etcd API: a call's memory counts against the caller's budget only until the call ends, even if the connection stays open",
+  "etcd API: a cancelled call returns its memory to the user's budget",
   async (t) => {
     const session = await openSession(t, ANONYMOUS);
     const holder = createClient(t);
@@ -274,7 +274,7 @@ budgetTest(
 );
 
 budgetTest(
-  "an unauthenticated client that does not read replies gets backpressure, and uses no memory meant for logged-in users",
+  "an anonymous client's unread replies take no memory from logged-in users",
   async (t) => {
     const session = await openSession(t, ANONYMOUS, { initialWindowSize: 0 });
     const requests = Buffer.concat(
@@ -419,7 +419,7 @@ budgetTest(
 );
 
 budgetTest(
-  "when a health probe's keep-alive connection reaches the login deadline, it is closed only after the next reply",
+  "after the login deadline, a health probe gets one more reply before its connection closes",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...ANONYMOUS, keepAlive: true });

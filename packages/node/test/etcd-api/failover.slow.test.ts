@@ -92,7 +92,7 @@ test("etcd writes: a write whose reply was lost in a leader crash is answered wi
   await cluster.restart(leader);
 });
 
-test("etcd writes: when the deduplication session is evicted, a write with an unknown outcome times out, and later writes succeed", async () => {
+test("etcd writes: an unanswered write times out if its session is evicted before the retry", async () => {
   const leader = await cluster.leader();
   await clientAt(leader, 2).call("Put", pair("before"));
   const { put } = await putWithoutReply(leader, "doubt");
@@ -130,7 +130,7 @@ test("etcd reads: after a write through a lagging follower, a serializable read 
   assert.deepEqual([text(reply.kvs[0]?.value), revisionOf(reply)], ["new", revision]);
 });
 
-test("etcd Lock: when a client cancels and retries a call, a late write from the first call does not delete the retry's lock key", async () => {
+test("etcd Lock: a cancelled call does not delete the lock key that its retry is using", async () => {
   const leader = await cluster.leader();
   const [slow, quick, name] = [clientAt(leader, 1), clientAt(leader, 2), bytes("late")];
   const [held, lease, other] = [await grant(slow), await grant(slow), await grant(slow)];

@@ -10,7 +10,7 @@ import { silentLogger } from "../../src/reports/log.ts";
 import { PortSecurity } from "../../src/security/port-security.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 
-test("etcd port: when a new user connects at the connection limit, the user with the most connections loses one connection", async (t) => {
+test("etcd port: at the connection limit, a new user takes a slot from the user with the most connections", async (t) => {
   const setup = { clusterId: "test", tls: null, isSecure: false, stack: systemStack };
   const security = new PortSecurity({ ...setup, log: silentLogger() });
   const users = ["hog", "hog", "hog", "hog", "other"];

@@ -6,7 +6,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const PUT = 'POST /v3/kv/put HTTP/1.0\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}';
 
-test("without a leader, a JSON put is retried only until its client half-closes the connection", async (t) => {
+test("the server stops retrying a JSON put once the client half-closes the connection", async (t) => {
   await using cluster = await startEtcdCluster({ size: 2 });
   const [server, endpoint = ""] = [cluster.servers[0], cluster.endpoints[0]];
   await cluster.halt(1);

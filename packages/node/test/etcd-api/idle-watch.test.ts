@@ -91,7 +91,7 @@ class CompactedStore extends WatchedStore {
   }
 }
 
-test("a watch on unchanged keys can resume from a compacted revision, provided that the compaction was automatic rather than manual", () => {
+test("automatic compaction does not prevent a watch on unchanged keys from resuming", () => {
   const store = new CompactedStore();
   store.put("config");
   store.age();
@@ -111,7 +111,7 @@ test("a watch on unchanged keys can resume from a compacted revision, provided t
   assert.deepEqual(store.resume("config", 4), ["6 put config"]);
 });
 
-test("Watch: after loading a snapshot in a store format older than version 7, a watch from a compacted revision is cancelled", () => {
+test("Watch: in store format version 6, a watch cannot resume from a compacted revision after a restart", () => {
   const store = new CompactedStore(6);
   store.age();
   assert.deepEqual(store.resume("a", 2), []);
@@ -119,7 +119,7 @@ test("Watch: after loading a snapshot in a store format older than version 7, a 
   assert.deepEqual(store.resume("a", 2), ["compacted"]);
 });
 
-test("a watch on unchanged keys can resume after a compaction, even if a very large number of other keys were deleted", () => {
+test("an idle watch can resume after many unrelated keys are deleted and compacted", () => {
   const store = new CompactedStore();
   const locks = times(3 * SPANS_MAX, (at) => `l/${(at * 7919) % 100_003}`);
   const services = ["services/eu/a/1", "services/eu/c/1"];
@@ -144,7 +144,7 @@ test("a watch on unchanged keys can resume after a compaction, even if a very la
   }
 });
 
-test("Watch: when a watch on a large range resumes after a compaction, the range is scanned in steps and no concurrent change is missed", () => {
+test("Watch: a watch on a large range misses no change while it resumes after a compaction", () => {
   const store = new CompactedStore();
   store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
@@ -163,7 +163,7 @@ test("Watch: when a watch on a large range resumes after a compaction, the range
   assert.equal(times(20, () => store.pull(watcher)).flat()[0], `${changed} put k/00000`);
 });
 
-test("Watch: when watches on large ranges catch up during ongoing compaction, each range is scanned only once", () => {
+test("Watch: compaction does not force a lagging watch to rescan its key range", () => {
   const store = new CompactedStore();
   store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
@@ -188,7 +188,7 @@ test("Watch: when watches on large ranges catch up during ongoing compaction, ea
   assert.ok(workOf(times(20, (at) => `k/..k0${at}`)) < 30 * alone);
 });
 
-test("when a watch asks for previous values that are compacted, a put is delivered without prev_kv, but a delete cancels the watch", () => {
+test("a prev_kv watch is cancelled if a deleted key's previous value has been compacted", () => {
   const store = new CompactedStore();
   for (const key of ["a", "b", "b"]) store.put(key);
   store.delete("a");
@@ -199,7 +199,7 @@ test("when a watch asks for previous values that are compacted, a put is deliver
   assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
 });
 
-test("when compaction merges deleted keys into ranges to save memory, those ranges do not cover unrelated key prefixes", () => {
+test("compaction's summary of deleted keys does not cover unrelated key prefixes", () => {
   const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
     [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
     [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],
@@ -264,7 +264,7 @@ class History {
   }
 }
 
-test("Watch: on random histories, a resumed watch either gets every event or is cancelled", () => {
+test("Watch: a resumed watch never silently skips an event, despite random writes and compactions", () => {
   const seen = { idle: 0, rebuilt: 0, cancelled: 0 };
   for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`idle watch ${seed}`);
@@ -313,7 +313,7 @@ test("Watch: on random histories, a resumed watch either gets every event or is 
   assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));
 });
 
-test("Watch: on random histories, resumed watches that share a range scan get every event or are cancelled", () => {
+test("Watch: resumed watches never silently miss an event when they share a range scan", () => {
   const seen = { complete: 0, cancelled: 0 };
   for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`shared proofs ${seed}`);

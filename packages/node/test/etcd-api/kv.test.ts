@@ -149,7 +149,7 @@ test("etcd Txn: a read-only transaction appends nothing to the log", async () =>
   assert.ok((cluster.servers[0]?.status().lastLogIndex ?? Infinity) < before + 20);
 });
 
-test("etcd Range: a large range that is read in batches gives one reply, counted and sorted as a whole", async () => {
+test("etcd Range: counting and sorting cover all keys, even when the node reads them in batches", async () => {
   const KEYS = 21_000;
   const keyOf = (at: number): string => `big/${String(at).padStart(5, "0")}`;
   // 7919 is a prime, so the values are a permutation.

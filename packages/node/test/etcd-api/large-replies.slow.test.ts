@@ -67,7 +67,7 @@ async function startUnreadCall(
 
 await fill(client, 1);
 
-test("when a client stops reading a large Range reply, little is buffered, and a compaction does not change the reply's revision", async (t) => {
+test("a client that pauses during a large Range reply still gets the original values after a compaction", async (t) => {
   const calls = await Promise.all(
     times(8, async () => startUnreadCall(await rawSession(t, endpoint), under("k"))),
   );
@@ -83,7 +83,7 @@ test("when a client stops reading a large Range reply, little is buffered, and a
   await untilReleased();
 });
 
-test("when a client pauses reading a large RangeStream, little is buffered, and the stream completes despite a compaction", async (t) => {
+test("a node buffers little of a large RangeStream while the client is not reading", async (t) => {
   await fill(client, 3);
   const session = await rawSession(t, endpoint);
   const [call, cancelled] = [
@@ -170,7 +170,7 @@ test("large replies: LeaseTimeToLive lists all of a lease's keys, or fails if th
   await untilReleased();
 });
 
-test("large replies: a delete's prev_kvs survive a compaction, and do not count against the memory budget", async (t) => {
+test("large replies: a delete returns all its prev_kvs even if the store is compacted mid-reply", async (t) => {
   await fill(client, 5);
   const call = rawCall(await rawSession(t, endpoint), "/etcdserverpb.KV/DeleteRange");
   await once(call.end(DeleteRangeRequest.frame({ ...under("k"), prevKv: true })), "response");

@@ -92,7 +92,7 @@ test("an auth token takes precedence over the client certificate in identifying 
   await assert.rejects(unknown.call("Range", { key }), { code: Code.permissionDenied });
 });
 
-test("when a user's password changes, existing watches are cancelled and old tokens stay invalid, even if the user is recreated", async () => {
+test("a password change cancels the user's watches and invalidates their old tokens", async () => {
   const [admin, bob] = [createClient(0, ADMIN), createClient(1)];
   await addShopper(admin, "bob");
   await bob.authenticate("bob", "first");
@@ -147,7 +147,7 @@ test("a node's certificate is valid for localhost and for the host advertised to
   assert.deepEqual(members[0]?.clientUrls, ["https://db.example:2379"]);
 });
 
-test("an auth token stays valid on all members after the issuing member dies, until that member is removed", async () => {
+test("an auth token survives its issuer's crash, but not its issuer's removal from the cluster", async () => {
   await createClient(0, ADMIN).call("UserGrantRole", { user: "alice", role: "operator" });
   const leader = await cluster.leader();
   const first = createClient(leader);

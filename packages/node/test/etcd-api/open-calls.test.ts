@@ -4,7 +4,7 @@ import type { MethodName } from "@quorate/wire/etcd";
 import { type OpenCall, OpenCalls } from "../../src/api/etcd/transport/calls/open-calls.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
-test("etcd API: a require-leader stream is admitted during an election, but not after a long time without a leader", () => {
+test("etcd API: a require-leader stream survives a short election, but not a long time without a leader", () => {
   const clock = new SimClock();
   let hasLeader = false;
   const calls = new OpenCalls({ clock, electionTimeoutMs: 300, hasLeader: () => hasLeader });
@@ -36,7 +36,7 @@ test("etcd API: a require-leader stream is admitted during an election, but not 
   }
 });
 
-test("etcd API: when a member stops applying entries, it ends open watches and rejects new ones, but accepts writes and keep-alives", () => {
+test("etcd API: a member ends its watches and refuses new ones when it stops applying entries", () => {
   const calls = new OpenCalls({
     clock: new SimClock(),
     electionTimeoutMs: 300,

@@ -142,7 +142,7 @@ test("the etcd API enforces user permissions", async (t) => {
   );
 
   await t.test(
-    "indirect access through prev_kv, leases, compares or nested transactions also needs permission",
+    "a user cannot bypass key permissions through prev_kv, leases, compares or nested transactions",
     async () => {
       const tls = await cluster.addUser("blind");
       const other = Buffer.from("other");
@@ -182,7 +182,7 @@ test("the etcd API enforces user permissions", async (t) => {
   );
 
   await t.test(
-    "permissions work for ranges that start just after a maximum-length key, as in pagination",
+    "permissions work for a range whose start is a maximum-length key plus a zero byte",
     async () => {
       const tls = await cluster.addUser("pager");
       const longest = "p".repeat(4096);

@@ -66,7 +66,7 @@ test("etcd port: until the cluster is initialized, a node answers health probes 
   await assert.rejects(client.call("Put", { key }), NotSentError);
 });
 
-test("etcd port: open streams end with an error when the node stops, or when they require a leader and the quorum is lost", async () => {
+test("etcd port: a keep-alive stream can fail with 'server stopped' or 'no leader'", async () => {
   const settings = { "heartbeat-ms": 20, "election-timeout-ms": 150 };
   await using cluster = await startEtcdCluster({ settings });
   const leader = await cluster.leader();

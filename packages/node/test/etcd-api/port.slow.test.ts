@@ -109,7 +109,7 @@ test("JSON gateway: an error has etcd's body format and HTTP status", async () =
   assert.equal((await send("/v3/kv/put", '{"key":"YQ=="}', { headers })).status, 403);
 });
 
-test("JSON gateway: for backward compatibility, nonstandard requests are accepted, such as those that set several fields of a oneof", async () => {
+test("JSON gateway: accepts nonstandard requests for backward compatibility", async () => {
   const [key, value] = [base64("json/oneof"), base64("v")];
   const zeros = { version: 0, create_revision: 0, mod_revision: 0, value: "", lease: 0 };
   const success = [{ request_range: { key }, request_put: { key, value }, request_txn: {} }];

@@ -32,7 +32,7 @@ const list = { requestRange: under("ids") };
 const allAreNew = { ...under("ids"), target: CompareTarget.VERSION, version: 1 };
 const noneIsNew = { ...allAreNew, result: CompareResult.NOT_EQUAL };
 
-test("etcd Txn: a read-only transaction may return as many keys as a Range, from any nested branch", async () => {
+test("etcd Txn: a nested read-only transaction can return as many keys as a Range request", async () => {
   const past = revisionOf(await client.call("Put", pair("state", "old")));
   const revision = revisionOf(await client.call("Put", pair("state", "new")));
   const old = { requestRange: { key: bytes("state"), revision: past } };
@@ -57,7 +57,7 @@ test("etcd Txn: a read-only transaction may return as many keys as a Range, from
   await assert.rejects(client.call("Txn", { compare: [allAreNew], success: [future] }), /future/u);
 });
 
-test("etcd Txn: a read-only branch may return a very large reply, even if the branch that is not taken contains a write", async () => {
+test("etcd Txn: a read-only branch may return a very large reply, even if the other branch has a write", async () => {
   const write = { requestPut: pair("written") };
   const reply = await client.call("Txn", {
     compare: [noneIsNew],
@@ -74,7 +74,7 @@ test("etcd Txn: a read-only branch may return a very large reply, even if the br
   assert.equal(await get(client, "written"), undefined);
 });
 
-test("etcd Txn: rejecting a transaction for an oversized reply takes only one log entry", async () => {
+test("etcd Txn: a transaction that fails because its reply is too large adds only one log entry", async () => {
   const logged = (): number => cluster.servers[0]?.status().lastLogIndex ?? 0;
   const tooLarge = { compare: [allAreNew], success: [{ requestPut: pair("written") }, list] };
   // The leader's own entries can fall in between.

@@ -55,7 +55,7 @@ function recordingSessions() {
   return { budget, open, expire };
 }
 
-test("enlarged HTTP/2 windows count against the memory budget, are limited per user, and shrink when idle", () => {
+test("an enlarged HTTP/2 flow-control window counts against the memory budget until it shrinks", () => {
   const { budget, open, expire } = recordingSessions();
   const [first, second] = [open(), open()];
   for (const { limits, account } of [first, first, second]) limits.noteLargeRequest(account);
@@ -74,7 +74,7 @@ test("an enlarged HTTP/2 flow-control window shrinks when a reply needs the memo
   assert.equal(sent.at(-1)?.initialWindowSize, WINDOWS.narrowBytes);
 });
 
-test("when the number of long-lived calls changes, the HTTP/2 stream limit is adjusted using only a few SETTINGS frames", () => {
+test("the server adapts its HTTP/2 stream limit to long-lived calls without sending many SETTINGS frames", () => {
   const { open, expire } = recordingSessions();
   const { limits, sent, acks } = open();
   for (let count = 1; count <= 1600; count++) limits.setOpenEndedCallCount(count, Infinity);
@@ -89,7 +89,7 @@ test("when the number of long-lived calls changes, the HTTP/2 stream limit is ad
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
-test("a user's limit on concurrent uploads counts only the uploads in progress, not the requests that are still queued", () => {
+test("queued requests do not count toward a user's upload limit", () => {
   const { account } = recordingSessions().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
@@ -123,7 +123,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
   return { clock, warnings, uploads, reserve, waiting: reserve() };
 }
 
-test("when a user's slow uploads fill the limit on concurrent uploads, that user's queued requests are admitted after a timeout", () => {
+test("slow uploads delay the same user's other requests only for a limited time", () => {
   const { clock, warnings, uploads, reserve, waiting } = fullUploads();
   for (const held of uploads) held.startSlowTimer(clock);
   clock.pass(400);
@@ -141,7 +141,7 @@ test("when the limit on concurrent uploads is reached, a further request waits w
   assert.deepEqual([waiting.isGranted, warnings], [true, []]);
 });
 
-test("the HTTP/2 window grows after a large put, and shrinks when unfinished requests pile up", async (t) => {
+test("the server widens the HTTP/2 window after a large put, and narrows it when requests pile up", async (t) => {
   const session = await rawSession(t, endpoint);
   const untilWindow = (bytes: number): Promise<unknown> =>
     until(`a window of ${bytes}`, () => session.remoteSettings.initialWindowSize === bytes, 5);
@@ -154,7 +154,7 @@ test("the HTTP/2 window grows after a large put, and shrinks when unfinished req
   assert.equal(await put(session, 1), "0");
 });
 
-test("a connection's HTTP/2 stream limit grows as streams are opened, until there is no memory for more streams", async (t) => {
+test("a client can keep opening HTTP/2 streams until the memory budget runs out", async (t) => {
   const session = await rawSession(t, endpoint);
   let refusal = "";
   const watch = (): Promise<unknown> =>

@@ -4,7 +4,7 @@ import { SLICE_BYTES, slicedOutput } from "../../src/api/etcd/transport/calls/sl
 
 const ignore = (): void => undefined;
 
-test("a large response is sent in slices at the client's reading pace, and later responses and the final status wait for it", () => {
+test("a large response is sent in slices, only as fast as the client reads", () => {
   for (const isEnded of [false, true]) {
     const written: Buffer[] = [];
     const unread: (() => void)[] = [];

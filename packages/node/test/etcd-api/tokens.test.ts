@@ -89,7 +89,7 @@ test("an auth token that is malformed or has tampered claims is rejected", async
   }
 });
 
-test("an auth token expires when left unused, and at the latest when the issuing member's certificate expires", async () => {
+test("an auth token expires if it goes unused or its issuer's certificate expires", async () => {
   const [n1, n2] = [await node("n1"), await node("n2")];
   const [used, idle] = [n1.issue(), n1.issue()];
   const endMs = n1.state.nowMs + TOKEN_LIFETIME_MS + TOKEN_IDLE_MS;

@@ -116,7 +116,7 @@ function setUpDeadlines(room = Infinity): {
   return { clock, deadlines, seen, add };
 }
 
-test("when a client misses the login deadline, it is asked to reconnect, and is later disconnected if it still has not logged in", () => {
+test("a client that does not log in on time is first asked to reconnect, then disconnected", () => {
   const { clock, deadlines, seen, add } = setUpDeadlines();
   const [idle, late, early] = [add("idle"), add("late"), add("early")];
   add("hashed", "host a", "served");
@@ -135,7 +135,7 @@ test("when a client misses the login deadline, it is asked to reconnect, and is 
   ]);
 });
 
-test("when there are too many unauthenticated connections, the least active one is closed, preferably from the newcomer's host", () => {
+test("at the limit of unauthenticated connections, a new connection evicts the least active one", () => {
   const { clock, deadlines, seen, add } = setUpDeadlines(4);
   add("other", "host b");
   add("login", "host a", "served");
@@ -158,7 +158,7 @@ test("when there are too many unauthenticated connections, the least active one 
   ]);
 });
 
-test("flood detection: a connection's allowance for protocol overhead grows with time and with useful traffic, up to a cap", () => {
+test("flood detection: a connection may send more protocol overhead as time passes and data flows", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new Overhead(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
@@ -171,7 +171,7 @@ test("flood detection: a connection's allowance for protocol overhead grows with
   assert.equal(overhead.measureExcessBytes(1000), 1024 * 1024);
 });
 
-test("flood detection: when a client sends too much protocol overhead across several connections, the offending connections are closed", () => {
+test("flood detection: a user's connections are closed when their combined protocol overhead is too high", () => {
   const clock = new SimClock();
   const poll = new OverheadPoll(clock, OVERHEAD.strangers);
   const closed: string[] = [];

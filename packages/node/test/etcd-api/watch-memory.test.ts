@@ -37,7 +37,7 @@ const keysOf = (responses: WatchResponse[]): string[] =>
 
 const ALL = ["k-before", ...times(KEYS, (at) => textOf(keyAt("k", at))), "k-after"];
 
-test("Watch: a revision with large events is delivered even if the user's idle connections use much of the available memory", () => {
+test("Watch: large events still arrive when idle connections take up much of the user's memory budget", () => {
   const { store, watch, write } = setUp();
   const client = watch();
   store.account.charge("connections", 3.5 * MIB);
@@ -78,7 +78,7 @@ test("Watch: with little memory available, many watchers of a large revision eac
   }
 });
 
-test("Watch: while a watch waits for memory, it holds no buffers, and cancel requests on the same stream are still handled", () => {
+test("Watch: a client can cancel a watch that is waiting for memory", () => {
   const { store, accountOf, watch, write } = setUp();
   const [client, cancelled] = [watch(), watch()];
   const writer = accountOf("writer");
@@ -95,7 +95,7 @@ test("Watch: while a watch waits for memory, it holds no buffers, and cancel req
   assert.equal(store.budget.users.usage.replies, 0);
 });
 
-test("Watch: a revision too large for the memory limit cancels the watch, unless `fragment` is set", () => {
+test("Watch: only a watch with `fragment` set survives when one revision's events exceed the memory limit", () => {
   const { store, watch, write } = setUp();
   const [whole, fragmented] = [watch(), watch({ fragment: true })];
   store.account.charge("connections", 5.5 * MIB);

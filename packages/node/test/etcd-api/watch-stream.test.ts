@@ -140,7 +140,7 @@ test("Watch: the fragments of a revision are not interleaved with the stream's o
   ]);
 });
 
-test("Watch: a revision too large for one message cancels the watch, and the error suggests `fragment`", () => {
+test("Watch: a watch is cancelled if one revision's events do not fit in a message", () => {
   const store = new WatchedStore();
   const value = filled(1.5 * MIB);
   for (let at = 0; at < 43; at++) store.do({ kind: "put", key: keyAt("k", at), value });
@@ -199,7 +199,7 @@ test("Watch: a node that lags sends nothing older than what the client has seen 
   assert.deepEqual(linesAfterPut(), [["0@5 put a=v"], ["0@5 put a=v"]]);
 });
 
-test("Watch: only watches with progress_notify get progress notifications, promptly after a write and rarely while the store is idle", () => {
+test("Watch: only watches with progress_notify get progress notifications", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a");

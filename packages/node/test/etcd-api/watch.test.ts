@@ -56,7 +56,7 @@ test("etcd API: a watch on a follower keeps delivering maximum-size values after
   assert.equal(cluster.servers[2]?.status().watches, 0);
 });
 
-test("etcd API: while a new cluster is still at revision 0, a call waits for revision 1 or times out with an explanation", async () => {
+test("etcd API: a call to a new cluster waits until the store reaches revision 1", async () => {
   const clock = new SimClock();
   const store = { revision: 0 };
   const { Compact } = delayUntilFirstRevision(

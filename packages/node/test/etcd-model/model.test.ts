@@ -40,7 +40,7 @@ test("StoreModel: every reply matches the reply recorded from a real etcd", () =
   }
 });
 
-test("StoreModel: a live watch gets the events recorded from a real etcd", () => {
+test("StoreModel: a live watch gets the same events as on a real etcd", () => {
   const model = modelAsEtcd();
   const events = recorded.operations.flatMap(({ operation }): RevisionEvents[] => {
     const { revision } = model;
@@ -52,7 +52,7 @@ test("StoreModel: a live watch gets the events recorded from a real etcd", () =>
   assert.deepEqual(events, recorded.events);
 });
 
-test("StoreModel: a watch from a past revision gets the events recorded from a real etcd", () => {
+test("StoreModel: matches real etcd for watches that start at a past revision", () => {
   const model = modelAsEtcd();
   let compactRevision = 0;
   let faults = 0;
@@ -71,7 +71,7 @@ test("StoreModel: a watch from a past revision gets the events recorded from a r
   assert.ok(faults > 0);
 });
 
-test("given the same seed, the random workload generator reproduces the operations in the recording of a real etcd", () => {
+test("the workload generator still produces the operations that were recorded against a real etcd", () => {
   const asked = recorded.operations.map(({ operation }) => operation);
   const operations = randomOperations(recorded.etcd.seed, 2000);
   const first = asked.findIndex((one) => isDeepStrictEqual(one, operations[0]));

@@ -93,7 +93,7 @@ test("injected faults: each fault expires after its own duration, reports its st
   ]);
 });
 
-test("fault injection: when a network link has both a fault rule and a one-off fault, the rule takes precedence until it expires", () => {
+test("fault injection: an active fault rule overrides a one-off fault on the same link", () => {
   const { faults, pass, links, timers } = bench();
   faults.aim(LINK, 300);
   faults.setRules([RULE], 100);
@@ -147,7 +147,7 @@ test("message faults: a filter drops only messages that match all of its conditi
   assert.equal(passed.length, 7);
 });
 
-test("fault injection: when a fault that holds back messages expires, up to 16 MB of those messages are delivered in order", () => {
+test("fault injection: an expiring 'hold' fault delivers up to 16 MB of held messages in order", () => {
   const { faults, send, passed, pass } = bench();
   faults.aim({ ...GATE, action: "hold" }, 100);
   const entries = [{ ...entry(1, 1), data: new Uint8Array(1024 * 1024) }];

@@ -31,7 +31,7 @@ async function openBlank(directory: string, nodeId?: string): Promise<BlankDirec
   return blank;
 }
 
-test("an uninitialized node still knows about a pending cluster bootstrap after reopening its data directory", async (t) => {
+test("an uninitialized node remembers a pending bootstrap across a restart", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "lost+found"));
   const first = await openBlank(directory);
@@ -54,7 +54,7 @@ test("uninitialized data directory: may contain the compile cache, but no other 
   }
 });
 
-test("when a backup is restored into an uninitialized data directory, the format version and the peers' identities are persisted", async (t) => {
+test("restoring a backup into a blank data directory saves the format version and peer identities", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   const snapshot = new KvSnapshot(
@@ -126,7 +126,7 @@ test("an uninitialized node may be renamed until it has agreed to take part in a
   assert.equal(renamed.record, null);
 });
 
-test("uninitialized data directory: when the record of a pending cluster bootstrap is corrupt, a checksum detects the corruption", async (t) => {
+test("uninitialized data directory: a corrupt bootstrap record fails its checksum", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   blank.save(RESERVED);
@@ -140,7 +140,7 @@ test("uninitialized data directory: when the record of a pending cluster bootstr
   await assert.rejects(open(directory), { code: "damaged", message: /checksum/u });
 });
 
-test("when raft.db appears in a data directory just before the directory is locked, the directory is not treated as uninitialized", async (t) => {
+test("a data directory counts as initialized even if raft.db appears just before locking", async (t) => {
   const directory = temporaryFolder(t);
   mockBuiltin(t, fs, "accessSync", () => writeFileSync(join(directory, "raft.db"), ""));
   assert.equal(await open(directory), null);

@@ -10,7 +10,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startNode } from "../../src/embedding/index.ts";
 
-test("an embedded node that joined automatically keeps its id after a restart, even if its data volume is mounted late", async (t) => {
+test("an embedded node keeps its auto-join id across restarts", async (t) => {
   const folder = temporaryFolder(t);
   const [first = "", second = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const start = (id: string, members: Record<string, string>) =>

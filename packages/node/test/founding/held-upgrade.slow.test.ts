@@ -53,7 +53,7 @@ async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0])
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`a deferred format upgrade stays deferred after elections, member replacements and restarts that omit the setting (seed ${seed})`, async (t) => {
+  test(`a format upgrade stays deferred across elections, restarts and member replacements (seed ${seed})`, async (t) => {
     const { site, n1 } = await heldCluster(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
     site.keepApprovingJoins();
@@ -168,7 +168,7 @@ test("a data format upgrade can be retried if the leader crashes before replicat
   await site.checkWrites();
 });
 
-test("a format upgrade stays deferred after a recovery from quorum loss, even if the only member configured to defer it is lost", async (t) => {
+test("a deferred format upgrade stays deferred after the cluster recovers from quorum loss", async (t) => {
   const { site, n1, n2, n3 } = await heldCluster(t);
   const { scheduler, streams } = site.testbed;
   for (const host of [n1, n2]) host.swapDisk();
@@ -191,7 +191,7 @@ test("a format upgrade stays deferred after a recovery from quorum loss, even if
 });
 
 for (const entries of [1, 2, 3]) {
-  test(`with upgrades deferred, a new cluster still gets the newest data format, even if its leader dies at entry ${entries}`, async (t) => {
+  test(`a new cluster gets the newest data format despite hold-upgrades and a leader crash at entry ${entries}`, async (t) => {
     const { site } = threeHosts(t);
     for (const host of site.hosts) setHold(host, true);
     site.startAll();

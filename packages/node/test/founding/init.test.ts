@@ -60,7 +60,7 @@ test("quorate init: two concurrent calls both succeed and create a single cluste
   }
 });
 
-test("quorate init: when a listed node is down, the command fails and leaves no node bound to the new cluster", async (t) => {
+test("quorate init: fails without reserving any node if one of the nodes is down", async (t) => {
   const { site, n1, n2 } = threeHosts(t);
   n1.start();
   n2.start();
@@ -81,7 +81,7 @@ test("quorate init: fails if the nodes' initial-cluster settings differ", async 
 });
 
 for (const fault of ["crash", "wipe"] as const) {
-  test(`quorate init: when the command is killed at any step and a node ${fault} happens at the same time, a retry succeeds`, async (t) => {
+  test(`quorate init: succeeds on retry after being killed during a node's ${fault}`, async (t) => {
     // Three reservations, then three directories.
     for (let step = 1; step <= 6; step++) {
       const { site } = threeHosts(t, step);
@@ -146,7 +146,7 @@ test("quorate init: does not create an empty cluster after two of three disks ar
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
-test("quorate init: fails if a node took part in an earlier bootstrap that may have produced a working cluster", async (t) => {
+test("quorate init: fails if a node may already belong to an earlier cluster", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();
@@ -162,7 +162,7 @@ test("quorate init: fails if a node took part in an earlier bootstrap that may h
   assert.ok(site.hosts.every(({ volume }) => volume.member === null));
 });
 
-test("quorate init: fails while a member outside initial-cluster still has the cluster's data", async (t) => {
+test("quorate init: fails if a member that joined later still has the cluster's data", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n4", machine: "n4" }).start();
   await site.untilVoters();

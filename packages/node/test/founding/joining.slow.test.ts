@@ -28,7 +28,7 @@ function hostOfLeader(site: SimSite): SimNode {
   return host;
 }
 
-test("when a wiped node rejoins, it replaces its old member id only after that id has been unresponsive for a timeout period", async (t) => {
+test("a wiped node waits for a timeout before it rejoins under a new member id", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
   await site.testbed.runFor(SIM_AUTO_REPLACE_MS - 500);
@@ -41,7 +41,7 @@ test("when a wiped node rejoins, it replaces its old member id only after that i
   await site.checkWrites();
 });
 
-test("joining: all nodes can be wiped in turn with operator confirmation, and then move to new addresses", async (t) => {
+test("joining: a cluster can move to new addresses after each node has been wiped and has rejoined", async (t) => {
   const { site } = await founded(t);
   site.keepApprovingJoins();
   for (const host of site.hosts) {
@@ -80,7 +80,7 @@ test("joining: a member replacement resumes after the leader crashes", async (t)
   await site.untilVoters();
 });
 
-test("joining: when a new node is down for so long that its promotion to voter times out, it is still promoted after it restarts", async (t) => {
+test("joining: a new node still becomes a voter after its first promotion times out", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   await killWhenAdmitted(site, n4);
@@ -133,7 +133,7 @@ test("joining: a new leader restarts the timeout for replacing an unresponsive m
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("joining: when a node starts from the disk of a member that has been replaced, it is rejected with an error naming the new member", async (t) => {
+test("joining: the cluster rejects a node that starts from a replaced member's disk", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const old = n3.swapDisk();
   n3.start();
@@ -238,7 +238,7 @@ test("joining: a node that was added and then removed without its knowledge join
   assert.notEqual(n4.volume.member?.id, id);
 });
 
-test("when a volume is mounted over the data directory while a node is asking to join, the node writes no member data to that volume", async (t) => {
+test("a joining node starts over if a volume is mounted on top of its data directory", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const [late, covered] = [n4.swapDisk(), n4.volume];

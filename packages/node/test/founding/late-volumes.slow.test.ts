@@ -55,7 +55,7 @@ for (const [size, limit] of [
   [5, 2],
   [7, 3],
 ] as const) {
-  test(`when nodes boot without their data volumes, at most ${limit} of ${size} members are replaced automatically, to protect the quorum`, async (t) => {
+  test(`a cluster of ${size} automatically replaces at most ${limit} of the members that boot without their data`, async (t) => {
     const site = await foundedWith(t, size);
     const mounts = [];
     for (const host of site.hosts.slice(0, limit)) {
@@ -77,7 +77,7 @@ for (const [size, limit] of [
   });
 }
 
-test("an unresponsive voter counts against the limit on how many members may be replaced automatically", async (t) => {
+test("the cluster delays the automatic replacement of a second member while another voter is down", async (t) => {
   const site = await foundedWith(t, 5);
   const [n1, n2, n3] = site.hosts;
   assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
@@ -92,7 +92,7 @@ test("an unresponsive voter counts against the limit on how many members may be 
 });
 
 for (const way of ["promote", "force"] as const) {
-  test(`when removing a member would make the quorum depend on automatically replaced members, the operator must confirm with '${way}'`, async (t) => {
+  test(`a member removal that makes the quorum depend on provisional voters is allowed with '${way}'`, async (t) => {
     const site = await foundedWith(t, 5);
     for (const host of site.hosts.slice(3)) {
       wipe(host);
@@ -117,7 +117,7 @@ for (const way of ["promote", "force"] as const) {
   });
 }
 
-test("an operator can confirm the replacement of a member that lost its data, either in advance or afterwards", async (t) => {
+test("an operator can approve the replacement of a wiped member", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n3);
   await site.untilVoters();
@@ -137,7 +137,7 @@ test("an operator can confirm the replacement of a member that lost its data, ei
   assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
 });
 
-test("when a node's old data volume reappears after the node has rejoined under a new id, wiping the volume lets the node join again", async (t) => {
+test("a node with an obsolete data volume can rejoin once the volume is wiped", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.untilVoters();
@@ -148,7 +148,7 @@ test("when a node's old data volume reappears after the node has rejoined under 
   await site.checkWrites();
 });
 
-test("when the limit on automatic member replacements is reached, a removed host that boots without data cannot rejoin on its own", async (t) => {
+test("a removed node needs approval to rejoin once the cluster has used up its automatic replacements", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   n4.start();
@@ -164,7 +164,7 @@ test("when the limit on automatic member replacements is reached, a removed host
   await site.untilVoters();
 });
 
-test("when a node boots before its data volume is mounted, it resumes from the volume once mounted, without a membership change", async (t) => {
+test("a node rejoins without a membership change if its data volume is mounted late", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.testbed.runFor(SIM_AUTO_REPLACE_MS / 2);
@@ -177,7 +177,7 @@ test("when a node boots before its data volume is mounted, it resumes from the v
 
 for (const isConfirmed of [false, true]) {
   const successor = isConfirmed ? "a confirmed replacement member" : "a replacement member";
-  test(`when a member's missing data volume reappears just as ${successor} is added, the replacement is undone`, async (t) => {
+  test(`a member is not replaced if its missing volume returns just as ${successor} is added`, async (t) => {
     const { site, n2, n3 } = await founded(t);
     if (isConfirmed) {
       wipe(n2);

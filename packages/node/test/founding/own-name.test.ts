@@ -70,7 +70,7 @@ test("name detection: a node with data takes its name from the data directory, n
   assert.equal(own, "n2 b.example:7001 b.example:7001");
 });
 
-test("auto-join: an unlisted node needs an advertised address, and --bootstrap and --join are rejected", () => {
+test("auto-join: incomplete or conflicting node settings are rejected", () => {
   const parse = (settings: RawSettings) => parseNodeConfig({ ...SETTINGS, ...settings });
   assert.equal(parse({ name: "n4", advertise: "d.example:1" }).listenAddress, "d.example:1");
   assert.throws(() => parse({ name: "n4" }), /does not include this node/u);

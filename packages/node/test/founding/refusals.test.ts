@@ -15,7 +15,7 @@ function reservation({ hosts }: Operator["site"]): FoundRequest {
   return { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders };
 }
 
-test("an uninitialized node rejects a bootstrap request if it conflicts with the data directory, the member list or a pending restore", () =>
+test("an uninitialized node rejects a bootstrap request that conflicts with its own state", () =>
   operate(3, async ({ site, target, host }) => {
     const reserve = reservation(site);
     const addresses = host(1).settings.initialCluster;
@@ -54,7 +54,7 @@ test("an uninitialized node rejects a bootstrap request if it conflicts with the
     await assert.rejects(replyTo(foreign, address, STATUS), /belongs to cluster \S+, not other/u);
   }));
 
-test("an uninitialized node rejects a bootstrap request once a volume is mounted over its data directory", () =>
+test("a new node refuses to bootstrap if a newly mounted volume hides its data directory", () =>
   operate(3, async ({ site, target, host }) => {
     const [reserve, { address, volume }] = [reservation(site), host(1)];
     host(1).mount(host(3).swapDisk());

@@ -34,7 +34,7 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
   return { directory, stage, intake, reply: JSON.stringify(reply) };
 }
 
-test("restore: a node rejects a backup if the keys would not fit in memory, or if the new cluster's start revision is too low", (t) => {
+test("restore: a node rejects a backup that has too many keys for its memory, or too high a revision", (t) => {
   assert.match(upload(t, { keys: 1e6 }).reply, /needs at least 286 MiB/u);
   assert.match(upload(t, { revision: 1 }).reply, /its revision 1 is not below 1/u);
 });
@@ -50,7 +50,7 @@ test("restore: stopping before or during the write of the initial snapshot leave
   }
 });
 
-test("restore: the memory estimate counts each byte of application state twice, but each byte of key-value data only once", () => {
+test("restore: the memory estimate counts application state at twice its size", () => {
   const backup = { sizeBytes: 200 * 2 ** 20, keys: 0 };
   const withApplication = { ...backup, applicationBytes: backup.sizeBytes };
   assert.equal(refuseForMemory(backup, 512 * 2 ** 20), null);

@@ -99,7 +99,7 @@ test("restore: fails on a cluster that already has data, even data from another 
 });
 
 for (const step of Object.keys(STEPS)) {
-  test(`restore: if the command is killed once a node is ${step}, a later init does not create an empty cluster`, async (t) => {
+  test(`restore: init does not create an empty cluster after a restore is killed at the "${step}" step`, async (t) => {
     const { site } = blankHosts(t, MONDAY);
     await injectFaultAt(site, step, (_host, run) => kill(site, run));
     site.chooseBackup = () => null;
@@ -150,7 +150,7 @@ test("restore: a different backup can be restored after an interrupted restore",
   assert.equal(await dayOf(site), "tuesday");
 });
 
-test("when an interrupted restore is resumed much later, the new cluster's start revision is recomputed from the current time", async (t) => {
+test("a restore that resumes an hour later recomputes the cluster's initial revision", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   const planned = n1.waitingStatus()?.reservation?.restore?.revision ?? Infinity;
@@ -195,7 +195,7 @@ test("restore: nodes reject an upload that does not match the announced backup, 
   succeeded(await site.initAndWait());
 });
 
-test("restore: when a node loses the backup uploaded to it, the node joins as a new member instead of starting with an empty log", async (t) => {
+test("restore: a node that loses its copy of the backup joins as a new member", async (t) => {
   const { site, n1, n3 } = blankHosts(t, MONDAY);
   let victim = n1;
   const run = await injectFaultAt(site, "created", (first) => {

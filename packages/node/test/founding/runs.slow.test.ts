@@ -34,7 +34,7 @@ test("bootstrap simulation: when several restores race, the cluster ends up with
   }
 });
 
-test("bootstrap simulation: when data volumes are mounted late, the cluster keeps its quorum and no node remains a learner", async () => {
+test("bootstrap simulation: the cluster keeps its quorum when data volumes are mounted late", async () => {
   const reports: Awaited<ReturnType<typeof simulateLateVolumes>>[] = [];
   const marks = ["mountsWhileWaiting", "returnsAfterReplacement", "returnsWhileHeld"] as const;
   const missing = () => marks.filter((mark) => reports.every((report) => report[mark] === 0));

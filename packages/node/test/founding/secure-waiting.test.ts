@@ -15,7 +15,7 @@ function outcomeOf(reply: ClientReply): string {
   return reply.type === "ErrorReply" ? reply.code : reply.type;
 }
 
-test("on an uninitialized node with TLS, only the admin may run init, and only the admin and peer nodes may read the status", async (t) => {
+test("only the admin may initialize a node that uses TLS", async (t) => {
   const stopping = new AbortController();
   let started: Promise<unknown> = Promise.resolve();
   t.after(async () => {

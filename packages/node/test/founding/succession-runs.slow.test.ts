@@ -28,7 +28,7 @@ test("simulation: when a new cluster replaces an old one, every old member stops
   }
 });
 
-test("cluster replacement simulation: the checker detects a new cluster that does not record its predecessor", async () => {
+test("cluster replacement simulation: catches a cluster that does not record which cluster it replaced", async () => {
   await assert.rejects(simulateSuccession(1, { omitsReplacedOrigin: true }), {
     name: "InvariantViolation",
   });

@@ -57,7 +57,7 @@ function helloOfSuccessor(origin: string, changes: Partial<Hello> = {}): Hello {
   return clientHello({ ...who, origin: "successor", replaces: [origin], ...changes });
 }
 
-test("when a new cluster replaces an old one, the old daemons exit and refuse to restart, even if they still form a majority", async (t) => {
+test("when a new cluster replaces an old one, the old daemons exit and refuse to restart", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const [first, ...others] = cluster.nodes;
   assert.ok(first !== undefined);
@@ -126,7 +126,7 @@ test("cluster replacement: under TLS, only a peer with the cluster's node certif
   assert.ok(existsSync(join(plain.dataDirectory, REPLACED_FILE)));
 });
 
-test("when a new cluster replaces an old one, a client switches over only through endpoints that the client was configured with", async (t) => {
+test("a client switches to a replacement cluster only if that cluster is in the client's endpoint list", async (t) => {
   const [old, other] = await startServers(t, 2);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const tool = createClient(t, old.listenAddress);

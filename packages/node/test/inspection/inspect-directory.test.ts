@@ -102,7 +102,7 @@ test("the 'data verify' command rebuilds a node's state and hash without reveali
   assert.doesNotMatch(JSON.stringify(report), /secret/u);
 });
 
-test("'data verify' detects a corrupt snapshot, whereas 'data inspect' detects only a truncated or missing snapshot", async (t) => {
+test("'data verify' detects a corrupt snapshot byte that 'data inspect' misses", async (t) => {
   const { directory, snapshot } = await stoppedNode(t);
   place.flipByte(snapshot, 1000);
   assert.equal((await examine(t, directory, false))["verdict"], "intact");
@@ -117,7 +117,7 @@ test("'data verify' detects a corrupt snapshot, whereas 'data inspect' detects o
   assert.match(String((await examine(t, directory))["problem"]), /but no raft\.db/u);
 });
 
-test("data verify: when a restore was interrupted before moving its snapshot into place, the snapshot is still found", async (t) => {
+test("data verify: finds a snapshot that an interrupted restore left in the 'restoring' folder", async (t) => {
   const { directory, snapshot, status } = await stoppedNode(t);
   fs.mkdirSync(join(directory, "restoring"));
   fs.renameSync(snapshot, join(directory, "restoring", `origin.hash.${basename(snapshot)}`));
@@ -160,7 +160,7 @@ test("data inspect: predicts which entries of a damaged log a restart will keep"
   await storage.close();
 });
 
-test("data verify: when the rebuilt state does not match the hash that a leader wrote to the log, the mismatch is reported", async (t) => {
+test("data verify: reports damage if the node's state does not match the leader's hash", async (t) => {
   const directory = place.bootstrapped(t);
   const storage = await place.open(directory);
   const checks = [null, { index: 1, hashVersion: 1, stateHash: "0123456789abcdef" }];
@@ -190,7 +190,7 @@ test("data verify: rejects a directory that is in use, changes during the check 
   await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
 });
 
-test("data inspect: when a data directory belongs to a cluster that a restore or recovery has replaced, the report says so", async (t) => {
+test("data inspect: reports that the directory's cluster has been replaced", async (t) => {
   const directory = place.bootstrapped(t);
   markReplaced(directory, {});
   const report = await examine(t, directory, false);
@@ -198,7 +198,7 @@ test("data inspect: when a data directory belongs to a cluster that a restore or
   assert.match(String(report["advice"]), /move its contents elsewhere/u);
 });
 
-test("data verify: when a recovery from quorum loss is unfinished, the node's pre-recovery data can still be checked", async (t) => {
+test("data verify: can check a node's old data during an unfinished quorum recovery", async (t) => {
   const { directory, status } = await stoppedNode(t);
   const survivor = { id: "n1", name: "n1", incarnation: "i", lastLogIndex: 0, lastLogTerm: 0 };
   const log = {

@@ -23,7 +23,7 @@ function countArguments(second: string, body = ""): Set<number | undefined> {
   );
 }
 
-test("an application's apply() is not passed the context if its second parameter has a default such as false, -1 or a string", () => {
+test("apply() gets no context argument if its second parameter defaults to a boolean, number or string", () => {
   for (const value of [
     "false",
     "!0",
@@ -40,7 +40,7 @@ test("an application's apply() is not passed the context if its second parameter
   }
 });
 
-test("an application's apply() is passed the context if its second parameter has no default, or a default such as {} or null", () => {
+test("an application's apply() receives the context even if that parameter defaults to {} or null", () => {
   const defaults = [
     "{}",
     "null",
@@ -63,7 +63,7 @@ test("an application's apply() is passed the context if its second parameter has
   }
 });
 
-test("application: apply(command, x = false) is passed the context only if it reads x.index or x.timeMs", () => {
+test("application: apply(command, x = false) gets the context as x only if its code uses x that way", () => {
   for (const body of [
     "x ? x.index : 0",
     "x?.timeMs",

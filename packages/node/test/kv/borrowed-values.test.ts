@@ -22,7 +22,7 @@ function lasting(entry: LogEntry): LogEntry {
   return entry;
 }
 
-test("KvStateMachine: referencing values in log buffers gives the same hash and snapshot as copying them", () => {
+test("KvStateMachine: sharing memory with the Raft log does not change the state hash or the snapshot", () => {
   const [copying, borrowing] = [new KvStateMachine(), new KvStateMachine()];
   const entries = [put(1, "a"), put(2, "small", 10), put(3, "bb"), put(4, "a")];
   const records = encodeEntries(entries);
@@ -42,7 +42,7 @@ test("KvStateMachine: referencing values in log buffers gives the same hash and 
   assert.deepEqual(readAll(borrowing.snapshot()), readAll(copying.snapshot()));
 });
 
-test("KvStateMachine: borrowedBytes counts the values that share memory with the Raft log, and is reset by a snapshot", () => {
+test("KvStateMachine: borrowedBytes measures the memory that stored values share with the Raft log", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(lasting(put(2, "b")));
@@ -86,7 +86,7 @@ test("KvStateMachine: the state growth counter (grownBytes) is reset when a snap
   }
 });
 
-test("KvStateMachine: a compactly encoded range reply includes values that are stored in log buffers", () => {
+test("KvStateMachine: a range reply in packed format includes values that still live in the Raft log's buffers", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(put(2, "b", 10));

@@ -112,7 +112,7 @@ test("key history: the timestamp and author of every kind of change survive snap
   }
 });
 
-test("key history: the timestamp and author of each change are part of the state hash only from store format version 8 on", () => {
+test("key history: store format version 8 adds each change's timestamp and author to the state hash", () => {
   const hashOf = (level: number, proposedAtMs: number, principal: Principal | null): string => {
     const { machine } = storeAt(level);
     const data = encodeCommand(put("a"), {
@@ -134,7 +134,7 @@ test("key history: the timestamp and author of each change are part of the state
   assert.deepEqual([hashesAt(7).size, hashesAt(8).size], [1, 6]);
 });
 
-test("key history: a timestamp is clamped if it is out of range, and omitted if it would make the log entry too large", () => {
+test("key history: a timestamp never makes a log entry invalid or too large", () => {
   const timeOf = (proposedAtMs: number, command: KvCommand = put("a")): number | null => {
     const data = encodeCommand(command, { clusterTimeMs: 1, session: null, proposedAtMs });
     assert.ok(data.length <= ENTRY_DATA_MAX_BYTES);
@@ -222,7 +222,7 @@ test("history: each page takes bounded work, and a single-key query scans only t
   }
 });
 
-test("key history: when a compaction happens between two pages, a newest-first listing ends early and an oldest-first listing fails", () => {
+test("key history: a newest-first listing survives a compaction between pages, but an oldest-first one fails", () => {
   const store = timedStore();
   for (const [second, key] of ["c", "b", "b", "a", "d", "e"].entries()) {
     applyAt(store, second, put(key));
@@ -257,7 +257,7 @@ test("history: an arbitrary cursor returns no keys outside the requested range",
   }
 });
 
-test("key history: when the table of authors is full, deleted users are evicted and their ids are never reused", () => {
+test("key history: the author table evicts deleted users when it is full", () => {
   assert.ok(AUTHOR_TABLE_CAPACITY > LIMITS.users.value);
   const authors = new Authors();
   const numberOf = (name: string) =>

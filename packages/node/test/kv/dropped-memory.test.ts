@@ -20,7 +20,7 @@ test("noteDropped: dropped buffers are garbage-collected even in a process that 
   assert.match(printed.toString(), /true.*\n.*true/u);
 });
 
-test("when a buffer is dropped during incremental GC marking, an additional garbage collection frees it", () => {
+test("a buffer that becomes unused in the middle of a garbage collection is still freed soon", () => {
   const program = `
     import { constants, PerformanceObserver } from "node:perf_hooks";
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";

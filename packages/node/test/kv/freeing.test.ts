@@ -19,13 +19,13 @@ test("KvStateMachine: after a compaction, isFreeing stays true until all compact
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: when a watch blocks the cleanup of compacted history, the store reports that no cleanup is in progress", () => {
+test("KvStateMachine: isFreeing is false while a watch still needs the compacted history", () => {
   const { machine } = compacted();
   machine.holdChanges(machine.changes.start);
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: after a compaction, each new write frees the memory of three compacted key versions", () => {
+test("KvStateMachine: new writes gradually free the memory of compacted key versions", () => {
   const store = compacted();
   const put = { kind: "put", value: bytes("v"), clusterTimeMs: 0, session: null } as const;
   const changes = Array.from({ length: 334 }, (_, at) => ({ ...put, key: bytes(`new/${at}`) }));

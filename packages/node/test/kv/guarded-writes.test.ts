@@ -30,7 +30,7 @@ test("conditional writes: the compact log encoding has a fixed byte layout, and 
   for (const at of [1, 11, 13, 15]) assert.equal(decodeCommand(data.with(at, 8)).kind, "invalid");
 });
 
-test("re-encoding a log entry's conditional writes as ordinary transactions preserves their timestamp, user and client session", () => {
+test("a conditional write keeps its timestamp, user and session when re-encoded as a transaction", () => {
   const session = { sessionId: 2, serial: 3, ackedBelow: 1 };
   const sent = { session, principal: { kind: "admin" }, proposedAtMs: 2e12 } as const;
   const changes = [
@@ -48,7 +48,7 @@ test("re-encoding a log entry's conditional writes as ordinary transactions pres
   }
 });
 
-test("a conditional write that is retried in a different log encoding gets the original reply and is not applied again", () => {
+test("a conditional write is applied only once, even if its retry uses a different log encoding", () => {
   for (const envelopes of [
     [STEPS, GUARDED],
     [GUARDED, STEPS],

@@ -61,7 +61,7 @@ test("KvSnapshot: a snapshot taken mid-compaction keeps the applied index and re
   assert.ok(snapshots > 1);
 });
 
-test("when client sessions that wrote in the same batch are renewed during a snapshot, the snapshot still contains them all", () => {
+test("a snapshot in progress does not lose client sessions when they are renewed", () => {
   const store = new StoreUnderTest();
   const ids = [1, 2, 3, 4];
   for (const _ of ids) store.apply({ kind: "openSession", ttlMs: 5000 });
@@ -228,7 +228,7 @@ test("KvRestorer: a snapshot with the wrong state hash is rejected despite valid
   assert.throws(() => restoreInto(new KvStateMachine(), stream), /state hash does not match/u);
 });
 
-test("KvRestorer: a snapshot is rejected if it records client session activity beyond its last applied index", () => {
+test("KvRestorer: rejects a snapshot in which a session was active after the last applied entry", () => {
   const stream = Buffer.from(readAll(smallStore().machine.snapshot()));
   const [head, header] = [stream.subarray(8, 16), stream.subarray(16, 41)];
   assert.equal(head.readUInt32BE(0), 25, "the header is a block of its own");

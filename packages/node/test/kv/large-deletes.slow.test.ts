@@ -112,7 +112,7 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
   assert.equal(restarted.changes.end - restarted.changes.placeOf(revision + 1), KEYS + 2);
 });
 
-test("a very large range delete is rejected if the store format is older than version 7, or if prev_kv would return too many records", () => {
+test("deleting a very large range requires store format version 7 or later", () => {
   const store = new Store(6).load(times(20_001, (at) => put(keyAt("k", at))));
   assert.equal(outcomeOf(store.txn(unconditional(remove(ALL)))), "tooLarge");
   const compares = { ...unconditional(), compare: times(5, () => ALL_EXIST) };
@@ -148,7 +148,7 @@ test("retrying a range delete of the maximum size returns the original result, a
   }
 });
 
-test("when long random transactions with range deletes are applied incrementally, the store matches the reference model", () => {
+test("the store matches the reference model after long random transactions with range deletes", () => {
   const keys = 400;
   for (let seed = 1; seed <= 4; seed++) {
     const random = new SeededRandom(`long ${seed}`);

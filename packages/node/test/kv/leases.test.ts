@@ -24,7 +24,7 @@ function keepAlive(store: StoreUnderTest, atMs: number): KvResult {
 }
 
 // Rules: 51
-test("an expired lease's keys are deleted when the leader's next maintenance entry is applied, not when an ordinary write is", () => {
+test("an expired lease keeps its keys until the next maintenance entry is applied", () => {
   const store = withLease();
   store.apply({ kind: "put", key: bytes("other"), value: bytes("v") }, { atMs: 2 * TTL_MS });
   assert.notEqual(store.machine.get(bytes("k")), null);

@@ -32,7 +32,7 @@ test("store format version 6: enabling the etcd API moves an empty store to revi
   assert.equal(reloaded(store).compactRevision, 1);
 });
 
-test("enabling the etcd API requires store format version 6, and does not change the revision of a non-empty store", () => {
+test("enabling the etcd API does not change the revision of a non-empty store", () => {
   const written = storeAt(6);
   written.put("a", "1");
   const before = written.machine.stateHash();

@@ -66,7 +66,7 @@ test("paged ranges: countOnly matches a full scan at any revision, while keys ar
   }
 });
 
-test("range reads: counting many keys takes several paginated requests the first time, but only one request afterwards", () => {
+test("range reads: counting a large range a second time takes only one request", () => {
   const store = storeOf(10_000);
   const counts = (): number[] =>
     partsOf(store.machine, { ...ALL, countOnly: true }).map(({ count }) => count);
@@ -84,7 +84,7 @@ test("range reads: counting many keys takes several paginated requests the first
   }
 });
 
-test("range reads: compactly encoded records decode to the same records as the plain encoding, even after later writes", () => {
+test("range reads: the packed and plain encodings return the same records", () => {
   const store = storeOf(3);
   store.apply({ kind: "leaseGrant", leaseId: "a0", ttlMs: 60_000 });
   const leased = put(bytes(keyOf(1)), new Uint8Array(0), { lease: "a0" });

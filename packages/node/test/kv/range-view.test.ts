@@ -220,7 +220,7 @@ test("a streamed range read sends each chunk as one message, and only the last m
   );
 });
 
-test("a transaction's comparison is evaluated incrementally, at the same revision as the transaction's range reads", () => {
+test("a transaction's comparison over a large range does not see concurrent writes", () => {
   const store = new Store();
   times(20_000, (at) => store.put(keyAt("k", at), filled(1)));
   const [{ view }, last] = [store.open(), keyAt("k", 19_999)];
@@ -245,7 +245,7 @@ test("a transaction's comparison is evaluated incrementally, at the same revisio
   assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NONE).version, 1);
 });
 
-test("when slow range reads still need compacted values, the values' memory is charged to the slowest reader, not to the store quota", () => {
+test("compacted values that a range read still needs do not count against the store quota", () => {
   const store = new Store();
   const overwrite = (prefix: string): void => {
     times(10, (at) => store.put(keyAt(prefix, at), filled(MIB)));
@@ -268,7 +268,7 @@ test("when slow range reads still need compacted values, the values' memory is c
   assert.deepEqual(state(), [0, 0, 10]);
 });
 
-test("a range scan keeps compacted key versions in memory only until 8 MiB of new history has accumulated", () => {
+test("an open range scan loses access to compacted values after 8 MiB of new writes", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const { view } = store.open(read(first("k", 1)));
@@ -281,7 +281,7 @@ test("a range scan keeps compacted key versions in memory only until 8 MiB of ne
   assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
-test("holdWithin() lets a range scan keep reading a compacted revision until the retained history nearly fills the store quota", () => {
+test("holdWithin() keeps a compacted revision readable for a scan until the store is nearly full", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const selection = read(first("k", 1), { revision: store.revision });
@@ -300,7 +300,7 @@ test("holdWithin() lets a range scan keep reading a compacted revision until the
   assert.equal(store.open().view.add([selection], view)?.code, "compacted");
 });
 
-test("when a range scan keeps old key versions in memory, their bookkeeping overhead counts toward the scan's memory limit", () => {
+test("a range scan's memory limit also counts the overhead of keeping old key versions", () => {
   const store = new Store();
   const { view } = store.open();
   view.holdWithin(16 * MIB);
@@ -317,7 +317,7 @@ for (const [freeMib, loss, heldMib] of [
   [1, "compacted", [0, 7]],
   [20, null, [7, 0]],
 ] as const) {
-  test(`when deleted values are kept for a slow client's reply, the store still has space for new writes (${freeMib} MiB of quota free)`, async () => {
+  test(`a reply to a slow client does not tie up the space that new writes need (${freeMib} MiB of quota free)`, async () => {
     const store = new Store();
     times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
     const timers: (() => void)[] = [];
@@ -345,7 +345,7 @@ for (const [freeMib, loss, heldMib] of [
   });
 }
 
-test("a Range or HashKV request at the current revision either survives concurrent compactions or fails with gRPC Unavailable", async () => {
+test("compaction during a Range or HashKV request causes at worst an Unavailable error", async () => {
   const store = new Store();
   times(10_000, (at) => store.put(keyAt("k", at), filled(1)));
   const openView = (listener: ViewListener): RangeView =>

@@ -62,7 +62,7 @@ test("a snapshot keeps every change made at exactly the compaction revision", ()
   assert.equal(hasGaps(snapshot), false);
 });
 
-test("when a snapshot from release 0.2.0 has gaps in its event history, loading and saving the snapshot closes the gaps", () => {
+test("loading and saving a snapshot from release 0.2.0 closes the gaps in its event history", () => {
   const snapshot = Buffer.from(WRITTEN_BY_0_2, "hex");
   assert.equal(hasGaps(snapshot), true);
   const rescued = loaded(snapshot);

@@ -127,7 +127,7 @@ test("applying each log entry in small increments gives the same results and sta
   assert.ok(pauses > 1000, `${pauses} pauses`);
 });
 
-test("incremental apply: range reads at a past revision, and retried reads, are split into bounded steps", () => {
+test("incremental apply: large reads of a past revision run in small steps", () => {
   const twins = upgraded();
   const range = first("k", 30_000);
   twins.load([put(keyAt("k", 7))]);
@@ -191,7 +191,7 @@ test("incremental apply: a sort by value stays stable while compaction moves the
   assert.ok(!twins.parts.isSweepBehind);
 });
 
-test("when a snapshot is saved and loaded in the middle of a transaction, the transaction can then be applied again from the start", () => {
+test("a half-applied transaction can start over after a snapshot is loaded", () => {
   const twins = upgraded();
   const { parts } = twins;
   twins.load(times(100, (at) => put(keyAt("k", at))));
@@ -230,7 +230,7 @@ function leased(count: number, keyBytes?: number): StorePair {
 }
 
 for (const [name, command] of Object.entries(REMOVALS)) {
-  test(`incremental apply: the ${name} of many long keys attached to a lease is split into bounded steps`, () => {
+  test(`incremental apply: the ${name} of many leased keys runs in small steps`, () => {
     const twins = leased(6000, 1024);
     twins.apply(command);
     assert.ok(twins.parts.keyCount <= 1);
@@ -254,7 +254,7 @@ for (const [name, command] of Object.entries(REMOVALS)) {
   });
 }
 
-test("incremental apply: a change that fails its session check writes nothing", () => {
+test("incremental apply: a command writes nothing if its session or serial number is rejected", () => {
   const twins = leased(10);
   twins.partWork = 1;
   const sessionId = 2 ** 52 + 1;

@@ -35,7 +35,7 @@ function snapshotOf(...lines: string[]): Promise<Buffer> {
   return drain(storeOf(new Lines(lines)).machine.view());
 }
 
-test("streaming snapshots: when two saves overlap, each captures the state at its own point in time, with chunk boundaries intact", async () => {
+test("streaming snapshots: two overlapping snapshots each hold the state from when they began", async () => {
   for (let readBytes = 1; readBytes < 60; readBytes++) {
     const lines = Array.from({ length: readBytes % 6 }, (_, at) =>
       `${at}`.repeat(1 + ((at * 13) % 40)),
@@ -79,7 +79,7 @@ test("an application can load a snapshot whether the snapshot was saved as a str
   assert.deepEqual(copy.lines, [`${"a".repeat(50)}b`]);
 });
 
-test("streaming snapshots: an unfinished save() iterator is closed when the snapshot is released, a load starts or the node stops", async () => {
+test("streaming snapshots: abandoning a snapshot closes the application's save() iterator", async () => {
   const application = new Lines(["a", "b"]);
   const { machine } = storeOf(application);
   machine.view().release();
@@ -138,7 +138,7 @@ test("streaming snapshots: a load fails if loadChunks() throws, returns early or
   );
 });
 
-test("streaming snapshots: slow saves and loads yield to the event loop, and a save's read-ahead is bounded", async () => {
+test("streaming snapshots: saving or loading a snapshot slowly does not block the event loop", async () => {
   let [nowMs, turns] = [0, 0];
   const soon = (fn: () => void): void => {
     turns += 1;
@@ -171,7 +171,7 @@ test("concurrent borrowApplication() calls run one at a time, and the applicatio
   assert.deepEqual(application.lines, ["initial"]);
 });
 
-test("when an application defines both load() and loadChunks(), the node calls loadChunks() only if save() produces chunks", async () => {
+test("a node prefers an application's loadChunks() to load() only if its save() produces chunks", async () => {
   const stream = await snapshotOf("one", "two");
   const subclass = Object.assign(new Lines(), { load: () => assert.fail("load") });
   await loadInto(new KvStateMachine(subclass), stream);

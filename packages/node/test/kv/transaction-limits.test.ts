@@ -81,7 +81,7 @@ const UNDERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Opera
 };
 
 for (const [name, make] of Object.entries(UNDERESTIMATED)) {
-  test(`when a transaction's reply would be too large because of ${name}, the transaction is rejected before it writes anything`, () => {
+  test(`a transaction writes nothing if its reply would be too large: ${name}`, () => {
     const [stored, steps] = make();
     const store = new Store(3, stored);
     const hash = store.machine.stateHash();
@@ -89,7 +89,7 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
     assert.equal(store.machine.stateHash(), hash);
   });
 
-  test(`in store format version 2, a transaction takes effect even if its reply is made too large by ${name}`, () => {
+  test(`store format version 2 applies a transaction even if the reply is too large: ${name}`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
     const session = store.newSession();
@@ -141,7 +141,7 @@ test("transaction limits: the largest accepted reply still decodes within the wi
   assert.equal(decodeBody(frame.subarray(4)).type, "TxnReply");
 });
 
-test("a retried transaction is never answered from a compacted revision", () => {
+test("retrying a transaction fails once the revision it read has been compacted", () => {
   const store = new Store(3, [put(bytes("k"), bytes("old"))]);
   const session = store.newSession();
   const transaction = unconditional(

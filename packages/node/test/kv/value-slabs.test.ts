@@ -73,7 +73,7 @@ test("ValueSlabs: stored pairs stay intact while other pairs are added, freed an
   );
 });
 
-test("ValueSlabs: a returned value is not overwritten when slabs are reused, even if it is exactly slab-sized", () => {
+test("ValueSlabs: reusing slabs never overwrites a value that a caller still holds", () => {
   const under = new SlabsUnderTest();
   const headerBytes = 12 + bytes("key 1").length;
   for (const valueBytes of [SLAB_BYTES - headerBytes, SLAB_BYTES, 64 * 1024, 10]) {

@@ -64,7 +64,7 @@ for (const [place, server] of Object.entries({ leader, follower })) {
       }
     });
 
-    test(`etcd writes through ${api} at a ${place}: too many nested operations fail with InvalidArgument`, async () => {
+    test(`etcd writes through ${api} at a ${place}: a transaction fails with InvalidArgument if it nests too many operations`, async () => {
       using client = await ApiClient.connect(server, api);
       const mark = put(bytes("mark"), filled(20_000));
       const verdicts = [];

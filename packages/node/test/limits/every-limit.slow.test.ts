@@ -72,7 +72,7 @@ test("limits: every entry of the LIMITS table has a boundary test and is enforce
 });
 
 for (const [group, trials] of Object.entries(GROUPS)) {
-  test(`limits on ${group}: each API accepts requests up to the limit, and gives the documented result above it`, async (t) => {
+  test(`limits on ${group}: each API enforces the limits as documented`, async (t) => {
     await using cluster = await startEtcdCluster({
       size: 1,
       // A leader steps down if one write takes an election timeout, as it may on a busy machine.

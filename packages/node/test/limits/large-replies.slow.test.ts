@@ -32,7 +32,7 @@ async function withReleasedClient(
   await check(client);
 }
 
-test("when a lease has too many keys for one reply, the list is paginated, or fails with 'tooLarge' for an old client", async (t) => {
+test("a node lists a lease's keys in pages if they do not fit in one reply", async (t) => {
   const node = await LimitsNode.start(t);
   const lease = await node.newLease();
   const keys = times(2100, (at) => keyAt("k", at, 4096));
@@ -133,7 +133,7 @@ test("when the replies to several transactions together exceed a connection's ca
   }
 });
 
-test("when a paginated range request has a multi-megabyte end key, that key is truncated in the reply's next-page cursor", async (t) => {
+test("a range reply truncates a huge end key in its next-page cursor", async (t) => {
   const node = await LimitsNode.start(t);
   await node.load(
     times(2, (at) => put(keyAt("b", at), filled(MIB))),

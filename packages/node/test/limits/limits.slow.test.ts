@@ -73,7 +73,7 @@ test("limits: a request is accepted up to each limit, and refused without effect
       );
     }
     await t.test(
-      `a transaction sent through ${way} is accepted when it reaches all its limits at once, and rejected if it exceeds any`,
+      `a transaction sent through ${way} may reach every limit, but must not exceed any`,
       async () => {
         const names = Object.keys(TRANSACTION_MAX) as (keyof Amounts)[];
         const beside = (name: keyof Amounts, by: number): Promise<Request> =>

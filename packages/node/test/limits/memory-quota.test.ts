@@ -80,7 +80,7 @@ test("default quota: the daemon reads its memory limit from cgroup v1 and v2", (
   }
 });
 
-test("when a store already exceeds its quota, it still opens and serves reads, and accepts puts once deletes have freed space", async (t) => {
+test("a node that starts over its store quota still serves reads and deletes", async (t) => {
   const [config] = await localConfigs(t, 1);
   const before = await startOne(t, config);
   const endpoints = [before.listenAddress];
@@ -96,7 +96,7 @@ test("when a store already exceeds its quota, it still opens and serves reads, a
   assert.equal(server.status().keyCount, 6);
 });
 
-test("the leader enforces its own store quota, and rounds each small key up to a minimum size when computing the usage", async (t) => {
+test("the leader's store quota applies when nodes have different quotas", async (t) => {
   const configs = await localConfigs(t, 2);
   const small = { ...STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
   const [tight, roomy] = await Promise.all(

@@ -287,7 +287,7 @@ test("Removed servers: a follower that recently heard from its leader ignores a 
   assert.equal(server.core.view().leaderId, "n2");
 });
 
-test("Removed servers: a follower grants votes again after the minimum election timeout without a heartbeat (§6)", () => {
+test("Removed servers: a follower grants votes once the leader is silent for the minimum election timeout (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, dice: [0, 9] });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks);

@@ -176,7 +176,7 @@ test("InstallSnapshot step 6: the log is retained if it has the last included in
 });
 
 // Rules: S6
-test("InstallSnapshot step 7: when the log and the snapshot disagree on the last included entry's term, the log is discarded (Figure 13)", () => {
+test("InstallSnapshot step 7: a follower discards a log that conflicts with the snapshot (Figure 13)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1], currentTerm: 2 });
   assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
   assert.deepEqual(server.logTerms(), []);

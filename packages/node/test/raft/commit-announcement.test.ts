@@ -42,7 +42,7 @@ test("when a leader is continuously replicating entries, it sends no extra messa
   assert.deepEqual(commit(server), []);
 });
 
-test("when an idle leader gets a burst of writes, only the first four commits are announced to followers immediately", () => {
+test("in a burst of writes, the leader announces only the first four commits immediately", () => {
   const server = new ServerUnderTest().lead();
   server.tick(6);
   const recipients = Array.from({ length: 5 }, () => {

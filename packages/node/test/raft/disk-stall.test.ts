@@ -58,7 +58,7 @@ test("Disk stall: a stalled leader rejects proposals and transfers leadership to
   assert.equal(server.core.propose(command("y")).kind, "transferring");
 });
 
-test("when a leader's disk stalls and the leadership transfer fails, the leader steps down and does not campaign (Diss. §10.2.1)", () => {
+test("a leader with a stalled disk steps down if it cannot transfer leadership (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickWithAcks(server, 2 * TICKS.electionTicks + 1);
@@ -67,7 +67,7 @@ test("when a leader's disk stalls and the leadership transfer fails, the leader 
   assert.equal(server.core.view().role, "follower");
 });
 
-test("a leader keeps leading if its stalled disk recovers during a leadership transfer that then fails", () => {
+test("a leader whose stalled disk has recovered stays leader after a failed leadership transfer", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickWithAcks(server, TICKS.electionTicks);

@@ -31,7 +31,7 @@ test("Candidate: counts its own vote only once that vote is durable (Raft §5.2,
 });
 
 // Rules: 3
-test("a candidate does not treat its own vote as durable when an earlier, unrelated disk write completes (Raft §5.2)", () => {
+test("a candidate does not mistake an earlier disk write for the one that saves its vote (Raft §5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   // A batch of term 2 is in flight when the election starts: its end says nothing of the vote.
   server.tick(TICKS.electionTicks - 1);
@@ -305,7 +305,7 @@ test("Leader exit: the followers start their pre-votes within a few ticks, stagg
   assert.deepEqual(waits(1), [1, 4, 6, 8]);
 });
 
-test("when the leader's process exits, the follower with the lowest id sends PreVote immediately, and retries once at the next tick", () => {
+test("when the leader's process exits, the follower with the lowest id sends PreVote immediately", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const asked = ["n2", "n3"].map((to) => ({ to, message: preVote("n1", 2, [0, 0]) }));
@@ -315,7 +315,7 @@ test("when the leader's process exits, the follower with the lowest id sends Pre
   assert.deepEqual(server.tick().messages, []);
 });
 
-test("when the leader's process exits, only voters that saw the exit grant pre-votes before the election timeout (Diss. §4.2.3)", () => {
+test("a follower grants pre-votes as soon as it learns that the leader has exited (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const ask = preVote("n3", 2, [0, 0]);

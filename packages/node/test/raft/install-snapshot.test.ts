@@ -55,7 +55,7 @@ test("InstallSnapshot: a chunk with a stale term is rejected and not stored (Fig
 });
 
 // Rules: 19
-test("CheckQuorum: replies that reject snapshot chunks from an earlier term do not count as contact with a follower (Diss. §6.2)", () => {
+test("CheckQuorum: rejections of stale snapshot chunks do not keep a leader from stepping down (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const { currentTerm: term } = server.core.view();
   // Sent when n1 led term 4, and long on its way.
@@ -181,7 +181,7 @@ test("Snapshot install: a snapshot below the commit index is ignored, but acknow
   assert.equal(server.core.view().commitIndex, 4);
 });
 
-test("when a follower's log catches up during a snapshot transfer, the follower acknowledges the snapshot without installing it", () => {
+test("a follower skips installing a snapshot if its log caught up during the transfer", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const message = installSnapshot({ term: 1, lastIncludedIndex: 2 });
   server.receive("n2", message);
@@ -200,7 +200,7 @@ test("when a follower's log catches up during a snapshot transfer, the follower 
   assert.equal(server.core.view().commitIndex, 2);
 });
 
-test("when installing a snapshot discards entries that were not yet on disk, the follower does not acknowledge those entries", () => {
+test("a follower does not acknowledge unwritten entries that it discarded to install a snapshot", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   server.receive("n3", appendEntries({ term: 2, leaderId: "n3", entries: [entry(1, 1)] }));
   server.receive("n3", appendAfter(2, [1, 1], [entry(2, 1), entry(3, 1)], { leaderId: "n3" }));
@@ -223,7 +223,7 @@ test("when installing a snapshot discards entries that were not yet on disk, the
   );
 });
 
-test("when entries arrive before an installed snapshot is persisted, a single disk write records both the snapshot and the entries", () => {
+test("a follower can persist a received snapshot and the entries after it in one disk write", () => {
   const server = new ServerUnderTest({ currentTerm: 2, log: [1] });
   server.receive("n2", appendAfter(2, [1, 1], [entry(2, 1)]));
   const message = installSnapshot({ term: 2, lastIncludedIndex: 7 });
@@ -362,7 +362,7 @@ function loseFollowerLog(server: ServerUnderTest): Output {
   return server.receive("n3", appendReply({ term, ...rejection, round }));
 }
 
-test("Leader: during a snapshot transfer, heartbeats use prevLogIndex 0, and their replies do not change matchIndex or nextIndex", () => {
+test("Leader: heartbeat replies do not change matchIndex or nextIndex during a snapshot transfer", () => {
   const server = compactedLeader();
   loseFollowerLog(server);
   const seen = (): unknown => server.core.view().peers.map((peer) => ({ ...peer, silentTicks: 0 }));
@@ -415,7 +415,7 @@ test("Leader: resumes replication after the snapshot's index once the follower h
   assert.equal(peer?.matchIndex, 9);
 });
 
-test("Leader: an InstallSnapshot reply counts toward the commit quorum, unless it claims an index beyond the leader's log", () => {
+test("Leader: a valid InstallSnapshot reply can advance the commit index", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -493,7 +493,7 @@ test("Cluster: a follower catches up although the leader changes during its snap
   assert.equal(cluster.applied("n3").length, cluster.view("n2").lastLogIndex);
 });
 
-test("when installing a snapshot discards a later configuration entry, the follower reverts to the snapshot's configuration (§6)", () => {
+test("a follower adopts a snapshot's configuration even if its discarded log had a later one (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const undone = configurationEntry(7, 1, { voters: ["n1", "n9"] });
   const entries = [1, 2, 3, 4, 5, 6].map((index) => entry(index, 1));
@@ -520,7 +520,7 @@ test("Leader: sends no snapshot to a removed server", () => {
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("after a follower installs a snapshot, the leader resumes replication without probing, except when emulating release 0.3", () => {
+test("the leader resumes replication without probing after a follower installs a snapshot", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
     loseFollowerLog(server);

@@ -54,7 +54,7 @@ test("Commit: in a cluster with a single voter, an entry is committed only after
 });
 
 // Rules: 24
-test("when one entry exceeds the size limits for messages and for apply batches, it is still sent and applied, in a batch of its own", () => {
+test("a leader still sends and applies an entry that exceeds the batch size limits", () => {
   const config = { appendEntriesMaxBytes: 100, applyMaxBytes: 100 };
   const server = new ServerUnderTest({ config }).lead();
   const output = server.step((core) => core.propose(new Uint8Array(500)));

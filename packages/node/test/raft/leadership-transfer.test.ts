@@ -90,7 +90,7 @@ test("Leadership transfer: after a failed attempt, the default target is a diffe
   }
 });
 
-test("Leadership transfer: when no target is specified, a voter that lacks committed entries is chosen only as a last resort", () => {
+test("Leadership transfer: by default, the leader prefers a voter that has all committed entries", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -108,7 +108,7 @@ test("Leadership transfer: when no target is specified, a voter that lacks commi
   }
 });
 
-test("Leadership transfer: a request without a target is accepted at any time while the followers are answering heartbeats", () => {
+test("Leadership transfer: the leader can always choose a target itself while followers answer heartbeats", () => {
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {

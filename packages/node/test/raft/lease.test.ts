@@ -30,7 +30,7 @@ test("Leader lease: a follower withholds its vote during the lease, even after s
 });
 
 // Rules: 48
-test("Leader lease: a follower that has already adopted a candidate's term still denies its vote until the lease expires (Diss. §6.4.1)", () => {
+test("Leader lease: a follower refuses to vote until the lease expires, even in a newer term (Diss. §6.4.1)", () => {
   const candidate = requestVote("n3", 2);
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads }, dice: [0, 9, 9] });
@@ -46,7 +46,7 @@ test("Leader lease: a follower that has already adopted a candidate's term still
   }
 });
 
-test("Leader lease: in a leadership transfer, a follower votes immediately, even if it has already adopted the new term (Diss. §3.10)", () => {
+test("Leader lease: a follower already in the new term still votes for the transfer target (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, ...LEASES });
   server.receive("n2", appendEntries({ term: 1 }));
   server.receive("n3", { type: "PreVoteReply", term: 2, preVoteTerm: 2, voteGranted: false });
@@ -117,7 +117,7 @@ test("Leader lease: sending TimeoutNow disables lease reads for the term, even i
   assert.equal(server.core.leaseReadIndex(), null);
 });
 
-test("Leader lease: an idle leader's heartbeats reconfirm its leadership only if lease reads are enabled", () => {
+test("Leader lease: heartbeats start new confirmation rounds only if lease reads are enabled", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ config: { leaseReads } }).lead();
     const { round } = server.core.view();

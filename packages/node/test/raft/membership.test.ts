@@ -74,7 +74,7 @@ test("Membership change: C_old,new takes effect when appended, and C_new is appe
 });
 
 // Rules: 31, S22
-test("Membership change: when an entry that precedes C_old,new is committed, the cluster stays in joint consensus (§6)", () => {
+test("Membership change: committing an entry older than C_old,new does not end joint consensus (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.change({ voters: ["n1", "n2", "n4"] });
@@ -301,7 +301,7 @@ test("New leader: completes an unfinished membership change from its log", () =>
 });
 
 // Rules: 31, S23c
-test("when a new leader finds C_old,new already committed, it appends C_new as soon as its own no-op entry is committed", () => {
+test("a new leader commits its no-op before it appends C_new, even if C_old,new is already committed", () => {
   const joint = configurationEntry(1, 1, {
     voters: ["n1", "n2"],
     votersOutgoing: ["n1", "n2", "n3"],
@@ -394,7 +394,7 @@ test("Removed follower: keeps receiving entries until it learns of its removal, 
 });
 
 // Rules: 34
-test("a leader steps down for a higher term in a removed server's AppendEntries, but ignores a higher term in that server's replies (§6)", () => {
+test("a leader ignores a higher term in replies from a removed server (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2"] });
   server.persistAll();
@@ -454,7 +454,7 @@ test("while a server's removal is uncommitted, the server still campaigns, but d
 });
 
 // Rules: 12
-test("Removed server: campaigns if it is a voter in any configuration that may still be in effect (Diss. §4.2.2)", () => {
+test("Removed server: still campaigns while its removal may be uncommitted (Diss. §4.2.2)", () => {
   const server = new ServerUnderTest({ id: "n9", voters: ["n1"], currentTerm: 1 });
   const entries = [
     configurationEntry(1, 1, { voters: ["n1"], learners: ["n8", "n9"] }),

@@ -28,7 +28,7 @@ function mint(all: Cluster, id: NodeId, origin: Origin): ChangeResult {
 const originAt = (all: Cluster, id: NodeId): string | null => all.view(id).origin?.id ?? null;
 
 // Rules: 38
-test("the cluster's unique id takes effect on every server once its log entry is committed, and can be set only once", () => {
+test("every server adopts the cluster's unique id once that id is committed", () => {
   const all = cluster();
   assert.equal(mint(all, "n1", originOf("first")).kind, "accepted");
   assert.equal(originAt(all, "n1"), null, "it may still be lost");
@@ -42,7 +42,7 @@ test("the cluster's unique id takes effect on every server once its log entry is
   assert.equal(mint(all, "n1", originOf("second")).kind, "refused");
 });
 
-test("the cluster's unique id can be set only by the leader, and only if every member is known to support such ids", () => {
+test("the leader refuses to set the cluster's unique id unless all members support that feature", () => {
   const all = cluster();
   assert.equal(mint(all, "n1", originOf("some", ["n1", "n2"])).kind, "refused");
   assert.equal(mint(all, "n2", originOf("any")).kind, "notLeader");
@@ -67,7 +67,7 @@ test("a new leader can choose a new unique id for the cluster if the old leader'
 });
 
 // Rules: 38
-test("a restarted node treats the log entry with the cluster's unique id as committed if a later entry changes the membership", () => {
+test("a node that restarts after a membership change knows the cluster's unique id at once", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   all.settle();

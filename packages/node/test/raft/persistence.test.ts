@@ -84,7 +84,7 @@ test("Group commit: entries that arrive during a disk write are batched into the
 });
 
 // Rules: 20
-test("a completed disk write does not advance the durable index if its entries were replaced in the meantime (Raft §5.3)", () => {
+test("entries that are replaced during their disk write do not count as durable (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   // Entry 2 of term 1 is being written when the leader of term 2 replaces it …
   server.receive("n2", append(2, 1, 1));
@@ -127,7 +127,7 @@ test("Truncation: lowers the durable index to the last entry that is kept (Raft 
   assert.equal(server.core.view().durableIndex, 3);
 });
 
-test("when a new leader overwrites an entry that the old leader is still writing to disk, the entry is not marked durable (Raft §5.3)", () => {
+test("a log entry is not marked durable if a new leader replaces it during the disk write (Raft §5.3)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.receive("n2", append(2, 2, 1));

@@ -41,7 +41,7 @@ test("in basic Raft election mode, a follower votes for an up-to-date candidate 
   }
 });
 
-test("in basic Raft election mode, a RequestVote is still ignored if the sender is not a member or a leader lease is active", () => {
+test("even in basic election mode, a follower ignores RequestVote from non-members or during a leader lease", () => {
   for (const [from, leaseReads] of [
     ["n9", false],
     ["n3", true],
@@ -58,7 +58,7 @@ test("expireTimer() starts the same campaign as a natural election timeout", () 
   }
 });
 
-test("a forced election timeout is ignored by leaders and learners, and also by followers while a leader lease may be active", () => {
+test("a node that is not allowed to campaign ignores a forced election timeout", () => {
   const servers = {
     isLeader: new ServerUnderTest().lead(),
     mayNotCampaign: follower({ voters: ["n2", "n3"], learners: ["n1"] }),

@@ -7,7 +7,7 @@ import {
 } from "../harness/hand-driven/server-under-test.ts";
 
 // Rules: 46
-test("Forwarded read: after a follower restarts, a late reply to its earlier request is not used for a new read (Diss. §6.4)", () => {
+test("Forwarded read: a follower ignores the reply to a request that it sent before restarting (Diss. §6.4)", () => {
   // Two successive processes of one server, which differ only in their random values.
   const [before, after] = [
     [0, 17],

@@ -54,7 +54,7 @@ test("ReadIndex: a read is confirmed only when a majority answers heartbeats tha
 });
 
 // Rules: 19
-test("ReadIndex: when a follower rejects a heartbeat from an earlier term, the reply does not confirm a read (Diss. §6.4)", () => {
+test("ReadIndex: a reply to an earlier term's heartbeat does not confirm a read (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const requestId = server.core.readIndex();
   assert.deepEqual(roundsOf(server.step(() => {})), [
@@ -178,7 +178,7 @@ function afterFirstReads(): ServerUnderTest {
 const readRecipients = (server: ServerUnderTest): string[] =>
   roundsOf(server.step((core) => core.readIndex())).map(([to]) => to);
 
-test("ReadIndex: when reads arrive back to back, the leader sends confirmation heartbeats only to the quorum that replied fastest", () => {
+test("ReadIndex: the leader contacts only its fastest quorum to confirm back-to-back reads", () => {
   const server = afterFirstReads();
   server.receive("n2", echo(server, 1));
   assert.deepEqual(readRecipients(server), ["n3", "n5"]);
@@ -186,7 +186,7 @@ test("ReadIndex: when reads arrive back to back, the leader sends confirmation h
   assert.equal(server.receive("n5", echo(server, 2)).readStates.length, 1);
 });
 
-test("ReadIndex: when the followers contacted first have not confirmed a read by the next tick, the leader contacts the others", () => {
+test("ReadIndex: the leader contacts more followers if a read is still unconfirmed after one tick", () => {
   const server = afterFirstReads();
   readRecipients(server);
   server.receive("n3", echo(server, 2));
@@ -198,7 +198,7 @@ test("ReadIndex: when the followers contacted first have not confirmed a read by
   assert.deepEqual(readRecipients(server), ["n3", "n4"]);
 });
 
-test("ReadIndex: when a read stays unconfirmed, the leader resends heartbeats, even to followers that were just sent entries", () => {
+test("ReadIndex: sending new entries does not delay the heartbeats that confirm a pending read", () => {
   const server = afterFirstReads();
   for (const from of ["n2", "n4"]) server.receive(from, echo(server, 1));
   readRecipients(server);
@@ -209,7 +209,7 @@ test("ReadIndex: when a read stays unconfirmed, the leader resends heartbeats, e
   ]);
 });
 
-test("ReadIndex: when a follower forwards a read and has an outdated commit index, the leader also sends that follower a heartbeat", () => {
+test("ReadIndex: the leader sends its latest commit index to a follower that forwards a read", () => {
   const server = afterFirstReads();
   // The first two commits use up the announcements to all followers.
   for (const text of ["x", "y", "z"]) {
@@ -225,7 +225,7 @@ test("ReadIndex: when a follower forwards a read and has an outdated commit inde
   );
 });
 
-test("ReadIndex: after a tick without reads, the next heartbeat round goes to all followers", () => {
+test("ReadIndex: the first read after an idle tick sends heartbeats to all followers", () => {
   const server = afterFirstReads();
   server.tick(1);
   assert.deepEqual(readRecipients(server), ["n2", "n3", "n4", "n5"]);
@@ -317,7 +317,7 @@ test("Forwarded read: the leader replies to the requesting follower after a hear
   );
 });
 
-test("when a follower forwards a read to a server that is not the leader, the request is rejected and the read is aborted (Diss. §6.4)", () => {
+test("a follower aborts a read if its ReadIndex request reaches a non-leader (Diss. §6.4)", () => {
   const asked = new ServerUnderTest({ id: "n2", currentTerm: 1 });
   const refusal = asked.receive("n1", { type: "ReadIndex", term: 1, requestId: 5 });
   const message = { type: "ReadIndexReply", term: 1, requestId: 5, readIndex: null } as const;

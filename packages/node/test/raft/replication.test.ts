@@ -109,7 +109,7 @@ test("In-flight window: when the window is full, a rejected heartbeat triggers r
 });
 
 // Rules: 23
-test("when a whole window of in-flight AppendEntries is lost, the follower still catches up, even if no new writes arrive", () => {
+test("a follower catches up without new writes after all in-flight AppendEntries are lost", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.settle();

@@ -29,7 +29,7 @@ test("Damaged log: the server starts, with its commit index capped at the last i
 });
 
 // Rules: 58
-test("after log damage, a server refuses to vote for a candidate whose log is behind the server's original log (Raft §5.4.1)", () => {
+test("a server with a damaged log votes as if it still had the lost entries (Raft §5.4.1)", () => {
   const server = damaged();
   for (const last of [
     [2, 1],
@@ -57,7 +57,7 @@ test("Damaged log: the server never campaigns, even on TimeoutNow", () => {
   assert.equal(server.core.view().currentTerm, 3);
 });
 
-test("after log damage, a server's voting restriction is cleared in the same disk write that restores the last lost entry", () => {
+test("a server with a damaged log votes normally again once it gets all its lost entries back", () => {
   const server = damaged();
   const first = server.receive("n2", appendAfter(3, [2, 1], [entry(3, 3), entry(4, 3)]));
   assert.equal(first.persist?.clearsVoteFloor, undefined);
@@ -72,7 +72,7 @@ test("after log damage, a server's voting restriction is cleared in the same dis
   assert.equal(third.persist?.clearsVoteFloor, undefined, "it is forgotten once");
 });
 
-test("after log damage, a server's voting restriction is lifted once the server stores an entry from a later term", () => {
+test("a server with a damaged log votes normally again once it stores an entry from a later term", () => {
   const server = damaged();
   server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   assert.equal(server.core.view().voteFloor, null);
@@ -96,7 +96,7 @@ test("a server whose damaged log was just repaired sends its vote only once the 
   assert.equal(output.persist?.hardState?.votedFor, "n3");
 });
 
-test("after log damage, installing a snapshot lifts a server's voting restriction only if the snapshot covers the lost entries", () => {
+test("a server with a damaged log votes normally again once a snapshot covers its lost entries", () => {
   for (const [lastIncludedIndex, isLifted] of [
     [4, false],
     [5, true],

@@ -78,7 +78,7 @@ async function loseHalf(t: TestContext, size: number) {
 }
 
 for (const size of IS_LONG ? [2, 4] : [2]) {
-  test(`recovery from the loss of ${size / 2} of ${size} nodes keeps uncommitted entries, even if survivors are killed at each recovery step`, async (t) => {
+  test(`recovery from the loss of ${size / 2} of ${size} nodes keeps the data despite a crash at every step`, async (t) => {
     const { client, steps, options } = await loseHalf(t, size);
     const { leader } = await applyRecovery(options);
     assert.equal(leader.members.length, size / 2);
@@ -93,7 +93,7 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
 }
 
 test(
-  "when a quorum recovery is cancelled, a daemon rejoins its old cluster, even if the daemon is killed after every step",
+  "cancelling a quorum recovery returns a node to its old cluster, despite a crash after every step",
   { skip: !IS_LONG },
   async (t) => {
     const { nodes, client, steps, options } = await loseHalf(t, 2);

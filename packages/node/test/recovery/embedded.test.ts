@@ -34,7 +34,7 @@ class Counter implements Application {
   }
 }
 
-test("a secure embedded node keeps its application state and users when a quorum recovery is interrupted or cancelled", async () => {
+test("an unfinished quorum recovery preserves an embedded node's application state and users", async () => {
   const counters: Counter[] = [];
   const application = (): Counter => counters[counters.push(new Counter()) - 1] as Counter;
   await using cluster = await startCluster({ size: 2, secure: true, application });

@@ -99,7 +99,7 @@ for (const [step, message] of [
   ["verifying", /not every node is reachable/u],
 ] as const) {
   recoveryTest(
-    `when a surviving node crashes in the '${step}' step of a quorum recovery, the recovery is blocked until that node restarts`,
+    `a quorum recovery cannot continue without a node that crashed in the '${step}' step`,
     async ({ apply, host }) => {
       await assert.rejects(apply(during(step, () => host(2).crash())), {
         code: "unreachable",
@@ -114,7 +114,7 @@ for (const [step, message] of [
 }
 
 recoveryTest(
-  "a quorum recovery fails with a 'denied' error if a surviving node rejects the caller's handshake midway",
+  "quorum recovery fails with 'denied' if a surviving node starts rejecting handshakes",
   async ({ apply, target }) => {
     const hello = { ...target.hello };
     const fault = during("verifying", () => (hello.clusterId = "other"));
@@ -163,7 +163,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "quorum recovery: a node refuses to switch to a new plan if the plan omits that node or cannot be written to disk",
+  "quorum recovery: a node refuses a new plan that omits the node or cannot be saved",
   async ({ seal, plan, target, host }) => {
     const kept = await seal();
     kept.reseal = () => {

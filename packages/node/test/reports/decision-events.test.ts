@@ -99,7 +99,7 @@ test("an election event reports how long the old leader was silent, and which se
   ]);
 });
 
-test("events: a campaign is attributed to the leader's exit only if that exit triggered the campaign", () => {
+test("events: a follower reports whether the leader's exit or a timeout made it start an election", () => {
   const textsWith = (plainElections: boolean): string[] => {
     const scene = follower({ config: { plainElections } });
     for (const refused of [false, true]) scene.source.onPeerDown("n2", refused);
@@ -128,7 +128,7 @@ test("events: in basic Raft election mode, each campaign reports why it started 
   ]);
 });
 
-test("events: a deposed leader emits no false 'vote denied' event that blames its successor's log", () => {
+test("events: a deposed leader does not falsely report that it denied its successor a vote", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));
@@ -156,7 +156,7 @@ test("events: a denied vote reports the reason for the denial (§5.2, §5.4.1)",
   ]);
 });
 
-test("events: when a leader steps down on its own, the event reports the real cause, even if a higher term arrives afterwards", () => {
+test("events: a step-down event reports the original cause, not a higher term that arrived later", () => {
   const [silent, withdrawn] = [leader(), leader()];
   silent.timeOut();
   withdrawn.core.withdraw();

@@ -85,7 +85,7 @@ test("LogFile: a line truncated by a full disk is not joined to the next line", 
   assert.deepEqual(linesIn(path), ["one", "two"]);
 });
 
-test("LogFile: when logging to a full pipe, only the first write waits, and later lines are dropped until the pipe drains", (t) => {
+test("LogFile: waits once for a full pipe, then drops lines until the pipe drains", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: null });
   const { writeSync } = fs;

@@ -93,7 +93,7 @@ test("access: a user loses write access when their role is made read-only or del
   assert.deepEqual(infoOf(store, ann).users[0]?.roles, ["backup"]);
 });
 
-test("enabling authentication requires TLS and store format version 5, and enabling it again changes nothing", () => {
+test("enabling authentication requires TLS and store format version 5", () => {
   const store = new StoreUnderTest();
   const change = (kind: "requireTls" | "enableAuth"): string =>
     resultCode(store.apply({ kind: "changeAccess", changes: [{ kind }] }));
@@ -222,7 +222,7 @@ test("access: users and roles are capped so that they all fit in one reply and o
   assert.deepEqual([decoded.users.length, decoded.roles.length], [users, roles]);
 });
 
-test("the log encoding of caller identities and of user and role changes matches its golden bytes", () => {
+test("the log entry for a permission change matches its golden bytes", () => {
   const envelope = { clusterTimeMs: 1, session: null, principal: user("a") };
   const command = {
     kind: "changeAccess",

@@ -55,7 +55,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "a follower can still forward a user's write when that user has just reached the per-user memory limit on the leader",
+    "the leader accepts a forwarded put from a user who has only just reached the memory limit",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });
@@ -81,7 +81,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "a request counts against its user's memory limit while the follower catches up to check permissions",
+    "a request counts against its user's memory limit while it waits for a permission check",
     async () => {
       const { usage } = (await budgetOf(t, cluster, follower)).users;
       const client = await cluster.connect(ann, follower);

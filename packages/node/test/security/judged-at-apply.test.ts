@@ -53,7 +53,7 @@ test("every client command without a valid principal is refused, and changes not
   assert.equal(store.verdict(null, put("a")), "put");
 });
 
-test("compaction, application commands and changes to users or roles each require the corresponding role (security rule 7)", () => {
+test("a user needs the right role to compact, run application commands or manage access (security rule 7)", () => {
   const applied: Uint8Array[] = [];
   const apply = (command: Uint8Array): Uint8Array => command.slice(0, applied.push(command));
   const store = new SecuredStore(
@@ -166,7 +166,7 @@ test("enabling authentication ends anonymous sessions, but not sessions owned by
   assert.deepEqual(results, ["put", "sessionExpired"]);
 });
 
-test("when a user retries an applied write after losing access, the reply is the original result or 'outcome unknown' (security rule 7)", () => {
+test("a retry never reports an applied write as not applied, even if the user has lost access (security rule 7)", () => {
   const revocations: readonly (readonly [AccessChange, string, string])[] = [
     [{ kind: "revokePermission", role: "ann", range: rangeOf("a") }, "put", "unknown"],
     [{ kind: "revokeCertificate", user: "ann", serial: "1" }, "unknown", "unknown"],
@@ -187,7 +187,7 @@ test("when a user retries an applied write after losing access, the reply is the
   }
 });
 
-test("a refused write stays refused when a duplicate arrives after permission is granted (security rule 7)", () => {
+test("a duplicate of a denied write is denied too, even if the user now has permission (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann");
   const session = store.openSession(ann);
@@ -241,7 +241,7 @@ test("a snapshot records users and session owners as they were when the snapshot
   assert.equal(store.apply(ann, put("a"), session).kind, "put");
 });
 
-test("before store format version 5, log entries omit the caller's identity, for compatibility with older members (security rule 7)", () => {
+test("log entries include the caller's identity only from store format version 5 on (security rule 7)", () => {
   const versions = ([4, 5] as const).map((level) => {
     const entries: Uint8Array[] = [];
     const driver = {

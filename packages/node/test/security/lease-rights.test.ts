@@ -51,7 +51,7 @@ test("when a lease has no keys, only its owner and root can renew it, revoke it 
   assert.equal(store.verdict(BOB, REVOKE), "leaseNotFound");
 });
 
-test("using a lease needs WRITE on all its keys, but the owner can always renew the lease (security rule 4)", () => {
+test("only a lease's owner can renew it without WRITE permission on all its keys (security rule 4)", () => {
   const store = withLease();
   attach(store, ANN, "shared/1");
   assert.equal(renews(store, BOB), true);
@@ -101,7 +101,7 @@ test("a permission error reveals neither other keys nor whether the requested ke
   }
 });
 
-test("access to a large lease is re-evaluated when its keys or the user's permissions change (security rule 4)", () => {
+test("a user's access to a lease with many keys reflects the latest keys and permissions (security rule 4)", () => {
   const store = withLease();
   for (let at = 0; at < 40; at++) assert.equal(attach(store, ANN, `shared/${at}`), "txnAnswer");
   for (let round = 0; round < 2; round++) {
@@ -114,7 +114,7 @@ test("access to a large lease is re-evaluated when its keys or the user's permis
   assert.equal(attach(store, ANN, "ann/1"), "permissionDenied");
 });
 
-test("leases: when access to a lease is checked repeatedly, keys that already passed the permission check are not checked again", () => {
+test("leases: a successful permission check is cached for each attached key", () => {
   const keys = new Set<number>();
   const checks = new LeasePermissionCache(keys);
   let count = 0;
@@ -149,7 +149,7 @@ test("leases: a transaction is refused as 'tooLarge' if it would need permission
   assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
-test("leases: while a large write is changing a lease's keys, repeated permission checks on that lease still use the cache", () => {
+test("leases: permission checks are cached even while a large write is changing the lease's keys", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
   leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);

@@ -64,7 +64,7 @@ test("logins: pipelined requests wait for the login, and a failed login leaves t
   assert.equal(await finalReplyCode(admin, getOf("a")), "unauthenticated");
 });
 
-test("a client that has not logged in is disconnected at the login deadline, or as soon as it starts a large frame (security rule 11)", async (t) => {
+test("a node disconnects unauthenticated clients that linger or send a large frame (security rule 11)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   await cluster.change({ kind: "addUser", user: "ann", password: "right" });
   // From the operator's own CA, so it is valid without being recorded.
@@ -117,7 +117,7 @@ test("a large request from a deleted user is refused as soon as its first fragme
   assert.equal(await finalReplyCode(client, { type: "Status" }), "unauthenticated");
 });
 
-test("passwords are accepted only over TLS, and TLS can be made mandatory only once every member uses TLS (security rule 10)", async (t) => {
+test("a node refuses passwords on a connection without TLS (security rule 10)", async (t) => {
   const [withTls, without] = await localConfigs(t, 2);
   const servers = [await startOne(t, await withCertificate(withTls)), await startOne(t, without)];
   await leaderOf(servers);
@@ -159,7 +159,7 @@ test("passwords are accepted only over TLS, and TLS can be made mandatory only o
   }
 });
 
-test("settings: when a node is restarted with the `secure` setting, authentication cannot be disabled and deleted users stay locked out", async (t) => {
+test("settings: a node restarted with the `secure` setting refuses to disable authentication", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.addUser("shop", { prefixes: ["a/"] });
   await cluster.change({ kind: "deleteUser", user: "shop" });

@@ -19,7 +19,7 @@ test("a permission on one key does not allow a wider range or watch that starts 
   }
 });
 
-test("the permissions of all roles are combined, and a partly permitted range is refused (security rule 3)", () => {
+test("a user may access a range only if the user's roles together cover all of it (security rule 3)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["read", "a..c"], ["read", "e.."], ["write", "d..e"]);
   store.change({ kind: "addRole", role: "more" }, grant("more", "readwrite", "c..d"));
@@ -32,7 +32,7 @@ test("the permissions of all roles are combined, and a partly permitted range is
   assert.deepEqual(allowed(), ["a..c", "a..d", "e..", "z.."]);
 });
 
-test("a random range is permitted exactly when every key in the range is permitted (security rule 3)", () => {
+test("permissions cover a range if and only if they cover every key in it (security rule 3)", () => {
   const keysUpTo = (length: number): number[][] =>
     length === 0
       ? [[]]

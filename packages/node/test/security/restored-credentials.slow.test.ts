@@ -137,7 +137,7 @@ test("restore: certificates issued after the backup work on the native and etcd 
 
 for (const isCompacted of [false, true]) {
   const source = isCompacted ? "snapshot" : "log";
-  test(`quorum-loss recovery from a stale ${source} neither invalidates newer certificates nor reinstates revoked ones`, async (t) => {
+  test(`quorum recovery from a stale ${source} does not change which certificates are valid`, async (t) => {
     const { folder, credentials, settings } = secureFolder(t);
     const ports = await freePorts(3);
     const members = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
@@ -175,7 +175,7 @@ for (const isCompacted of [false, true]) {
   });
 }
 
-test("quorum-loss recovery: partial snapshot files are ignored when determining the time of a node's latest snapshot", async (t) => {
+test("quorum-loss recovery: a partial snapshot file does not count as a node's latest snapshot", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "snapshots"));
   for (const [at, name] of ["1-1.snap", "2-1.snap.0a.part"].entries()) {
@@ -200,7 +200,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: if the backup has no record of a release 0.2 certificate, the certificate is valid only if issued between backup and restore", () => {
+test("restore: an unknown release 0.2 certificate is valid only if issued between backup and restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -210,7 +210,7 @@ test("restore: if the backup has no record of a release 0.2 certificate, the cer
   assert.deepEqual(times.map(isValid), [false, true, false]);
 });
 
-test("restore: when a restore brings back a user, that user's open connection is authorized without reconnecting", () => {
+test("restore: a restored user regains access without reconnecting", () => {
   const store = { access: new AccessState() };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
   assert.equal(store.access.rightsOf(caller.principal), null);
@@ -220,7 +220,7 @@ test("restore: when a restore brings back a user, that user's open connection is
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
 });
 
-test("restore: until the leader applies an entry of its term, it replies 'notReady' to clients with certificates newer than the backup", () => {
+test("restore: a leader that is still catching up replies 'notReady' if a client's certificate postdates the backup", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
@@ -235,7 +235,7 @@ test("restore: until the leader applies an entry of its term, it replies 'notRea
   assert.deepEqual(codes, ["notReady", undefined]);
 });
 
-test("restore: when certificates newer than the backup are revoked, their holders cannot write, even through a lagging follower", async (t) => {
+test("restore: revoking a certificate issued after the backup blocks writes through a lagging follower", async (t) => {
   const cluster = await UsersCluster.start(t, 3, { hasKey: true, allowFaults: true });
   const certificate = recordOfPeriod({ fromMs: 0, untilMs: 2 ** 47 });
   await cluster.change(...addUser("shop"), { kind: "addCertificate", user: "shop", certificate });

@@ -77,7 +77,7 @@ test("revocation: two CAs that share a name or a key each revoke only their own 
   }
 });
 
-test("revocation: a CRL with a bad signature is ignored only if the CA also has a valid CRL", async () => {
+test("revocation: a certificate is rejected if its CA's only CRL has a bad signature", async () => {
   const leaf = await leafOf(root, "07");
   const unsigned = await revocationList({ cert: root.cert, key: middle.key }, [leaf]);
   assert.equal(accepts([leaf], [root], [unsigned, await revocationList(root, [])]), true);
@@ -141,7 +141,7 @@ function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<C
 
 const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
 
-test("trust: a revoked CA stays untrusted even if it has a second certificate that is expired or not yet valid", async () => {
+test("trust: a CA cannot escape revocation through a second certificate that is not currently valid", async () => {
   const leaf = await leafOf(middle, "07");
   for (const twin of [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])]) {
     assert.equal(accepts([leaf], [root, twin, middle], []), true);
@@ -167,7 +167,7 @@ test("trust: a revoked CA does not regain trust by being cross-signed by its own
   assert.equal(accepts([leaf], cas, MIDDLE_REVOKED), false);
 });
 
-test("trust: a connection closes when the last unrevoked certificate of its CA expires", async () => {
+test("trust: a connection closes once all of its CA's certificates are revoked or expired", async () => {
   const [leaf, twin] = [await leafOf(middle, "07"), await twinOfMiddle([-1, 1])];
   const clock = new SimClock();
   const state = { wallMs: TODAY_MS, isOpen: true, reload: (): void => undefined };
@@ -208,7 +208,7 @@ test("trust: a connection closes when the last unrevoked certificate of its CA e
   assert.equal(state.isOpen, false);
 });
 
-test("trust: an issuer without basicConstraints is accepted exactly when a TLS handshake accepts it", async () => {
+test("trust: the certificate check agrees with a real TLS handshake on issuers that lack basicConstraints", async () => {
   const roots = ["version1", "keyCertSign", "netscapeCa"] as const;
   for (const instead of [...roots, "nothing", "digitalSignature", undefined] as const) {
     const wanted = { name: "old", ...(instead === undefined ? {} : { instead }) };

@@ -172,7 +172,7 @@ test("a stream keeps running as the user who opened it, even if another user log
   assert.deepEqual(keysOf(client, ofAnn), ["a/1"]);
 });
 
-test("when a permission is revoked, a partitioned node still allows stale reads until it catches up from a snapshot (security rule 5)", async (t) => {
+test("a partitioned node allows a user's stale reads until it learns that access was revoked (security rule 5)", async (t) => {
   const settings = { allowFaults: true, snapshotLogBytes: 16_384, trailingEntries: 1 };
   const cluster = await UsersCluster.start(t, 3, settings);
   const shop = await cluster.addUser("shop", { prefixes: ["a/", "b/"] });

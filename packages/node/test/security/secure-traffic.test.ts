@@ -15,7 +15,7 @@ import { startNode } from "../../src/embedding/index.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { adminOf, connectWith, KEY, restarted, withCertificate } from "./secure-servers.ts";
 
-test("in a TLS-only cluster, a restarted member catches up from a snapshot even while idle sockets flood its peers' ports", async (t) => {
+test("a member catches up from a snapshot over TLS despite a flood of idle connections", async (t) => {
   const small = { snapshotLogBytes: 4096, trailingEntries: 1 };
   const configs = await Promise.all(
     (await localConfigs(t, 3)).map((config) => withCertificate({ ...config, ...small }, true)),
@@ -94,7 +94,7 @@ test("external CA: a new revocation list closes connections with revoked certifi
   assert.equal((await kept.ask({ type: "Status" })).type, "StatusReply");
 });
 
-test("embedding: an embedded node's client can write while that node is the only member with TLS configured", async (t) => {
+test("embedding: a node's client can write even if only that node has TLS configured", async (t) => {
   const folder = temporaryFolder(t);
   const ports = await freePorts(3);
   const members = Object.fromEntries(ports.map((port, at) => [`n${at + 1}`, `127.0.0.1:${port}`]));

@@ -68,7 +68,7 @@ test("TLS modes: a plaintext cluster gets certificates one node at a time, and t
   }
 });
 
-test("once a cluster requires TLS and authentication, a restarted node enforces both immediately and needs a certificate to start", async (t) => {
+test("a node still requires TLS and authentication immediately after a restart", async (t) => {
   const [plain] = await localConfigs(t, 1);
   const config = await withCertificate(plain);
   const first = await startOne(t, config);

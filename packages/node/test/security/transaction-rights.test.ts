@@ -73,7 +73,7 @@ for (const [name, step] of Object.entries(DENIED)) {
   });
 }
 
-test("permitted operations are applied in any branch of a transaction, however deeply nested (security rule 2)", () => {
+test("a user can run permitted operations in any branch of a nested transaction (security rule 2)", () => {
   for (const command of ALLOWED.flatMap(commandsWith)) {
     assert.equal(store.verdict(ann, command), "txnAnswer");
   }
@@ -94,7 +94,7 @@ test("a put or delete needs WRITE permission, and also READ permission if it is 
   ]);
 });
 
-test("a user cannot read forbidden keys by disguising a different transaction as a retry (security rule 2)", () => {
+test("a user cannot read forbidden keys by sending a fake retry (security rule 2)", () => {
   const session = store.openSession(ann);
   assert.equal(store.apply(ann, txn(readStep("r")), session).kind, "txnAnswer");
   const forged = store.apply(ann, txn(readStep("secret")), session);

@@ -189,7 +189,7 @@ test("forwarding: when a node behind a load balancer stops, the client retries i
   assert.equal((await read).found?.version, 1);
 });
 
-test("forwarding: when a node behind a load balancer is partitioned, that node's client reconnects through the load balancer", async (t) => {
+test("forwarding: a client reconnects through the load balancer when its node is partitioned", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const choices = [follower];
   const client = await balancedClient(t, () => choices.shift() ?? other);

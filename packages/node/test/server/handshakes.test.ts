@@ -100,7 +100,7 @@ test("handshakes: a node with an empty log adopts the cluster identity of the fi
   assert.equal(handshakes.hello("n2", false).origin, "ours", "once and for all");
 });
 
-test("handshakes: after truncating a damaged log, a node accepts a peer that is missing from its member list", async () => {
+test("handshakes: a node that lost log entries to corruption accepts an unknown peer", async () => {
   const { origin: _, ...stranger } = { ...helloOfN2("n2-data", ""), configurationIndex: 9 };
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
@@ -162,7 +162,7 @@ test("handshakes: a peer whose cluster history has diverged is refused, but not 
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: when two nodes' histories have diverged, one shuts down only if it lacks a quorum and the other has a leader", async () => {
+test("handshakes: a node without a quorum shuts down if a peer has a conflicting history and a leader", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
@@ -210,7 +210,7 @@ test("handshakes: when a member on an older release is cloned, the clone is refu
   assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
 });
 
-test("handshakes: a member on an older release can restart and reconnect after its clone has been refused", async () => {
+test("handshakes: refusing a member's clone does not lock out the real member after a restart", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
   const { replyTo } = nodeThatKnowsN2({ inboundOf: () => inbound });
@@ -219,7 +219,7 @@ test("handshakes: a member on an older release can restart and reconnect after i
   assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
 });
 
-test("handshakes: a node with a very long cluster history trims its handshake to the size limit, and still detects diverged peers", async () => {
+test("handshakes: a node trims a very long cluster history to fit in its handshake", async () => {
   const long = (start: string): string => start.padEnd(64, "x");
   const [nodeId, peerId, clusterId, host] = [long("n1"), long("n2"), long("c"), "h".repeat(253)];
   const big = 2 ** 40;

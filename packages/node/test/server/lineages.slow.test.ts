@@ -216,7 +216,7 @@ test("two new clusters whose nodes are cross-connected by a wrong address never 
 });
 
 // Rules: 38
-test("a newly added server is refused if its log comes from another cluster, even one that never finished bootstrapping", async (t) => {
+test("an added server is refused if its log comes from another cluster that has no unique id yet", async (t) => {
   const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const names = ["n2", "n3", "n4"];

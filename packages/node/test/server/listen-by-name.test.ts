@@ -97,7 +97,7 @@ test("listen by hostname: a name that does not resolve for 30 s causes one warni
 });
 
 test(
-  "listen by hostname: if the name resolves to loopback, the node also listens where remote peers can reach it",
+  "listen by hostname: remote peers can reach a node even if its name resolves to loopback locally",
   { skip },
   async (t) => {
     const scene = new ListenFixture(t);

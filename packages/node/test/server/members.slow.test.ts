@@ -354,7 +354,7 @@ test("members: a member cannot be given another member's address, even with forc
 });
 
 // Rules: 64
-test("members: after a member is forced to a wrong address, the address can be corrected even with one of three members down", async (t) => {
+test("members: a member's wrong address can be corrected while another member is down", async (t) => {
   const cluster = await startCluster(t);
   const [down, wrong] = cluster.servers.filter((server) => server !== cluster.leader);
   assert.ok(down !== undefined && wrong !== undefined);

@@ -27,7 +27,7 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
 }
 
 // Rules: 38
-test("cluster identity: the leader generates a unique id for the cluster only once all voters and learners support such ids", () => {
+test("cluster identity: the leader generates the cluster's unique id only once all members support the feature", () => {
   assert.deepEqual(mintedWith({}), []);
   assert.deepEqual(mintedWith({ n2: SUPPORTS_ORIGIN }), []);
   assert.deepEqual(
@@ -43,7 +43,7 @@ test("cluster identity: the leader generates a unique id for the cluster only on
   );
 });
 
-test("cluster identity: when only one member still knows the cluster's unique id after a downgrade, the leader reuses that id", () => {
+test("cluster identity: the leader reuses the cluster's unique id even if only one member remembers it", () => {
   const [origin] = mintedWith({
     n2: SUPPORTS_ORIGIN,
     n3: { ...SUPPORTS_ORIGIN, origin: "of old" },

@@ -37,7 +37,7 @@ function messagesFor(client: RawClient, count: number): Promise<WatchEvents[]> {
   });
 }
 
-test("an event for several watches on one connection is sent as a single message only if the client supports that", async (t) => {
+test("one message delivers an event to several watches if the client supports shared events", async (t) => {
   const [address, writer] = await startWithClient(t);
   const hello = clientHello({ capabilities: [SHARED_EVENTS_CAPABILITY] });
   const sharing = await RawClient.connect(address, hello);

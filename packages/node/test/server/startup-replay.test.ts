@@ -16,7 +16,7 @@ function linesOfReplay(entryMs: number): string[] {
   return lines;
 }
 
-test("startup: Raft log replay is reported only if it is slow, with one message while it runs and one when it ends", () => {
+test("startup: a node reports a slow replay of its Raft log, but not a fast one", () => {
   assert.deepEqual(linesOfReplay(50), []);
   assert.deepEqual(linesOfReplay(200), [
     "replaying 20 log entries before connecting to peers; a restart would begin again",

@@ -40,7 +40,7 @@ test("format upgrade: a leader disconnects peers that run older releases before 
   assert.deepEqual(calls, ["peers need 7"]);
 });
 
-test("format upgrade: while the log contains an upgrade entry, a node refuses peers on older releases, even after restarting", () => {
+test("format upgrade: a node requires the new format from peers while the upgrade entry is in its log", () => {
   const earlier = [1, 2, 3, 4].map((index) => ({ ...OTHER, index }));
   const { guard, append } = guarded([...earlier, UPGRADE]);
   append({ ...OTHER, index: 6 });

@@ -28,7 +28,7 @@ function checkResult(
   return verdict.kind === "fine" ? ["fine", ...verdict.steps].join(": ") : verdict.code;
 }
 
-test("checkAddress: a member's address is accepted only if the node there runs on that member's original data directory", () => {
+test("checkAddress: rejects a node whose data directory was wiped or copied", () => {
   assert.equal(checkResult({}, {}), "fine");
   assert.equal(checkResult({}, { bootNumber: 4, bootId: "b4" }), "fine");
   for (const force of [false, true]) {
@@ -57,7 +57,7 @@ test("checkAddress: refuses an address that belongs to another node, even with f
   );
 });
 
-test("checkAddress: an unreachable address is accepted for a new node, but requires the force option for an existing member", () => {
+test("checkAddress: moving an existing member to an unreachable address requires the force option", () => {
   assert.equal(checkResult({}, NO_ANSWER), "quorumAtRisk");
   assert.match(
     checkResult({}, NO_ANSWER, true),
@@ -66,7 +66,7 @@ test("checkAddress: an unreachable address is accepted for a new node, but requi
   assert.match(checkResult({ isNewcomer: true }, NO_ANSWER), /^fine: wait for n2 to be started/u);
 });
 
-test("checkAddress: if the cluster has no unique id yet, a new node is accepted only with an empty log or the force option", () => {
+test("checkAddress: a cluster without a unique id requires a new node's log to be empty, unless forced", () => {
   assert.equal(checkResult({ isNewcomer: true }, NO_ANSWER, false, false), "quorumAtRisk");
   assert.match(checkResult({ isNewcomer: true }, NO_ANSWER, true, false), /^fine: wait for n2/u);
   const empty = { ...N2, isEmpty: true };

@@ -58,14 +58,14 @@ test("ReadEntries stops adding entries to a reply once the reply reaches its siz
   assert.deepEqual(read({}, Buffer.alloc(1_000_000)).indexes, [13, 14, 15, 16, 17]);
 });
 
-test("ReadEntries: a request for compacted log entries gets a 'compacted' reply, and is never mistaken for a diverged history", () => {
+test("ReadEntries: reports compacted entries as compacted, not as a diverged history", () => {
   for (const after of [{ index: 9 }, { index: 9, epochNumber: 4, epochId: 44 }]) {
     const { isCompacted, isForked, indexes } = read(after);
     assert.deepEqual([isCompacted, isForked, indexes], [true, false, []]);
   }
 });
 
-test("ReadEntries detects that the caller's history has diverged, even if the log has the same index and term", () => {
+test("ReadEntries detects that the caller's history has diverged from the node's", () => {
   for (const after of [
     { index: 21, term: 3 },
     { term: 3 },
@@ -80,14 +80,14 @@ test("ReadEntries detects that the caller's history has diverged, even if the lo
   }
 });
 
-test("ReadEntries: the node skips ReadIndex only for a caller with a valid log position and more missing entries than fit in one reply", () => {
+test("ReadEntries: a node skips ReadIndex only if the caller has a large backlog of entries to read", () => {
   assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
     assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));
   }
 });
 
-test("ReadEntries expands compactly encoded transactions, and counts their expanded size against the reply size limit", () => {
+test("ReadEntries: the reply size limit applies to transactions at their full, expanded size", () => {
   const [key, value] = [Buffer.alloc(256), Buffer.alloc(0)];
   const transaction =
     expandGuardedWrite({ flags: 323, operand: 0, lease: null, key, value }) ?? assert.fail();

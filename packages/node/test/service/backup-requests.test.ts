@@ -147,7 +147,7 @@ test("a backup is aborted if the client reads so slowly that too many old revisi
   assert.ok(node.frees());
 });
 
-test("when a stalled backup retains enough old revisions to exceed the node's memory limit, the backup is aborted", () => {
+test("a node aborts a stalled backup that keeps too many old revisions in memory", () => {
   const node = new Node();
   const handle = node.open();
   const openedBytes = node.budget.usedBytes;
@@ -205,7 +205,7 @@ test("a backup fails when a snapshot replaces the store", () => {
   assert.throws(() => node.read(handle), { code: "behind" });
 });
 
-test("the last-backup time is updated only by a linearizable backup that the client has fully read and confirmed as saved", () => {
+test("a node updates its last-backup time only when a client has saved a complete, linearizable backup", () => {
   const node = new Node();
   const save = (isStale: boolean, isRead: boolean, isSaved: boolean): number | null => {
     const handle = node.open(isStale);

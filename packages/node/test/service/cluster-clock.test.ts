@@ -77,7 +77,7 @@ test("ClusterClock: a new leader resumes the clock from the newest timestamp in 
 });
 
 // Rules: 49
-test("ClusterClock: after the log's tail is overwritten, elapsed time is measured from when the new entries arrived", () => {
+test("ClusterClock: does not run ahead after the last log entries are overwritten", () => {
   for (const lastLogIndex of [9, 10]) {
     const member = new Member();
     member.time.pass(900);
@@ -123,7 +123,7 @@ test("ClusterClock: a second outage restarts the leases' grace period instead of
   }
 });
 
-test("ClusterClock: if no leases exist, cluster time is the same after an outage as before the outage", () => {
+test("ClusterClock: an outage does not advance cluster time if no leases exist", () => {
   const member = new Member();
   member.store.leaseCount = 0;
   member.step({ leaderId: null });
@@ -141,7 +141,7 @@ test("ClusterClock: an outage is measured from the old leader's last message, no
   assert.equal(member.lead(), 50_000 - 2 * 1500);
 });
 
-test("ClusterClock: the total grace time that leases get for outages stays capped across leader changes and restarts", () => {
+test("ClusterClock: repeated failovers and restarts cannot extend leases forever", () => {
   for (const [isRestarted, failovers, stampMs] of [
     [false, 2, 48_000],
     [false, 3, 50_750],
@@ -155,7 +155,7 @@ test("ClusterClock: the total grace time that leases get for outages stays cappe
   }
 });
 
-test("ClusterClock: when a leader keeps stalling, each stall eventually advances the clock by 750 ms, so leases still expire", () => {
+test("ClusterClock: time still advances if the leader stalls repeatedly", () => {
   const member = new Member();
   member.lead();
   const stamps = Array.from({ length: 5 }, () => {
@@ -166,7 +166,7 @@ test("ClusterClock: when a leader keeps stalling, each stall eventually advances
   assert.deepEqual(stamps, [46_000, 46_000, 46_000, 46_750, 47_500]);
 });
 
-test("ClusterClock: in a slow cluster, a commit's round trip does not count as an outage", () => {
+test("ClusterClock: does not mistake slow commits for an outage", () => {
   const member = new Member({ messageDelayMs: 500 });
   const beganMs = member.lead();
   for (let index = 12; index < 22; index++) {

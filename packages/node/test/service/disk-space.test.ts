@@ -53,7 +53,7 @@ test("DiskSpace: when disk space is low, deleting a large value helps only after
   assert.equal(space.isShort, false);
 });
 
-test("DiskSpace: when another program fills the disk, the node releases its reserved space only once free space stops shrinking", () => {
+test("DiskSpace: a node keeps its reserved space while another program is still filling the disk", () => {
   const { leader, seen, disk } = spaceOf(100);
   for (const freeMib of [15, 10, 5, 0]) {
     disk.freeMib = freeMib;
@@ -96,7 +96,7 @@ test("DiskSpace: a node low on disk space advertises half of its free space as a
   }
 });
 
-test("DiskSpace: a file system that holds only the Raft log needs a margin of free space, but no room for a snapshot", () => {
+test("DiskSpace: a separate disk for the Raft log needs only 16 MiB free", () => {
   assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isShort, true);
   assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isShort, false);
 });

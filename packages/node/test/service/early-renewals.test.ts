@@ -71,7 +71,7 @@ class Leader {
   }
 }
 
-test("lease keep-alive: the reply is sent once, at commit, without waiting for a backlog of entries to be applied", () => {
+test("lease keep-alive: the leader replies as soon as the renewal commits, before applying it", () => {
   const leader = new Leader();
   leader.append(TICK);
   leader.renew(["1", "2"]);
@@ -80,7 +80,7 @@ test("lease keep-alive: the reply is sent once, at commit, without waiting for a
   assert.deepEqual(leader.applyAll(), []);
 });
 
-test("lease keep-alive: if an earlier entry revokes or expires the lease, the leader replies only after applying the keep-alive", () => {
+test("lease keep-alive: the leader does not confirm a renewal if an unapplied entry ends the lease", () => {
   const leader = new Leader();
   leader.append({ kind: "leaseRevoke", leaseId: "1" });
   leader.renew(["1", "2"]);
@@ -91,7 +91,7 @@ test("lease keep-alive: if an earlier entry revokes or expires the lease, the le
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["2: 0"]]);
 });
 
-test("lease keep-alive: no reply is sent at commit time if another leader has overwritten the keep-alive's log entry", () => {
+test("lease keep-alive: a renewal is not acknowledged if another leader overwrites its log entry", () => {
   const leader = new Leader();
   leader.append(TICK);
   leader.renew(["1"]);
@@ -100,7 +100,7 @@ test("lease keep-alive: no reply is sent at commit time if another leader has ov
   assert.deepEqual(leader.commit(), []);
 });
 
-test("lease keep-alive: if an earlier entry may revoke the sender's permission, the leader replies only after applying the keep-alive", () => {
+test("lease keep-alive: the leader delays its reply if a pending entry may revoke the user's permission", () => {
   const leader = new Leader();
   const change = (...changes: AccessChange[]): void =>
     leader.append({ kind: "changeAccess", changes });
@@ -129,7 +129,7 @@ test("lease keep-alive: if an earlier entry may revoke the sender's permission, 
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["3: unauthenticated"]]);
 });
 
-test("lease keep-alive: for random logs, a reply sent early, at commit time, matches the result of applying the entry", () => {
+test("lease keep-alive: replying at commit time gives the same result as replying at apply time", () => {
   const run = (seed: number, isEarly: boolean): { all: string[][]; early: number } => {
     const [random, leader] = [new SeededRandom(`${seed}`), new Leader()];
     const [all, anyLease] = [[] as string[][], (): LeaseId => String(1 + random.below(3))];

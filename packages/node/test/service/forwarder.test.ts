@@ -94,7 +94,7 @@ test("forwarder: a write that could not be sent to the leader is reported as not
   assert.deepEqual(results, ["noLeader notApplied"]);
 });
 
-test("forwarder: when the process at the leader's address is not the known leader, no request is forwarded", async () => {
+test("forwarder: forwards nothing if another process has taken over the leader's address", async () => {
   const { network, received, results, forward } = await setUp({ bootId: "restored" });
   forward(put());
   await network.run(50);

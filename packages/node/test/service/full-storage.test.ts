@@ -83,7 +83,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   assert.equal(read?.type, "GetReply");
 });
 
-test("RequestRouter: a write fails as 'overloaded' on a leader with a stalled disk, but is redirected by a follower with a full disk", () => {
+test("RequestRouter: a leader with a stalled disk rejects writes as 'overloaded'", () => {
   const [stalled] = answersOf("leader", "stalled")(PUT);
   assert.ok(stalled?.type === "ErrorReply");
   assert.deepEqual([stalled.code, stalled.outcome], ["overloaded", "notApplied"]);
@@ -156,7 +156,7 @@ test("RequestRouter: during a snapshot, heavy writers are served round-robin and
   }
 });
 
-test("RequestRouter: during a snapshot, many bulk writers cannot use up the log space reserved for light writers", () => {
+test("RequestRouter: during a snapshot, many clients with large writes cannot crowd out a small write", () => {
   const { passed, put } = duringSnapshot("leader");
   for (let at = 0; at < 180; at++) put(`bulk-${at}`, ...Array.from({ length: 12 }, () => 8000));
   assert.ok(passed.length * 8000 < LOG_RESERVE_BYTES);
@@ -164,7 +164,7 @@ test("RequestRouter: during a snapshot, many bulk writers cannot use up the log 
   assert.equal(passed.at(-1), "light 100");
 });
 
-test("RequestRouter: during a snapshot, a write is not throttled if the node is a follower or the client has disconnected", () => {
+test("RequestRouter: write throttling during a snapshot exempts followers and disconnected clients", () => {
   const follower = duringSnapshot("follower");
   follower.put("a", 100_000);
   assert.deepEqual(follower.passed, ["a 100000"]);

@@ -19,12 +19,12 @@ import { followEvents, testNode } from "../server/test-node.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
 
-test("Housekeeper: upgrades the store to the newest format that all members support, but only once the cluster has a unique id", () => {
+test("Housekeeper: does not upgrade the store format until the cluster has a unique id", () => {
   assert.equal(new Leader().store.level, 2);
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: after a format upgrade, the store is given a history id (for detecting divergence) before the next write", () => {
+test("Housekeeper: assigns a history id to an upgraded store before the next write", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -35,7 +35,7 @@ test("Housekeeper: after a format upgrade, the store is given a history id (for 
   assert.deepEqual([leader.store.epochs.at(-1)?.revision, leader.store.revision], [0, 1]);
 });
 
-test("Housekeeper: upgrades the store one format version at a time, and each upgrade survives a reload from a snapshot", () => {
+test("Housekeeper: each store format upgrade survives a reload from a snapshot", () => {
   const leader = new Leader();
   for (const level of [3, 4, 5, 6, 7] as const) {
     leader.supportedLevel = level;
@@ -45,7 +45,7 @@ test("Housekeeper: upgrades the store one format version at a time, and each upg
   }
 });
 
-test("Housekeeper: a leader that has applied its whole log upgrades an empty store's format, even while upgrades are paused", () => {
+test("Housekeeper: the leader upgrades an empty store's format even while upgrades are paused", () => {
   const leader = new Leader();
   leader.hold.heldLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
@@ -98,7 +98,7 @@ function leaderForEtcd(anyServesEtcd: boolean): Leader {
   return leader;
 }
 
-test("Housekeeper: the leader records whether any member serves the etcd API, and keeps the last value while the answer is unknown", () => {
+test("Housekeeper: the leader records whether any member serves the etcd API", () => {
   assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
   const leader = leaderForEtcd(false);
   const after = (anyServesEtcd: boolean | null): [number, boolean] => {
@@ -116,7 +116,7 @@ test("Housekeeper: the leader records whether any member serves the etcd API, an
   ]);
 });
 
-test("Housekeeper: with the etcd API enabled, at least five minutes of history are kept, as far as the storage quota allows", () => {
+test("Housekeeper: keeps five minutes of history for the etcd API if the storage quota allows", () => {
   const leader = leaderForEtcd(true);
   const { store, clock } = leader;
   const keptSeconds = (): number => 2 * (store.revision - Math.max(1, store.compactRevision));
@@ -134,7 +134,7 @@ test("Housekeeper: with the etcd API enabled, at least five minutes of history a
   assert.ok(share > 0.98 && share < 1.02, `${share} of the quota`);
 });
 
-test("Housekeeper: a slow snapshot does not cause history to be compacted far below its size limit", () => {
+test("Housekeeper: does not compact too much history during a slow snapshot", () => {
   const leader = new Leader();
   for (let at = 0; at < 200; at++) leader.put("a", "x".repeat(99));
   const snapshot = leader.store.snapshot();
@@ -145,7 +145,7 @@ test("Housekeeper: a slow snapshot does not cause history to be compacted far be
   assert.ok(share > 0.85 && share <= 1, `${share} of the limit is left`);
 });
 
-test("Housekeeper: history written during a snapshot is compacted to the size limit and no further", () => {
+test("Housekeeper: keeps the key history at its size limit while a snapshot is in progress", () => {
   const leader = new Leader();
   leader.overwrite(200);
   leader.store.snapshot();
@@ -205,7 +205,7 @@ test("Housekeeper: an idle follower frees the memory of compacted revisions once
   assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
 });
 
-test("Housekeeper: when a node becomes leader during a snapshot, it compacts no more history than the size limit requires", () => {
+test("Housekeeper: a leader elected during a snapshot does not compact too much history", () => {
   const leader = new Leader();
   leader.overwrite(90);
   leader.step("follower");
@@ -416,7 +416,7 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   assert.equal(isFull(leader), false);
 });
 
-test("Housekeeper: even if hashing the state is slow, the leader runs one final consistency check after writes stop, then goes idle", () => {
+test("Housekeeper: runs one last consistency check after writes stop, even if hashing is slow", () => {
   const empty = new Uint8Array(0);
   let hashes = 0;
   const application = {

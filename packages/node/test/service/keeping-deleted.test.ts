@@ -31,7 +31,7 @@ test("a put with ignoreValue or ignoreLease is refused if the same transaction d
   }
 });
 
-test("a transaction may combine an ignoreValue put with a delete that comes later, covers other keys or is in the other branch", () => {
+test("a transaction may put a key with ignoreValue as long as no earlier step deletes that key", () => {
   for (const steps of [
     [keepValue, removeFrom("a")],
     [removeFrom("n"), keepValue],
@@ -42,7 +42,7 @@ test("a transaction may combine an ignoreValue put with a delete that comes late
   }
 });
 
-test("log replay: a transaction from release 0.2 that deletes a key and then puts it with ignoreValue keeps its original result", () => {
+test("log replay: a put with ignoreValue on a just-deleted key gives the same result as in release 0.2", () => {
   const store = storeAt(6);
   store.put("m", "old");
   const result = store.apply({

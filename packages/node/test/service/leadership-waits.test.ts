@@ -27,7 +27,7 @@ test("LeadershipWaits: a wait ends when the node becomes leader, or immediately 
   ]);
 });
 
-test("LeadershipWaits: a wait for a node to regain leadership ends at the requested timeout or the maximum, whichever is shorter", () => {
+test("LeadershipWaits: a wait for leadership uses the requested timeout, up to a fixed maximum", () => {
   const { clock, waits, told, add } = waiting();
   waits.observe(true);
   waits.observe(false);

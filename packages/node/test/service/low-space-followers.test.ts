@@ -29,7 +29,7 @@ const REPLY: AppendEntriesReply = {
   round: 0,
 };
 
-test("a leader throttles replication to a follower that is low on disk space, but less strictly if the quorum needs that follower", () => {
+test("a leader throttles replication to a follower that is low on disk space", () => {
   for (const [isN2Up, freeMib, backlogMib, isSent] of [
     [true, 18, 9, true],
     [true, 18, 10, false],

@@ -146,7 +146,7 @@ test("writes: a failed condition reports the key's current revision, and changes
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
 
-test("client sessions: a write is refused as invalid if its sequence number is 0 or is marked as already acknowledged", () => {
+test("client sessions: a node rejects a write whose sequence number is 0 or already acknowledged", () => {
   const node = new Node();
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 0, ackedBelow: 0 })), "invalid");
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 1, ackedBelow: 2 })), "invalid");
@@ -206,7 +206,7 @@ const HEARTBEAT: AppendEntries = appendEntries({
   round: 1,
 });
 
-test("reads: a node with unapplied entries and no leader contact returns a 'behind' error instead of 'key not found'", () => {
+test("reads: a lagging node returns a 'behind' error if it has not heard from a leader", () => {
   const node = new Node();
   node.commitIndex = 7;
   node.ageMs = 300;
@@ -217,7 +217,7 @@ test("reads: a node with unapplied entries and no leader contact returns a 'behi
   assert.equal(codeOf(node.get()[0]), "GetReply");
 });
 
-test("describeMissingWrite: reports a log entry only if the entry is still unapplied and affects the key being read", () => {
+test("describeMissingWrite: names an unapplied log entry that may affect the key being read", () => {
   const put = (name: number): Uint8Array =>
     encodeCommand({ kind: "put", key: Uint8Array.of(name), value: KEY });
   const log: LogEntry[] = [
@@ -305,7 +305,7 @@ test("ReadFreshness: a leader's estimate of its staleness includes the time that
   assert.equal(freshness.ageMs(leader, 5), 5300);
 });
 
-test("ReadFreshness: after a heartbeat, a follower counts as fresh only once it has applied entries up to leaderCommit", () => {
+test("ReadFreshness: a follower's data is fresh only after it applies entries up to leaderCommit", () => {
   const clock = new SimClock();
   const freshness = createFreshness(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });

@@ -44,7 +44,7 @@ function massDelete(leader: Leader): number {
   return before;
 }
 
-test("retention: when deleted values fill 60 % of the quota, they are still kept for the whole retention period before compaction", () => {
+test("retention: keeps deleted values for the whole retention period, even if they fill 60 % of the quota", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   for (let second = 0; second < 620; second += 5) {
@@ -91,7 +91,7 @@ for (const [name, limits, count, keyBytes, valueBytes] of [
   ["more than the quota", LIMITS, 102, 1, 10_400],
   ["twelve times the quota", LIMITS, 12, 1, MIB - 1000],
 ] as const) {
-  test(`retention: after a delete of ${name}, history is kept and puts succeed, even across a restart`, () => {
+  test(`retention: deleting ${name} neither discards recent history nor blocks puts`, () => {
     const leader = upgraded(limits);
     leader.clock.pass(300);
     const prefix = "k".repeat(keyBytes);
@@ -109,7 +109,7 @@ for (const [name, limits, count, keyBytes, valueBytes] of [
   });
 }
 
-test("retention: the history of a very large delete is not compacted early after a restart", () => {
+test("retention: a restart does not cause early compaction of a revision that deleted many keys", () => {
   const leader = upgraded({ ...LIMITS, maxBytes: 8 * MIB });
   leader.step("follower");
   for (let txn = 0; txn < 1400; txn++) {
@@ -133,7 +133,7 @@ test("retention: a small amount of history is not compacted even when the store 
   assert.deepEqual([leader.store.compactRevision, refusalOf(leader, LIMITS)], [-1, "storageFull"]);
 });
 
-test("retention: when a store is far over quota and all keys are deleted, new puts trigger compaction of the deleted values", () => {
+test("retention: a store far over quota accepts writes again after all its keys are deleted", () => {
   const leader = upgraded(LIMITS);
   write(leader, "a", 12, MIB - 1000);
   deletePrefix(leader, "a");
@@ -168,7 +168,7 @@ for (const [name, limits, servesEtcd, mib, cause] of [
   });
 }
 
-test("retention: after every key is overwritten once, the previous values stay in history, whatever the size of the new values", () => {
+test("retention: overwriting every key once does not push the previous values out of history", () => {
   for (const valueBytes of [0, 4000, 5500]) {
     const leader = upgraded(LIMITS);
     for (let round = 0; round < 3; round++) write(leader, "a", 100, 4000);
@@ -183,7 +183,7 @@ test("retention: after every key is overwritten once, the previous values stay i
   }
 });
 
-test("retention: when a snapshot keeps too much compacted history in memory, writes fail as 'overloaded' until the snapshot ends", () => {
+test("retention: writes fail as 'overloaded' while a snapshot holds too much history in memory", () => {
   const leader = upgraded(LIMITS);
   const snapshot = leader.store.snapshot();
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
@@ -194,7 +194,7 @@ test("retention: when a snapshot keeps too much compacted history in memory, wri
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: after the retention period, history is cut to a quarter of the quota, even if the revision count limit allows more", () => {
+test("retention: history shrinks to a quarter of the quota once the retention period ends", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);

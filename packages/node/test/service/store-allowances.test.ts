@@ -68,7 +68,7 @@ test("when a lease can hold no more keys, the error message contains the word 'l
   assert.match(LEASE_IS_FULL.message ?? "", /\blease/u);
 });
 
-test("at the maximum number of leases, new grants are refused until a lease ends, but a retry of an earlier grant succeeds", () => {
+test("a store at its lease limit refuses new leases until one ends", () => {
   const leader = new Leader();
   const session = { sessionId: leader.open(), serial: 1, ackedBelow: 1 };
   assert.equal(leader.grant("1", session), null);
@@ -90,7 +90,7 @@ test("at the maximum number of leases, new grants are refused until a lease ends
   assert.equal(leader.grant("fffff"), null);
 });
 
-test("each client session can have a few writes in flight even when the cache for deduplicating retries is full", () => {
+test("every session can still send a few writes when the reply cache is full", () => {
   const leader = new Leader();
   const full = Math.ceil(leaseAndReplyLimits(TINY).extraReplies / (WINDOW - GUARANTEED_REPLIES));
   const [first = 0, second = 0] = Array.from({ length: full }, () => {

@@ -41,7 +41,7 @@ test("UnfitLeaderHandOver: a leader with a full disk keeps trying to transfer le
   assert.deepEqual(targets, ["n2", "n3", "n2"]);
 });
 
-test("UnfitLeaderHandOver: every voter is tried, however long a leadership transfer takes to fail", () => {
+test("UnfitLeaderHandOver: the leader tries each voter in turn, even if transfers are slow to fail", () => {
   for (let transferMs = 100; transferMs < 6000; transferMs += 200) {
     const { clock, targets } = leaderOf({ n1: "full" }, transferMs);
     clock.pass(30_000);

@@ -193,7 +193,7 @@ test("WatchHub: a progress notification never overtakes earlier events (etcd #15
   assert.ok(notices > 0);
 });
 
-test("WatchHub: when a snapshot is installed, an idle watch continues unless it has missed revisions that are now compacted", () => {
+test("WatchHub: an idle watch survives a snapshot install unless it needs compacted revisions", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("quiet"), rangeEnd: new Uint8Array(0) });
   const leader = storeAt(2);
@@ -270,7 +270,7 @@ function nextOf({ hub }: WatchUnderTest, watcher: Watcher): WatchMessage {
 
 for (const startRevision of [0, 1]) {
   const who = startRevision === 0 ? "up to date" : "behind";
-  test(`WatchHub: watchers that are ${who} share a message only if their events are identical`, () => {
+  test(`WatchHub: only watchers with identical events share a message (watchers are ${who})`, () => {
     const watch = new WatchUnderTest();
     if (startRevision === 1) watch.put("a");
     const differences = [{ prevKv: true }, { noPut: true }, { rangeEnd: bytes("b") }];
@@ -296,7 +296,7 @@ for (const startRevision of [0, 1]) {
   });
 }
 
-test("WatchHub: two watchers do not share a size-limited event message if sharing would make one of them skip a revision", () => {
+test("WatchHub: a watcher does not reuse another watcher's message if that would skip a revision", () => {
   const watch = new WatchUnderTest();
   const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
   const torn = opened(watch);

@@ -86,7 +86,7 @@ class Leader {
   }
 }
 
-test("write throttling: users take turns for expensive writes, while cheap writes on other connections skip the queue", () => {
+test("write throttling: expensive writes take turns and do not delay other connections' cheap writes", () => {
   const leader = new Leader().load();
   for (const name of ["a1", "a2"]) leader.send(name, "10.0.0.1:1", pastReads(30));
   leader.send("a3, cheap", "10.0.0.1:1", PUT);
@@ -154,7 +154,7 @@ test("write throttling: if a write in a session is refused as too expensive, a l
   assert.equal(leader.node.store.get(keyAt("p", 0)), null);
 });
 
-test("write throttling: a retry is never reported as not applied if the original write is applied or already in the log", () => {
+test("write throttling: a refused retry reports an unknown outcome if the original write is in the log", () => {
   const leader = new Leader();
   const reads = (revision: number): Transaction =>
     nested([...PUT.success, ...times(600, () => read(ALL, { revision }))]);
@@ -173,7 +173,7 @@ test("write throttling: a retry is never reported as not applied if the original
   );
 });
 
-test("transaction cost limit: a large range delete is allowed with one compare over that range, but not with 128 compares", () => {
+test("transaction cost limit: a large range delete may have one range comparison, but not 128", () => {
   const { store } = new Leader().load().node;
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
@@ -216,7 +216,7 @@ test("max-txn-ops: a refusal suggests raising the setting only if that would hel
   assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
 });
 
-test("max-txn-ops: when leaders have different limits, a refused transaction is reported as 'notApplied' only if it never takes effect", () => {
+test("max-txn-ops: a transaction refused as 'notApplied' never takes effect under another leader", () => {
   const strict = new Leader();
   const commitFromLenientLeader = (session: SessionOperation): void => {
     const { node } = strict;
@@ -260,7 +260,7 @@ test("the estimated cost of common transactions stays far below the cost limit, 
   assert.ok(workOf(nested(sorts)) > LIMITS.transactionWork.value);
 });
 
-test("write throttling: commands for a custom state machine are throttled only if earlier commands were expensive", () => {
+test("write throttling: the leader admits fewer application commands if earlier ones were expensive", () => {
   const admittedAfter = (replyBytes: number): number => {
     const { node } = new Leader();
     times(20, () => node.store.applicationCost.measureCommand(() => new Uint8Array(replyBytes)));

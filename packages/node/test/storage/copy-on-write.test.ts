@@ -22,7 +22,7 @@ function appendEntries(count: number): StorageWrite[] {
   ];
 }
 
-test("on a full copy-on-write disk, SQLite cannot commit until there is space to erase a rolled-back transaction from the WAL", async (t) => {
+test("on a full copy-on-write disk, commits fail until there is space to clean up SQLite's WAL", async (t) => {
   const directory = bootstrapped(t);
   const walPath = join(directory, "raft.db-wal");
   const { database } = openLogDatabase(

@@ -72,7 +72,7 @@ test("if a volume is mounted over the open data directory, new snapshots are not
   assert.equal(await hiddenIndex(t, directory), 1);
 });
 
-test("if a volume is mounted over the open data directory, switching to a new snapshot deletes no file on that volume", async (t) => {
+test("switching to a new snapshot deletes nothing from a volume that was mounted over the data directory", async (t) => {
   const { directory, storage, volume, lost } = await member(t);
   await makeSnapshot(storage, pointAt(2));
   const assertUnchanged = cover(directory, volume);
@@ -87,7 +87,7 @@ test("if a volume is mounted over the open data directory, switching to a new sn
   assert.ok((await hiddenIndex(t, directory)) >= (isSwitched ? 2 : 1));
 });
 
-test("if a volume is mounted over the open data directory, neither starting a recovery nor shutting down modifies that volume", async (t) => {
+test("recovery and shutdown write nothing to a volume that was mounted over the data directory", async (t) => {
   const { directory, storage, volume, expectFailure } = await member(t);
   const assertUnchanged = cover(directory, volume);
   assert.throws(() => sealStoreOf(directory, storage.guard).seal({} as never), DIAGNOSIS);
@@ -109,7 +109,7 @@ test("a data directory that is moved while open is not re-created", async (t) =>
   assert.equal(fs.existsSync(directory), false);
 });
 
-test("if a volume is mounted over the data directory, a node waiting for a restore leaves that volume unchanged", async (t) => {
+test("a node awaiting a restore does not modify a volume that is later mounted over its data directory", async (t) => {
   const [directory, volume] = [join(temporaryFolder(t), "data"), temporaryFolder(t)];
   const blank = (await BlankDirectory.open(bootstrapOptions(directory))) ?? assert.fail();
   const state = { origin: "a", stateHash: "b", index: 1, term: 1 };
@@ -123,7 +123,7 @@ test("if a volume is mounted over the data directory, a node waiting for a resto
   assertUnchanged();
 });
 
-test("if a volume is mounted over the open data directory, storage reports one failure and does not acknowledge a pending write", async (t) => {
+test("storage does not acknowledge a pending write once a newly mounted volume hides the data directory", async (t) => {
   const directory = bootstrapped(t);
   const started = new Promise<Worker>((done) => process.once("worker", done));
   const events: string[] = [];

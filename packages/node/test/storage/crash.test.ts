@@ -130,7 +130,7 @@ test("SqliteStorage: opens again when a second crash follows a torn transaction"
   await again.close();
 });
 
-test("SqliteStorage: every start fails if the write-ahead log has damage in its header or in a transaction other than the last", async (t) => {
+test("SqliteStorage: refuses to open a write-ahead log that is damaged in the header or in the middle", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };

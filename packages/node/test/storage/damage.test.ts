@@ -72,7 +72,7 @@ async function assertRepaired(
 }
 
 // Rules: 58
-test("openStorage: when a corrupt log is truncated, the log's original last index and term are kept for voting decisions", async (t) => {
+test("openStorage: remembers the original last index and term when it truncates a corrupt log", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
   await assertRepaired(
@@ -83,7 +83,7 @@ test("openStorage: when a corrupt log is truncated, the log's original last inde
   );
 });
 
-test("openStorage: when the last log entry is corrupt, the node votes as if its log still ended with an entry from currentTerm", async (t) => {
+test("openStorage: drops a corrupt last entry, and assumes for voting that it was from the current term", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 8);
   await assertRepaired(directory, [3, 7], { index: 8, term: 4 }, /entry 8 does not match/u);
@@ -220,7 +220,7 @@ test("openStorage: reports a corrupt column name as damaged data, not as an I/O 
   await assert.rejects(open(directory), { code: "damaged" });
 });
 
-test("openStorage: refuses a log whose only entry has been renumbered to a compacted index", async (t) => {
+test("openStorage: reports damage if the log's only entry has an index that was already compacted", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const point = pointAt(64, 2);

@@ -288,7 +288,7 @@ test("openStorage: can lock a directory even if its path is too long for the Uni
   await storage.close();
 });
 
-test("openStorage: after receiving garbage, the data directory's lock socket still reports who holds the lock", async (t) => {
+test("openStorage: the lock socket still names the lock's holder after a client sends garbage", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const socket = connect({ path: join(directory, "lock") });

@@ -43,7 +43,7 @@ async function lose(t: TestContext, command: string) {
   return { directory, storage, loss };
 }
 
-test("lost files: idle storage detects deleted or replaced files, and acknowledges no further write", async (t) => {
+test("lost files: storage stops acknowledging writes after its files are deleted or replaced", async (t) => {
   await Promise.all(
     CHANGES.map(async ([command, expected]) => {
       const { storage, loss } = await lose(t, command);
@@ -76,7 +76,7 @@ test("lost files: deleting a partial snapshot discards that snapshot without fai
   await storage.close();
 });
 
-test("lost files: storage recovers from a deleted or altered snapshot file once a new snapshot is taken at the same index", async (t) => {
+test("lost files: taking a snapshot again repairs a deleted or altered snapshot file", async (t) => {
   const file = "snapshots/1-1.snap";
   // File times are coarse, and the file has only just been written.
   const touch = `touch -t 200101010000 ${file}`;
@@ -109,7 +109,7 @@ test("lost files: a snapshot file with only a changed timestamp is not reported 
   await storage.close();
 });
 
-test("lost files: when reclaiming disk space, storage closes its snapshot file only if the file has been deleted", async (t) => {
+test("lost files: storage closes a deleted snapshot file to free its disk space", async (t) => {
   const { directory, storage, point } = await change(t, "true");
   const isOpen = (): boolean => {
     storage.volume.reclaim();
@@ -127,7 +127,7 @@ test("lost files: when reclaiming disk space, storage closes its snapshot file o
   await storage.close();
 });
 
-test("lost files: if the snapshot folder becomes a dangling symlink, the next snapshot waits until the link's target exists", async (t) => {
+test("lost files: a new snapshot waits while the snapshot folder is a dangling symlink", async (t) => {
   const { directory, storage, point } = await change(t, "rm -r snapshots; ln -s target snapshots");
   storage.whenLost((loss) => assert.fail(loss));
   const reported = new Promise((done) => storage.whenSnapshotLost(done));

@@ -6,7 +6,7 @@ import type { Seal } from "../../src/storage/directory/seal.ts";
 import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { bootstrapped, open } from "./data-place.ts";
 
-test("quorum-loss recovery: a node's files are moved only after its data directory is marked for recovery and the node has stopped", async (t) => {
+test("quorum-loss recovery: does not move the files of a node that is still running", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(await SealedDirectory.open(directory), null);

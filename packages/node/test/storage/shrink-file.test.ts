@@ -40,7 +40,7 @@ async function createFile(t: TestContext) {
   };
 }
 
-test("gradual truncation of an obsolete snapshot file waits until no other process has the file open", async (t) => {
+test("an obsolete snapshot file is not truncated while another process has it open", async (t) => {
   const { path, shrink, steps } = await createFile(t);
   const reader = spawn("sh", ["-c", 'exec 3<"$0"; echo; read line', path]);
   t.after(() => reader.kill());
@@ -59,7 +59,7 @@ test("an obsolete snapshot file is not truncated while a backup has a hard link 
   assert.deepEqual(await shrink(), steps);
 });
 
-test("an obsolete snapshot file is truncated gradually only if the disk has space for two more snapshots", async (t) => {
+test("an obsolete snapshot file is not shrunk in steps when disk space is low", async (t) => {
   const { handle, shrink, diskBytes } = await createFile(t);
   await handle.truncate(diskBytes);
   assert.deepEqual(await shrink(), []);

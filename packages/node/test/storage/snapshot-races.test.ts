@@ -62,7 +62,7 @@ test("snapshot files: a partial snapshot is deleted to free space only if its tr
   }
 });
 
-test("snapshot files: when storage closes while verifying a large received snapshot, the received bytes stay on disk", async (t) => {
+test("snapshot files: a received snapshot stays on disk if storage closes while verifying it", async (t) => {
   const { disk, store, receive } = openStore(t);
   const syncs = t.mock.method(await fileHandles(), "datasync");
   const content = Buffer.alloc(2 * 1024 * 1024);

@@ -78,7 +78,7 @@ test("StorageLoop: if a write fails after its file was deleted, the error report
   assert.deepEqual(reports, ["lost"]);
 });
 
-test("StorageLoop: a write that waited for space is not retried after a failed sync", (t) => {
+test("StorageLoop: stops retrying a write after a sync fails, even if disk space is free again", (t) => {
   const { clock, reports, loop, write, failSyncs } = openLoop(t);
   loop.onRequest({ kind: "limitSize", sizeMaxBytes: 100_000 });
   write();

@@ -173,7 +173,7 @@ test("WalFile: detects any corrupt header byte before the last transaction (rule
 });
 
 // Rules: 58
-test("WalFile: when any one sector of the last transaction is missing, this counts as a torn write, not as damage", (t) => {
+test("WalFile: treats a missing sector in the last transaction as a torn write, not as damage", (t) => {
   const place = new TestDatabase(t);
   const { database } = place.open();
   let term = voteOften(database, 60);
@@ -308,7 +308,7 @@ test("LogDatabase: a write that ran out of space right after a checkpoint leaves
   assert.equal(place.outcome(), `term ${term + 2}`);
 });
 
-test("WalFile.eraseAfter: erases a commit frame whose page could not be written for lack of space", (t) => {
+test("WalFile.eraseAfter: erases a commit frame that a full disk left half-written", (t) => {
   const place = new TestDatabase(t);
   crashAfterVotes(place);
   const frames = walFrames(place.walPath);
@@ -451,7 +451,7 @@ test("LogDatabase: a sync that fails with ENOSPC at startup is not retried", (t)
   assert.equal(syncs, 1);
 });
 
-test("WalFile: when the WAL is cut off inside a commit frame that spans sectors, only the last transaction is lost", (t) => {
+test("WalFile: truncating the WAL inside its last commit frame loses only the last transaction", (t) => {
   const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, SPLIT_FRAME);

@@ -126,7 +126,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
 
 // Rules: 38
 test(
-  "a leader on the first release cannot add a current-version server that holds another cluster's data",
+  "a leader running Quorate's first release cannot add an upgraded server from another cluster",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);
@@ -150,7 +150,7 @@ test(
 );
 
 test(
-  "a leader on the current version refuses to add a first-release server that holds another cluster's data",
+  "a leader refuses to add another cluster's server, even if that server runs the first release",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);

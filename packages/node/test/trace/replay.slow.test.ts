@@ -98,7 +98,7 @@ test("a node's recorded trace is bounded in size, and replaying it detects an al
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
 });
 
-test("when a node's debug trace has too many log entries, new downloads are refused, but downloads in progress continue", () => {
+test("a node refuses new downloads of its debug trace when its log is too long", () => {
   const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
   const traceOf = (entries: number): NodeTrace => {
     const trace = new NodeTrace(options);

@@ -12,7 +12,7 @@ function roundOf(candidates: AddressCandidates): (string | null)[] {
   }
 }
 
-test("AddressCandidates: tries the most recently learned or reached address first, then all other known addresses", () => {
+test("AddressCandidates: the address that was most recently learned or reached is tried first", () => {
   const candidates = new AddressCandidates({ configured: "a:1", startup: "t:1" });
   assert.deepEqual(roundOf(candidates), ["a:1", "t:1"]);
   assert.equal(candidates.markAdvertised("s:1"), true);

@@ -44,7 +44,7 @@ test("BootstrapPeers: the peer list fits in a handshake message, however many pe
   assert.ok(acquaintances.all.some(({ id }) => id === self.id));
 });
 
-test("BootstrapPeers: when a member is wiped during bootstrap, the handshake error suggests checking for a wrong address or data loss", () => {
+test("BootstrapPeers: the handshake error points to data loss if a member is wiped during bootstrap", () => {
   const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
     acquaintances.check(clientHello({ from, acquaintances: known }))?.remedy;

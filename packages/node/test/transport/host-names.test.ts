@@ -93,7 +93,7 @@ test("DNS: a connection attempt fails if its lookup hangs, and no duplicate look
   assert.equal(scene.lookupCount, 1);
 });
 
-test("DNS: new connections use an updated DNS record, or cached addresses while the name server is slow or down", async () => {
+test("DNS: a dial uses the latest record, or the cached address if the name server is slow or down", async () => {
   const scene = new DnsNetwork();
   await scene.serve(A, "n1");
   await scene.serve(B, "n1");
@@ -153,7 +153,7 @@ test("DNS: a request that times out during the lookup reports that the name is s
   await failed;
 });
 
-test("DNS: while a peer's name does not resolve, each distinct error is reported once, and the dial succeeds when the name resolves", async () => {
+test("DNS: the transport keeps dialing a peer until its name resolves, and reports each error once", async () => {
   const scene = new DnsNetwork();
   scene.record = "ENOTFOUND";
   const reasons: string[] = [];

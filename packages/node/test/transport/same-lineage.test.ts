@@ -74,7 +74,7 @@ test("cluster identity: once a new node has joined a cluster, it refuses peers f
 });
 
 // Rules: 38
-test("a peer that omits the cluster's unique id is admitted only if it is a known member and still has its original data", () => {
+test("only a known member with its original data may connect without the cluster's unique id", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n2")), null);
   assert.equal(codeOf(WITH_ORIGIN, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(WITH_ORIGIN, peer("n4"), true), null);
@@ -82,7 +82,7 @@ test("a peer that omits the cluster's unique id is admitted only if it is a know
   assert.equal(codeOf(WITH_ORIGIN, peer("n7"), true), "otherHistory", "it is no member");
 });
 
-test("cluster identity: a peer too old to support the identity check is refused with an error code that it understands", () => {
+test("cluster identity: a node refuses a peer on an old release with an error code that the peer knows", () => {
   const old = { capabilities: [] };
   const refusal = checkLineage(WITH_ORIGIN, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
@@ -90,7 +90,7 @@ test("cluster identity: a peer too old to support the identity check is refused 
   assert.equal(codeOf(WITH_ORIGIN, peer("n7", old)), "wrongCluster");
 });
 
-test("until a cluster has a unique id, an unknown peer with existing data is admitted only if the cluster has several voters", () => {
+test("a single-voter cluster with no unique id refuses an unknown peer that already has data", () => {
   assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
   assert.equal(
     codeOf(WITHOUT_ORIGIN, peer("n7")),
@@ -102,7 +102,7 @@ test("until a cluster has a unique id, an unknown peer with existing data is adm
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
-test("cluster identity: a node whose member list may be outdated admits unknown peers", () => {
+test("cluster identity: a node admits unknown peers if its own member list may be outdated", () => {
   // Its log ends where n9 was the only member, and the current leader connects to it.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);

@@ -350,7 +350,7 @@ test("TcpTransport: a peer that advertises an unreachable address is still reach
   await n1.untilAt("n2", port);
 });
 
-test("TcpTransport: each time a peer connects but cannot be dialed back, the transport reports the unreachable address once", async (t) => {
+test("TcpTransport: reports a peer's unreachable address each time that peer connects", async (t) => {
   const [port1, nobody] = await freePorts(2);
   const address = `127.0.0.1:${nobody}`;
   const n1 = new TestPeer("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });
@@ -500,7 +500,7 @@ test("TcpTransport: a slow link delivers messages late but in order, and a lossy
   assert.ok(passed > 120 && passed < 280, `${passed} of 400`);
 });
 
-test("TcpTransport: a dial that began during a partition does not report the peer's address as wrong", async (t) => {
+test("TcpTransport: does not mistake a just-healed partition for a wrong peer address", async (t) => {
   const [port1, port2] = await freePorts(2);
   const n1 = new TestPeer("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new TestPeer("n2", []);
@@ -517,7 +517,7 @@ test("TcpTransport: a dial that began during a partition does not report the pee
   caller.close();
 });
 
-test("TcpTransport: an address that has worked is not reported as wrong when the peer stops listening", async (t) => {
+test("TcpTransport: does not report a wrong address just because a connected peer goes down", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   const caller = await n1.calledBy("n2", { bootId: "boot-1", port });
   await n2.close();

@@ -27,7 +27,7 @@ test("full disk checker: catches a leader that accepts a command on a full disk 
   });
 });
 
-test("full disk checker: allows entries that predate the full disk, and entries that a node appended as a follower (rule 54)", () => {
+test("full disk checker: allows entries appended by a follower, or before the disk filled up (rule 54)", () => {
   const disk = new FullDiskChecker("n1");
   disk.checkAfterTurn(false, coreWith({}, "noop"));
   disk.checkAfterTurn(true, coreWith({}, "noop", "command"));

@@ -64,7 +64,7 @@ test("seeded bug: the simulator catches a node that installs a partly written sn
   assertInvariantIn(failure, ["Snapshot Equals Replay", "No Exception"]);
 });
 
-test("seeded bug: a simulated disk that never loses writes is reported as a coverage gap", async () => {
+test("seeded bug: the coverage report shows a gap if simulated crashes never lose a write", async () => {
   class EternalStorage extends SeededStorage {
     override persist(batch: PersistBatch, done: () => void): void {
       const { disk, process } = this.given;

@@ -27,7 +27,7 @@ test("a membership configuration in the old format decodes with its newer fields
   assert.deepEqual(members, configurationOf({ voters: ["n1", "n2"], learners: ["n3"] }));
 });
 
-test("a membership configuration's 'confirmed' field survives an encode and decode round trip, with or without a unique cluster id", () => {
+test("a membership configuration keeps its 'confirmed' field when encoded and decoded", () => {
   const members = configurationOf({ voters: ["n1.0a1b2c"], confirmed: ["n1.0a1b2c"] });
   const bytes = packr.pack([["n1.0a1b2c"], [], [], [], [], [], null, ["n1.0a1b2c"]]);
   assert.deepEqual(decodeConfiguration(bytes), members);
@@ -110,7 +110,7 @@ test("configuration: an unsorted member list or a duplicate id is refused", () =
   assertRefused([["n2"], [], [], [], [], ["n1", "n1"]]);
 });
 
-test("configuration: a server awaiting promotion must be a learner, and a server listed as removed must not be a member", () => {
+test("configuration: the decoder rejects contradictory roles, such as a voter that is listed as removed", () => {
   assertRefused([["n1"], [], ["n2"], ["n3"]]);
   assertRefused([["n1"], [], [], ["n1"]]);
   assertRefused([["n1"], [], [], [], [], ["n1"]]);

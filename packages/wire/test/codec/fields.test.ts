@@ -385,7 +385,7 @@ test("error replies: when an older node sends no reason code, the decoder infers
   assert.equal(decode("permissionDenied", "reworded", null, null, "bob").user, "bob");
 });
 
-test("JoinReply: the needsOperator flag is inferred from the message text only if the node is too old to send the flag", () => {
+test("JoinReply: the decoder infers needsOperator from the message text if an older node omits the flag", () => {
   const older = [0x89, 1, "waiting", false, "If it is lost: quorate member promote n1"];
   assert.partialDeepStrictEqual(decodeBody(packr.pack(older)), { needsOperator: true });
   assert.partialDeepStrictEqual(decodeBody(packr.pack([...older, false])), {

@@ -80,7 +80,7 @@ test("conditional write: encoding preserves every field of every compare and ope
   }
 });
 
-test("conditional write: when the key or value exceeds a size limit, the compact encoding is not used", () => {
+test("conditional write: a large key or value disables the compact encoding", () => {
   const [key, value] = [new Uint8Array(256), new Uint8Array(65_536)];
   const largest = expand({ key, value, operand: Number.MAX_SAFE_INTEGER, lease: "f".repeat(16) });
   assert.notEqual(toGuardedWrite(largest), null);

@@ -191,7 +191,7 @@ test("encodeFrameParts: small frames are contiguous in memory and are not overwr
   }
 });
 
-test("encodeEventsOnce: watch events are encoded once for several frames, with the same bytes as if each frame were encoded separately", () => {
+test("encodeEventsOnce: frames that carry the same watch events share the encoded bytes", () => {
   fc.assert(
     fc.property(messagesByType.WatchEvents, (generated) => {
       const message = { ...generated, events: [...generated.events] };

@@ -30,7 +30,7 @@ function fragmentsOf(frame: Uint8Array, random: SeededRandom): Uint8Array[] {
   ]);
 }
 
-test("AdmittedFrames: requests are delivered or discarded in arrival order, however the input is chunked or paused", () => {
+test("AdmittedFrames: handles requests in arrival order, regardless of how the input is split", () => {
   for (let seed = 0; seed < 100; seed++) {
     const random = new SeededRandom(`frames ${seed}`);
     const frames = Array.from({ length: 12 }, (_, at) =>

@@ -73,7 +73,7 @@ test("BusyPoll: a socket rarely busy-polls if a quarter of the replies are slow"
   assert.ok(polls < 200, `${polls} of 10,000`);
 });
 
-test("BusyPoll: busy-polling stays off when messages are as infrequent as heartbeats, or when the event loop is simulated", () => {
+test("BusyPoll: stays off when messages are infrequent or the event loop is simulated", () => {
   assert.equal(conversation().talk(100, 0.05, 50).polls, 0);
   assert.equal(conversation({ wakesSlowly: false }).talk(100, 0.05).polls, 0);
 });

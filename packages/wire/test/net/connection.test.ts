@@ -157,7 +157,7 @@ test("Connection: pauseReading holds back messages until resumeReading", async (
   assert.deepEqual(requestIds(await entry.recorder.waitForMessages(3)), [1, 2, 3]);
 });
 
-test("Connection: after resumeReading, reading stays paused until the send queue has drained", async (t) => {
+test("Connection: resumeReading takes effect only once the send queue has drained", async (t) => {
   const server = await startHost(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   const other = await connectTo(t, server.address);

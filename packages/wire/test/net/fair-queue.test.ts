@@ -64,7 +64,7 @@ test("FairQueue: when every job is requeued after running, each job owner gets e
   fc.assert(property, RUNS);
 });
 
-test("FairQueue: at most one round runs per event loop iteration, and a round can schedule the next", () => {
+test("FairQueue: processes its jobs at most once per event loop iteration", () => {
   const due: (() => void)[] = [];
   let rounds = 0;
   const queue: FairQueue<Job> = new FairQueue({ soon: (fn) => due.push(fn) }, () => {

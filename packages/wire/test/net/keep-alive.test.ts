@@ -35,7 +35,7 @@ class KeepAliveFixture {
   }
 }
 
-test("KeepAlive: the timeout fires for a peer that sends without ever reading, but not for a slow reader", () => {
+test("KeepAlive: a peer that never reads times out, but a slow reader does not", () => {
   const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   let heardCount = 0;
@@ -51,7 +51,7 @@ test("KeepAlive: the timeout fires for a peer that sends without ever reading, b
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 
-test("KeepAlive: the timeout for a blocked send queue restarts whenever the peer reads data or the queue becomes blocked again", () => {
+test("KeepAlive: a blocked send queue does not time out while the peer keeps reading", () => {
   const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   scene.pass(3000, () => scene.keepAlive.drained());

@@ -6,7 +6,7 @@ import { looseSocket } from "./loose-socket.ts";
 
 const FRAME = encodeFrame({ type: "Ping", nonce: 1 });
 
-test("FramedSocket: frames are sent at once in strict request-reply traffic, and batched again after a burst", () => {
+test("FramedSocket: stops batching frames while requests and replies strictly alternate", () => {
   const { socket, stream } = looseSocket(systemStack);
   const waitingOf = (answers: number): number => {
     stream.emit("data", FRAME);

@@ -50,7 +50,7 @@ test("OutgoingFrames: take() returns the queued bytes in order, for any sequence
   );
 });
 
-test("OutgoingFrames: frames in the same buffer are merged without copying only if there is no gap between them", () => {
+test("OutgoingFrames: merges adjacent frames without copying them", () => {
   const block = Uint8Array.from({ length: 10 }, (_, at) => at);
   const outgoing = new OutgoingFrames();
   outgoing.add(block, 1, 3);

@@ -67,7 +67,7 @@ test("unauthenticated sockets: a single timeout covers the first byte, the TLS h
   );
 });
 
-test("unauthenticated sockets: at the per-address limit, the oldest silent socket is closed so that a member can connect", async (t) => {
+test("unauthenticated sockets: the server closes an address's oldest sockets to make room for a member", async (t) => {
   const limits = { totalMax: 100, perAddressMax: 4 };
   const server = await secureHost(t, { limits, isMemberHost }, { connectionsMax: 100 });
   const sockets = await occupy(t, server, 10);
@@ -80,7 +80,7 @@ test("unauthenticated sockets: at the per-address limit, the oldest silent socke
 });
 
 test(
-  "unauthenticated sockets: a member can connect even when stalled handshakes from non-members have used up the socket limit",
+  "unauthenticated sockets: non-members cannot lock a member out by stalling many handshakes",
   MANY_ADDRESSES,
   async (t) => {
     const limits = { totalMax: 64, perAddressMax: 32 };
@@ -135,7 +135,7 @@ test("unauthenticated sockets: once a client logs in, it no longer counts toward
   assert.equal(user.connection.isOpen, true);
 });
 
-test("when there are too many unauthenticated sockets, those with a login in progress are evicted last, and only to admit another host", () => {
+test("an unauthenticated socket is evicted last if its login is in progress", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },
@@ -200,7 +200,7 @@ function manualQueue(): {
   };
 }
 
-test("each event loop iteration starts two queued TLS handshakes, serving cluster members first and other hosts in turn", () => {
+test("the TLS handshake queue serves cluster members first, then other hosts in turn", () => {
   const queue = manualQueue();
   queue.add("a", 100);
   queue.add("b", 1);

@@ -113,7 +113,7 @@ test("certificates: a crafted name cannot inject a second identity into an issue
   await assert.rejects(pki.createClusterKey("prod/user"), RangeError);
 });
 
-test("writeSecretFile sets permissions to 0600, never overwrites in 'create' mode, and follows a symlink in 'replace' mode", (t) => {
+test("writeSecretFile creates or replaces a file with permissions 0600", (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-test-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const [file, link] = [join(folder, "file"), join(folder, "link")];

@@ -67,7 +67,7 @@ test("recovery plan: with equal last terms the longer log is chosen, even if its
   assert.deepEqual(choice(node("n1", [1, 1, 1], 3), node("n2", [1, 1, 1, 1], 1)), ["n2", 0, 0]);
 });
 
-test("recovery plan: prefers a higher last term to a longer log, and reports how many discarded entries may have been committed", () => {
+test("recovery plan: picks the node with the highest last log term, not the longest log", () => {
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 1)), ["n2", 2, 0]);
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 3)), ["n2", 0, 0]);
 });
@@ -81,7 +81,7 @@ test("recovery plan: entries that were compacted out of the chosen log are not r
   assert.deepEqual(choice(node("n1", [1, 1, 1], 1), compacted), ["n2", 0, 0]);
 });
 
-test("recovery plan: recovery is refused while a quorum is reachable, counting both halves of a joint configuration", () => {
+test("recovery plan: recovery is refused while a quorum is still reachable", () => {
   const [n1, n2, n3] = [node("n1", [1], 1), node("n2", [1], 1), node("n3", [1], 1)];
   assert.equal(refusal(n1, n2), "none");
   assert.equal(refusal(n1, n2, n3), "quorum");
@@ -111,7 +111,7 @@ test("recovery plan: removed nodes and nodes from before an earlier recovery do 
   assert.deepEqual([plan.lost, ignored], [VOTERS.slice(1), ["n2", "n3"]]);
 });
 
-test("recovery plan: the plan id depends on the surviving nodes, their logs and their disks, but not on commitIndex or recovery progress", () => {
+test("recovery plan: the plan id changes when the surviving nodes, their logs or their disks change", () => {
   const idOf = (...nodes: ReachedNode[]): string => planned(...nodes).plan.id;
   const id = idOf(node("n1", [1, 1], 1));
   assert.equal(idOf({ ...node("n1", [1, 1], 2), phase: "sealed" }), id);
@@ -124,7 +124,7 @@ test("recovery plan: the plan id depends on the surviving nodes, their logs and 
   assert.equal(new Set([id, ...others]).size, 5);
 });
 
-test("recovery plan: if only some surviving nodes are banned from the cluster, recovery is refused until those nodes are stopped", () => {
+test("recovery plan: asks the operator to stop banned nodes first", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
   const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], failures: new Map() });
   assert.ok(outcome instanceof RecoveryError);

@@ -236,7 +236,7 @@ test("archiver: writes within the retention period stay restorable while older w
   }
 });
 
-test("archiver: after a restore, the original cluster's archive is kept until that cluster's own archiver stops writing", async () => {
+test("archiver: a restored cluster does not delete an archive that the original cluster still writes to", async () => {
   const [world] = await startArchiver(20_000);
   const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
   world.cluster.restore();

@@ -44,7 +44,7 @@ test("archiver: when one node has compacted the needed log entries, they are rea
   });
 });
 
-test("archiver: after failing to find the leader, reads from a follower instead of searching again immediately", async (t) => {
+test("archiver: keeps reading from a follower for a while after it fails to find the leader", async (t) => {
   let isFirst = true;
   let hasLeader = false;
   const source = await createSource(t, () => {
@@ -58,7 +58,7 @@ test("archiver: after failing to find the leader, reads from a follower instead 
   assert.equal((await source.read(null, t.signal)).summary?.isLeader, false);
 });
 
-test("archive source: a refused backup is reported as a request error, not as a temporary folder error", async (t) => {
+test("archive source: throws a RequestError if the cluster refuses a backup request", async (t) => {
   const source = await createSource(t, () => null);
   await assert.rejects(
     source.withBackup(t.signal, () => assert.fail()),

@@ -51,7 +51,7 @@ function checkLag(world: ArchiveWorld): void {
 }
 
 for (let seed = 1; seed <= scaled(sampled(12), 400); seed++) {
-  test(`archiver: never mixes diverged logs under random faults, and catches up afterwards (seed ${seed})`, async () => {
+  test(`archiver: catches up with the cluster after a series of random faults (seed ${seed})`, async () => {
     const world = new ArchiveWorld(seed, RETENTION_MS);
     const { random, cluster, archivers } = world;
     const faults = createFaults(world).filter(() => random.chance(0.7));

@@ -21,7 +21,7 @@ async function assertRecovers(world: ArchiveWorld, archiver: SimArchiver): Promi
   assert.ok(world.isCurrent && archiver.lagMs < 6000 && archiver.isRunning, world.story);
 }
 
-test("archiver: after restarting with a damaged full backup, reports high lag until that backup is replaced", async () => {
+test("archiver: a restarted archiver reports high lag until it replaces a damaged full backup", async () => {
   const [world, old] = await startArchiver();
   old.isKilled = true;
   world.damage(world.names(FULLS)[0] ?? "");
@@ -68,7 +68,7 @@ test("archiver: after a storage outage, a revision is reported as archived only 
   await assertRecovers(world, archiver);
 });
 
-test("archiver: retention keeps an old full backup while the only replacement is damaged", async () => {
+test("archiver: retention keeps an old full backup until an undamaged newer one exists", async () => {
   const [world] = await startArchiver(20_000);
   while (world.names(FULLS).length < 2) await world.write(500, 500);
   const [oldest = "", damaged = ""] = world.names(FULLS);
@@ -79,7 +79,7 @@ test("archiver: retention keeps an old full backup while the only replacement is
   assert.ok(!world.objects.has(oldest) && !world.objects.has(damaged));
 });
 
-test("archiver: keeps the pre-restore archive until the restored cluster has an intact full backup", async () => {
+test("archiver: after a restore, keeps the old backups until it has an intact new one", async () => {
   const [world] = await startArchiver(20_000);
   world.cluster.restore();
   await world.clock.pass(5000);
@@ -149,7 +149,7 @@ test("archiver: retakes a full backup whose local file disappears before the upl
   await assertRecovers(world, archiver);
 });
 
-test("archiver: reports high lag after a restart while the cluster or the archive storage is down", async () => {
+test("archiver: reports high lag if it restarts during a cluster or storage outage", async () => {
   for (const isClusterUp of [true, false]) {
     const [world, old] = await startArchiver();
     old.isKilled = true;

@@ -90,7 +90,7 @@ const FALSE_WORDINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
   "retry called refused": [/but it is a retry/u, "but the store refuses"],
 };
 
-test("live view: the comparison with the simulator detects every deliberately falsified frame", async () => {
+test("live view: the accuracy check catches every kind of error planted in a dashboard frame", async () => {
   const missed = new Set([...Object.keys({ ...CORRUPTIONS, ...FALSE_WORDINGS }), "header"]);
   for await (const { scene, sentence, run } of randomFrames()) {
     for (const [subject, lie] of Object.entries(CORRUPTIONS).filter(([name]) => missed.has(name))) {

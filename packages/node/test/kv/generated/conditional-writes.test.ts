@@ -89,7 +89,7 @@ test("conditional writes: the fast path gives the same replies, events and hashe
   );
 });
 
-test("conditional writes: the compact log encoding of store format version 10 gives the same effects and replies as version 9", () => {
+test("conditional writes: the compact log encoding does not change their effects or replies", () => {
   let guardedCount = 0;
   for (let seed = 1; seed <= SEEDS / 4; seed++) {
     const [steps, guarded] = ([9, 10] as const).map((level) => {

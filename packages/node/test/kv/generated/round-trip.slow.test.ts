@@ -46,12 +46,12 @@ for (const level of LEVELS) {
     );
   });
 
-  test(`a snapshot in store format version ${level} round-trips the state at random points of long runs`, async () => {
+  test(`saving and loading a snapshot preserves the state under long random workloads (store format ${level})`, async () => {
     await checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
   });
 }
 
-test("when a store has been restored from a backup, saving and loading a snapshot preserves its state in every store format version", async () => {
+test("a store restored from a backup survives a snapshot round trip in every format version", async () => {
   for (const level of LEVELS) {
     await checkSeeds(2, { requests: 120, level }, (cuts, random) =>
       someCuts(3)(cuts.slice(1), random).map(({ prefix }) => ({

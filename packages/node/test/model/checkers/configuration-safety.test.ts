@@ -74,7 +74,7 @@ test("membership checker: catches use of a configuration other than the latest i
   }
 });
 
-test("membership checker: a candidate must be a voter, or a voter whose removal is uncommitted (§6)", () => {
+test("membership checker: catches a non-voter that starts an election (§6)", () => {
   const learner = configurationOf({ voters: ["n2"], learners: ["n1"] });
   for (const members of [[three], [three, others], [others, joint], [learner, three, others]]) {
     checkCampaign("n1", members);
@@ -102,7 +102,7 @@ test("membership checker: catches a server promoted to voter before it has caugh
   assertViolates("Configuration Safety", () => checkCaughtUp("n1", 5, peerOf({ matchIndex: 4 })));
 });
 
-test("membership checker: can look up the log index at which a learner's promotion was requested, unless that entry is compacted", () => {
+test("membership checker: finds the log entry that requested a learner's promotion", () => {
   const staged = { ...configurationOf({ voters: ["n1"], learners: ["n2"] }), staging: ["n2"] };
   const alone = configurationOf({ voters: ["n1"] });
   const log = [alone, staged, staged].map(encodeConfiguration);

@@ -38,14 +38,14 @@ for (const mark of [
   "crashesThatLostWrites",
   "duplicatesAnswered",
 ] as const) {
-  test(`Coverage: a set of simulation runs with no ${mark} reports a coverage gap`, () => {
+  test(`Coverage: reports a gap if no simulation run records ${mark}`, () => {
     const happened = { ...EVERYTHING, [mark]: 0 };
     assert.deepEqual(campaignOf(EFFECTIVE_SEEDS_MIN, happened).vacuousMarks(), [mark]);
     assert.deepEqual(campaignOf(EFFECTIVE_SEEDS_MIN, EVERYTHING).vacuousMarks(), []);
   });
 }
 
-test("simulation coverage: when a rare event never occurs, a coverage gap is reported only if the sample was large enough", () => {
+test("simulation coverage: a rare event is reported as missing only if the sample is large enough", () => {
   for (const [mark, { of, atLeast }] of Object.entries(RARE_MARKS)) {
     const vacuous = (chances: number): readonly string[] => {
       const happened = of === "seeds" ? EVERYTHING : { ...EVERYTHING, [of]: chances };

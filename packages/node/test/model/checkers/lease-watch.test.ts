@@ -42,7 +42,7 @@ test("read lease checker: catches a leader that, after a process pause, still re
   assertViolates("Fresh Reads", () => watch.check(viewOf({ currentTerm: 2, confirmedRound: 5 })));
 });
 
-test("LeaseMonitor: a process pause too short to count as a stall leaves the read lease valid (Diss. §6.4.1)", () => {
+test("LeaseMonitor: a read lease stays valid after a short process pause (Diss. §6.4.1)", () => {
   pausedFor(STALL_MS).check(viewOf({ currentTerm: 2, confirmedRound: 5 }));
 });
 
@@ -63,13 +63,13 @@ test("read lease checker: during a lease, a majority of both the old and the new
   check([members, configurationOf({ voters: ["n1", "n2", "n3"] })], ["n1", "n2"]);
 });
 
-test("read lease checker: catches a read index that is not yet applied, or is older than data that clients have seen (Diss. §6.4.1)", () => {
+test("read lease checker: catches a read that could return stale data (Diss. §6.4.1)", () => {
   checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 7);
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 6 }, 5));
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 8));
 });
 
-test("timestamp checker: catches log timestamps that go backwards by more than the grace period for leases (Diss. §6.3)", () => {
+test("timestamp checker: catches a log timestamp that jumps back too far (Diss. §6.3)", () => {
   checkTimestamp("n1", 7, 7 + GRACE_MAX_MS);
   assertViolates("Monotone Progress", () => checkTimestamp("n1", 6, 7 + GRACE_MAX_MS));
 });
@@ -84,7 +84,7 @@ class RacingStore extends KvStateMachine {
   }
 }
 
-test("seeded bug: the simulator catches timestamps that go backwards by more than the lease grace period (Diss. §6.3)", async () => {
+test("seeded bug: the simulator catches command timestamps that jump too far backwards (Diss. §6.3)", async () => {
   const parts = { createStateMachine: () => new RacingStore() };
   const { failure } = await simulate(1, { parts, overrides: { fabric: "messages" } });
   assert.equal(failure?.invariant, "Monotone Progress");

@@ -18,7 +18,7 @@ test("leadership transfer checker: detects a transfer to a node that does not ha
   });
 });
 
-test("transfer checker: leadership may pass to a follower that is one entry behind, if that entry is a configuration change (Raft §6)", () => {
+test("transfer checker: allows a transfer to a follower that lacks only one configuration entry (Raft §6)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => ({ ...entryOf(index, 1), kind: "configuration" });
   checkTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);

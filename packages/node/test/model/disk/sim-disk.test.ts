@@ -99,7 +99,7 @@ test("SimDisk: a snapshot replaces either a prefix of the log or the whole log (
   assert.equal(disk.recover().snapshot.lastIncludedIndex, 7);
 });
 
-test("SimDisk: after corruption truncates the log, the disk remembers the old last index and term, so that voting stays safe (§5.4.1)", () => {
+test("SimDisk: remembers the index and term of the last entry lost to corruption (§5.4.1)", () => {
   const disk = new SimDisk(configuration, () => {});
   disk.write(batch(1, [entry(1, 1), entry(2, 1), entry(3, 2)], 2));
   disk.sync(1);

@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("reply checker: when a vote reply is expected twice, once as optional and once as required, a single reply is enough (Figure 2)", () => {
+test("reply checker: one vote reply can answer two identical requests (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
@@ -60,7 +60,7 @@ test("reply checker: catches an unexpected, wrong or missing reply (Figure 2)", 
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("reply checker: catches a vote reply that the Raft core emits later than the vote's disk write request", () => {
+test("reply checker: catches a Raft core that outputs a vote's disk write and its reply in separate steps", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
@@ -69,7 +69,7 @@ test("reply checker: catches a vote reply that the Raft core emits later than th
   });
 });
 
-test("reply checker: catches a follower that acknowledges entries that were truncated before their disk write began (Figure 2)", () => {
+test("reply checker: a follower must not acknowledge truncated entries that it never wrote to disk (Figure 2)", () => {
   const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
@@ -268,7 +268,7 @@ test("transfer checker: detects a removed leader that fails to send TimeoutNow t
   }
 });
 
-test("snapshot checker: catches a follower that stores an unexpected chunk, or discards a log that matches the snapshot (Figure 13)", () => {
+test("snapshot checker: catches a follower that wrongly stores a chunk or wrongly discards its log (Figure 13)", () => {
   const pieces = new ExpectedChunks("n1");
   const snapshotChunks = [{ from: "n2", message: SNAPSHOT }];
   pieces.expect(SNAPSHOT);
@@ -283,7 +283,7 @@ test("snapshot checker: catches a follower that stores an unexpected chunk, or d
   );
 });
 
-test("snapshot checker: a server must answer a chunk at once if the term is stale or the server already has the data (Figure 13, step 1)", () => {
+test("snapshot checker: a server must reply at once to a stale or unneeded chunk (Figure 13, step 1)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isRequired: true };
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
@@ -299,7 +299,7 @@ test("snapshot checker: a server must answer a chunk at once if the term is stal
   }
 });
 
-test("snapshot checker: after storing a chunk, a follower must request the next offset or confirm the install (Figure 13, steps 3 to 8)", () => {
+test("snapshot checker: expects a follower to acknowledge each chunk that it stores (Figure 13, steps 3 to 8)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isRequired: true } as const;
   const of = { ...answer, lastIncludedIndex: 5, snapshotId: "s" };
   const followed = stepOf({ leaderId: "n2" });

@@ -47,7 +47,7 @@ test("replication checker: predicts the AppendEntries reply for a matching log, 
   );
 });
 
-test("replication checker: a conflict hint skips the conflicting term, but not committed entries (§5.3)", () => {
+test("replication checker: expects a conflict hint to stay above the commit index (§5.3)", () => {
   const terms = [1, 1, 3, 3, 3, 4];
   const termAt = (index: number): number | null => terms[index - 1] ?? null;
   const hint = (commitIndex: number): unknown => {
@@ -136,7 +136,7 @@ test("replication checker: catches a leader that does not commit entries stored 
   }
 });
 
-test("replication checker: catches a leader that does not count itself towards the quorum for entries on its own disk (Diss. §10.2.1)", () => {
+test("replication checker: catches a leader that leaves itself out of the commit quorum (Diss. §10.2.1)", () => {
   const before = { ...LEADER, peers: [peerOf({ matchIndex: 7, nextIndex: 8 })] };
   checkPersistedStep(stepOf(before, { durableIndex: 8, commitIndex: 7 }), () => 1);
   checkPersistedStep(stepOf({ ...before, role: "follower" }, { durableIndex: 8 }), () => 1);
@@ -177,7 +177,7 @@ test("replication checker: catches a leader that ignores a follower's conflict h
   checkReplyStep(stepOf(before), "n2", late, { world: WORLD, termAt: () => 1 });
 });
 
-test("replication checker: a leader must treat messages in flight to a crashed peer as lost (§5.3)", () => {
+test("replication checker: a leader must assume that a crashed peer lost all in-flight messages (§5.3)", () => {
   const peer = peerOf({ state: "replicate", matchIndex: 3, nextIndex: 9, inFlightMessages: 2 });
   const before = { ...LEADER, peers: [peer] };
   const anew = peerOf({ matchIndex: 3, nextIndex: 4, recentlyActive: false });

@@ -344,7 +344,7 @@ test("StepMonitor: catches an acknowledgement of entries that were truncated bef
   }
 });
 
-test("StepMonitor: a voter withholds votes for one election timeout after startup or leader contact (Diss. §6.4.1)", () => {
+test("StepMonitor: tracks how long a node must withhold its vote after hearing from a leader (Diss. §6.4.1)", () => {
   const server = following();
   const watch = watchedServer(server);
   const wait = (ticks: number): void => {
@@ -374,7 +374,7 @@ test("StepMonitor: a rejected AppendEntries does not count as a log truncation (
   assert.equal(message.type === "AppendEntriesReply" && message.matchIndex, 2);
 });
 
-test("StepMonitor: catches a follower that stores a snapshot although it already has the entries that the snapshot covers (Figure 13)", () => {
+test("StepMonitor: catches a follower that stores a snapshot of entries it already has (Figure 13)", () => {
   const server = applied();
   const message = installSnapshot({ term: 1, lastIncludedIndex: 6 });
   const takeOutput = server.core.takeOutput.bind(server.core);
@@ -386,7 +386,7 @@ test("StepMonitor: catches a follower that stores a snapshot although it already
   });
 });
 
-test("seeded bug: the simulator catches voters that refuse votes contrary to Figure 2 (§5.2)", async () => {
+test("seeded bug: the simulator catches a server that refuses a vote it should grant (Figure 2, §5.2)", async () => {
   await assertCaughtAs(
     { createCore: (...from) => new NoVoter(...from), judgesSteps: true },
     "Rules Of A Step",

@@ -132,7 +132,7 @@ test("vote checker: catches a pre-vote reply that is counted for the wrong term 
   });
 });
 
-test("vote checker: a voter must campaign at its election timeout, even while it is being removed (§5.2)", () => {
+test("vote checker: catches a voter that does not campaign at its election timeout (§5.2)", () => {
   const campaigns = { role: "preCandidate", votesGranted: 1 } as const;
   const [voter, gone] = [
     configurationOf({ voters: ["n1"] }),
