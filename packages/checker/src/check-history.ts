@@ -30,6 +30,7 @@ import { partitionProblem, type PlacementProblem } from "./search/placement-prob
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];
 const KEYS_REPORTED_MAX = 100;
 
+/** A slice is the number of steps for which a search runs before the next search has its turn. */
 const FIRST_SLICE_STEPS = 10_000;
 const SLICE_STEPS_MAX = 4_000_000;
 const MEMO_SLOTS_MIN: number = 2 ** 18;
@@ -56,8 +57,9 @@ class Check {
   readonly #budget: CheckBudget;
   readonly #decidedBy: Partial<Record<Tier, number>> = {};
   /**
-   * Where replaying a partition (group of keys) in its recorded order failed. Maps the ID of the
-   * partition's first operation to the ID of the operation that failed.
+   * Records where the replay of the recorded order failed, for each partition. A partition is a
+   * group of keys that is checked together. The map's key is the ID of the partition's first
+   * operation, and its value is the ID of the operation that failed.
    */
   readonly #replayFailureOps = new Map<number, number>();
 

@@ -117,8 +117,9 @@ export class KeySpace {
   }
 
   /**
-   * The store's revision at a time, by its leaders' clocks: 0 before the first write. Fails with
-   * `compacted` if the history does not reach that far back.
+   * Returns the revision that the store had at `time`, or 0 if that was before the first write.
+   * Writes are dated by the leader's clock. Fails with `compacted` if the history does not reach
+   * that far back.
    */
   revisionAt(time: Date, options: OrDefault<RequestOptions> = {}): Promise<number> {
     return rejectOnThrow(() => this.#deps.reads.revisionAt(time, options));
@@ -332,9 +333,10 @@ export class KeySpace {
 
   /**
    * Stays a candidate in the election `name`, and calls `work` each time this client wins. The
-   * function's signal aborts when leadership is lost. Once the function has ended, the client resigns and
-   * campaigns again, so its runs never overlap. Resolves after `options.signal` aborts or the client is
-   * closed. Rejects if `work` throws something other than a RequestError while it leads.
+   * signal passed to `work` aborts when leadership is lost. Once `work` has ended, the client
+   * resigns and campaigns again, so calls of `work` never overlap. Resolves after `options.signal`
+   * aborts or the client is closed. Rejects if `work` throws something other than a RequestError
+   * while this client leads.
    */
   lead(
     name: ByteSource,

@@ -41,8 +41,8 @@ if (commandLine?.kind === "check") {
 }
 
 /**
- * Sets the exit code. After a second for the output to be written, forces the exit, in case an
- * application's module has left a timer or socket open.
+ * Sets the exit code, and forces an exit one second later, in case an application's module has left
+ * a timer or socket open. The delay gives the output time to be written.
  */
 function exitWith(code: number): void {
   process.exitCode = code;
@@ -112,8 +112,8 @@ interface DaemonState {
 }
 
 /**
- * Starts the server. A recovery from quorum loss stops the server from serving the old cluster, and
- * reports that through `onSealed`. This function then starts the server again.
+ * Starts the server. During a recovery from quorum loss, the server stops serving the old cluster
+ * and calls `onSealed`. This function then starts the server again.
  */
 async function serve(
   config: NodeConfig,

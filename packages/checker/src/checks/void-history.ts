@@ -5,8 +5,8 @@ import { NO_REVISION, ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-tabl
 import type { Void, VoidReason } from "../format/verdict.ts";
 
 /**
- * Returns a `void` verdict (neither pass nor fail) if the history is unusable, or null if it can be
- * checked.
+ * Returns a `void` verdict if the history is unusable, or null if it can be checked. A `void`
+ * verdict is neither a pass nor a failure.
  */
 export function voidVerdictIfUnusable(
   compiled: CompiledHistory,
@@ -30,8 +30,8 @@ function voidVerdict(
 }
 
 /**
- * Finds a client with two operations in flight. Abandoned operations and watches may overlap
- * others.
+ * Finds a client with two operations in flight. Watches may overlap other operations. So may
+ * operations that the client abandoned, which have the outcome `info`.
  */
 function findOverlap(compiled: CompiledHistory): Void | null {
   const lastByClient = new Map<string, Operation>();
@@ -89,8 +89,9 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
 }
 
 /**
- * The operation ID of the earliest phantom read (a read of a value that was never written), or -1.
- * The linearizability search would also reject such a read, but only after trying every order.
+ * Finds the earliest read of a value that was never written, and returns its operation ID, or -1.
+ * This is called a phantom read. The linearizability search would also reject such a read, but only
+ * after trying every order.
  */
 export function findPhantom(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;

@@ -129,6 +129,7 @@ function checkStream(stream: OkWatch): WatchViolation | null {
   return null;
 }
 
+/** Finds an event that no client had requested by the time the stream ended. */
 function findPhantomEvent(
   stream: OkWatch,
   written: ReadonlyMap<string, number>,

@@ -8,9 +8,9 @@ import { NO_REVISION } from "../model/operation-table.ts";
 export type PositionOf = (opId: number) => number;
 
 /**
- * The result of testing whether the order that the store recorded is a witness: an order that
- * proves the operations on a group of keys linearizable.
- * - `order`: it is.
+ * The result of checking the order in which the store recorded the operations on a group of keys.
+ * An order that proves them linearizable is called a witness.
+ * - `order`: the recorded order is a witness.
  * - `none`: the recorded order failed at the operation `suspect`. Another order may still be valid.
  * - `untold`: no result, because too few operations have a recorded position.
  */

@@ -163,7 +163,10 @@ interface AnswerOf {
 }
 
 interface OperationBase<Body extends HistoryOperationBody> {
-  /** A sequential process: its operations do not overlap, except for those that it abandoned. */
+  /**
+   * The client that sent the request. A client's operations must not overlap in time, except for
+   * those that it gave up on.
+   */
   readonly client: string;
   /** A time before the request was sent, in µs on a monotonic clock shared by the whole history. */
   readonly call: number;

@@ -32,6 +32,7 @@ export interface Linearizable {
   readonly counts: HistoryCounts;
   /** How many partitions each tier decided. */
   readonly decidedBy: Readonly<Partial<Record<Tier, number>>>;
+  /** The number of search steps that the check took. */
   readonly steps: number;
 }
 
@@ -75,8 +76,10 @@ export interface Violation {
 }
 
 /**
- * `time`, `steps`, `memory`: that limit was reached. `unconfirmed`: the exact search could not
- * confirm a suspected contradiction.
+ * Why a check ended without a verdict.
+ * - `time`, `steps`, `memory`: that limit was reached.
+ * - `unconfirmed`: a fast check suspected a contradiction, but the exact search could not confirm
+ * it.
  */
 export type UnknownWhy = "time" | "steps" | "memory" | "unconfirmed";
 

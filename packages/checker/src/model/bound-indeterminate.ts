@@ -2,7 +2,7 @@ import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./operation-table.ts";
 import { ABSENT, PRESENT, ACCESS_WRITE, ACCESS_MATCH, ACCESS_MISMATCH } from "./operation-table.ts";
 
-/** How the operations of a partition (group of keys) write and observe its values. */
+/** How the operations on one partition write and observe values. A partition is a group of keys. */
 interface ValueUsage {
   /** For each value, the number of operations that write it, plus one if it is an initial value. */
   readonly writerCounts: Int32Array;

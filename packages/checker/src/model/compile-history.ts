@@ -18,8 +18,9 @@ function needsOrdering(operation: Operation): boolean {
 }
 
 /**
- * Converts a history into the numeric tables that the linearizability search uses. It is split into
- * partitions: groups of keys that no operation connects, so each can be checked alone.
+ * Converts a history into the numeric tables that the linearizability search uses. The keys are
+ * split into groups, called partitions, so that no operation touches more than one group. Each
+ * partition can then be checked alone.
  */
 export function compileHistory({ header, operations }: History): CompiledHistory {
   const indexesByCallTime = orderByCall(operations);

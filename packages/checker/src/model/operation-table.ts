@@ -41,8 +41,8 @@ function boundOf(revision: number): number {
 
 /**
  * The operations of a history, with a growable typed array for each attribute. An operation's ID is
- * its index in these arrays. The operations of a partition (group of keys) are contiguous and
- * sorted by call time.
+ * its index in these arrays. The keys are divided into groups, called partitions. Each partition's
+ * operations are contiguous and sorted by call time.
  */
 export class OperationTable {
   operationCount = 0;
@@ -248,7 +248,7 @@ export class OperationTable {
   }
 }
 
-/** Checks that an existing key can be at `revision`, and fixes it at that revision. */
+/** Checks that an existing key can be at `revision`, and records that as the key's exact revision. */
 function observeRevision(revisions: Int32Array, keyIndex: number, revision: number): boolean {
   const known = revisions[keyIndex] ?? 0;
   if (known >= 0) return known === revision;

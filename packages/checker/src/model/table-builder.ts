@@ -41,8 +41,8 @@ export class TableBuilder {
   readonly #table: OperationTable;
   readonly #groups: KeyGroups;
   /**
-   * Maps a revision to its rank: the 32-bit number that stands for it in the table, in the same
-   * order.
+   * Maps a revision to its rank, the 32-bit number that the table stores in its place. Ranks sort
+   * in the same order as their revisions.
    */
   readonly #rankOf: (revision: number) => number;
   /** Values are numbered per key, so a value's number also identifies its key. */
@@ -63,7 +63,10 @@ export class TableBuilder {
     return this.#values.intern(`${keyIndex} ${bytesIdentity(bytes)}`);
   }
 
-  /** Adds an operation that took effect, or may have. */
+  /**
+   * Adds an operation that took effect, or may have. As in Jepsen, the outcome `info` means that it
+   * is unknown whether the operation took effect.
+   */
   add(operation: Operation, historyIndex: number): void {
     const { op } = operation;
     const end = operation.outcome === "ok" ? operation.return : Infinity;

@@ -28,7 +28,10 @@ function truncate(text: string): string {
   return text.length <= BYTES_SHOWN ? text : `${text.slice(0, BYTES_SHOWN - 1)}…`;
 }
 
-/** Formats an operation and its result on one line: `get k → v`. */
+/**
+ * Formats an operation and its result on one line: `get k → v`. The outcome `info` is Jepsen's term
+ * for an unknown result, and is shown as `?`.
+ */
 export function describeOperation(operation: Operation): string {
   const request = describeRequest(operation);
   if (operation.outcome === "fail") return `${request} → failed`;

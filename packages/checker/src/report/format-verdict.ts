@@ -4,7 +4,7 @@ import type { Operation } from "../format/operation.ts";
 
 const KEYS_SHOWN = 5;
 
-/** Display names of the checker's methods (tiers) for reaching a verdict. */
+/** The display name of each tier. A tier is one of the checker's methods for reaching a verdict. */
 const TIER_NAMES: Readonly<Record<Tier, string>> = {
   witness: "the log order",
   zones: "value lifetimes",
@@ -17,7 +17,10 @@ const BAR_WIDTH = 36;
 const OPERATION_WIDTH = 56;
 const LINES_MAX = 60;
 
-/** Formats a verdict as human-readable lines, including a diagram of the operations involved. */
+/**
+ * Formats a verdict as human-readable lines, including a diagram of the operations involved. A
+ * `void` verdict means that the history is unusable, and proves nothing either way.
+ */
 export function formatVerdict(verdict: Verdict): string {
   switch (verdict.kind) {
     case "linearizable":
@@ -156,6 +159,7 @@ function describeShort(operation: Operation): string {
   return text.length <= OPERATION_WIDTH ? text : `${text.slice(0, OPERATION_WIDTH - 1)}…`;
 }
 
+/** When the operation returned. Infinity for the outcome `info`, which means unknown. */
 function endOf(operation: Operation): number {
   return operation.outcome === "info" ? Infinity : operation.return;
 }

@@ -9,8 +9,8 @@ const OPEN_MAX = 62;
 const CANDIDATES_MAX = 400_000;
 
 /**
- * A partial linearization: the ID of the state that it leads to, and the open operations that it
- * already includes, as a bit set split into `low` and `high`.
+ * A partial linearization. `state` is the ID of the state that it leads to. `low` and `high` are
+ * the two halves of a bit set, which marks the open operations that it already includes.
  */
 interface Candidate {
   readonly state: number;
@@ -164,6 +164,11 @@ export class JustInTimeSearch {
     return false;
   }
 
+  /**
+   * Whether the rules for operations with an unknown outcome allow placing this operation.
+   * Interchangeable writes are tried in one fixed order, and at most one branch of a transaction
+   * may be placed.
+   */
   #mayPlace(candidate: Candidate, opIndex: number): boolean {
     const { required, predecessorOf, otherBranch } = this.problem;
     if (required[opIndex] === 1) return true;

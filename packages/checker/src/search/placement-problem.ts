@@ -17,6 +17,7 @@ import {
 export interface PlacementProblem {
   readonly compiled: CompiledHistory;
   readonly table: OperationTable;
+  /** The group of keys whose operations are being ordered. */
   readonly partition: Partition;
   /**
    * The operations' IDs, sorted by call time. An `opIndex` is an index into this list, and into the
@@ -41,10 +42,7 @@ export interface PlacementProblem {
    * overwrite the previous value.
    */
   readonly writesUnreadValue: Uint8Array;
-  /**
-   * For each value in the partition (group of keys): 1 if some operation's read or condition
-   * depends on that value.
-   */
+  /** For each value in the partition: 1 if some operation's read or condition depends on that value. */
   readonly isValueRead: Uint8Array;
   /**
    * Calls and returns, sorted by time, with calls first on a tie. A call is stored as `opIndex`,

@@ -92,7 +92,10 @@ class Shrinker {
     return shortest === prefix ? null : shortest;
   }
 
-  /** Requires the given operations, and makes all other writes optional. */
+  /**
+   * Looks for a contradiction among the given operations. They are required: an order must include
+   * them. All other writes are optional: an order may leave them out.
+   */
   #fromOps(opIds: readonly number[]): readonly ChosenOperation[] | null {
     const wanted = new Set(opIds);
     const chosen = this.#opsUntil(Infinity).filter(

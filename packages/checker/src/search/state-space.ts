@@ -17,6 +17,10 @@ export class StateSpace {
   readonly #table: OperationTable;
   readonly #firstKeyIndex: number;
   readonly #keyCount: number;
+  /**
+   * All states, in order of ID. Each is stored as the values of all keys, followed by their
+   * revisions.
+   */
   #pool: Int32Array;
   #stateCount = 0;
   /** A hash table with open addressing. A slot holds a state's ID plus one, or 0 if it is free. */

@@ -91,9 +91,9 @@ export function recordedCertificates({ certificates }: UserInfo): UserCertificat
 }
 
 /**
- * The periods for which the user's certificate records were lost, each from a backup until its
- * restore. The cluster accepts a certificate issued in such a period although it has no record of
- * it.
+ * The periods for which the user's certificate records were lost. A restore loses the records of
+ * all certificates issued since the backup was taken. The cluster still accepts a certificate
+ * issued in such a period.
  */
 export function unrecordedPeriods({ certificates }: UserInfo): IssuePeriod[] {
   return certificates.flatMap((record) => periodOfRecord(record) ?? []);

@@ -21,9 +21,9 @@ export interface HttpReply {
  */
 const PIECE_BYTES = 64 * 1024;
 /**
- * The slowest upload rate that is allowed for (128 kbit/s). Bytes that were written may still sit
- * in a kernel or proxy buffer, where their progress cannot be seen. So the idle timeout is extended
- * by the time needed to send them at this rate.
+ * The slowest upload rate that the idle timeout tolerates: 128 kbit/s. Bytes that were written may
+ * still sit in a kernel or proxy buffer, where their progress cannot be seen. So the idle timeout
+ * is extended by the time needed to send them at this rate.
  */
 const MIN_UPLOAD_BYTES_PER_MS = 16;
 

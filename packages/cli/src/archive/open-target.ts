@@ -15,8 +15,8 @@ export interface TargetOptions extends Pick<S3Options, "failsFast"> {
 }
 
 /**
- * Whether `text` gives the location of a backup archive (the target) as a URL such as
- * `s3://bucket/prefix`, rather than as a path.
+ * Whether `text` names a backup archive by a URL such as `s3://bucket/prefix`, rather than by a
+ * path.
  */
 export function isTargetUrl(text: string): boolean {
   return /^[a-z][a-z\d+.-]*:\/\//iu.test(text);
@@ -66,8 +66,8 @@ export function rejectMistypedAddress(text: string): void {
 }
 
 /**
- * Opens a directory or an S3 prefix as a target. Nothing is created before the first write.
- *
+ * Opens the directory or S3 prefix in which a backup archive is stored. Nothing is created before
+ * the first write.
  * @throws CommandError `usage`
  */
 export async function openTarget(text: string, options: TargetOptions): Promise<ArchiveTarget> {

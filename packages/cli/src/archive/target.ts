@@ -15,8 +15,8 @@ export interface TargetEntry {
  * with `/` between their parts. No part is empty or starts with a dot. A folder normally exists
  * only through the objects in it, but a crash can leave an empty folder.
  * A write is atomic, and durable on return. A write that reports a failure may still take effect.
- * Every method fails with a {@link TargetError}. If the `AbortSignal` that the target was opened
- * with aborts, methods fail with its reason instead.
+ * Methods report failures with a {@link TargetError}. A target is opened with an `AbortSignal`.
+ * Once that signal aborts, methods fail with its reason instead.
  */
 export interface ArchiveTarget {
   /** The target as the user would type it, without a final slash. */

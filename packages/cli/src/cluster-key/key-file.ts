@@ -75,9 +75,9 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
       try: [`quorate key status ${quoteForShell(path)}`],
     });
   }
-  // Update the CA certificate file first, if there is one. If the command is interrupted in
-  // between, the key is still unchanged, so the command can be repeated. Overwriting the CA file in
-  // place keeps its permissions.
+  // Update the CA certificate file, if there is one, before the key file. If the command is
+  // interrupted between the two writes, the key is still unchanged, so the command can be repeated.
+  // Overwriting the CA file in place keeps its permissions.
   const caPath = caPathOf(path);
   if (existsSync(caPath)) {
     withFileErrors(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));

@@ -2,7 +2,10 @@ import { Command } from "commander";
 
 import type { CommandLine } from "../input/command-line.ts";
 
-/** The commands that one file defines. It is loaded only to run one of them, or to show help. */
+/**
+ * The commands that one file defines. The file is loaded only to run one of its commands, or to
+ * show help.
+ */
 export interface CommandFile {
   readonly names: readonly string[];
   readonly aliases?: readonly string[];

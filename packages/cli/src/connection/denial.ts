@@ -7,8 +7,8 @@ import { CommandError } from "../shell/errors.ts";
 
 /**
  * The prefix of suggested commands that must be run as the admin. When the CLI prints a suggested
- * command, it normally adds the current user's credentials. It skips commands that have a flag
- * directly after `quorate`, as this prefix does.
+ * command, it normally adds the current user's credentials. It adds none if a flag directly follows
+ * `quorate`, which is why this prefix puts the flag there.
  */
 const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
 export const NEW_CREDENTIALS_COMMAND: string = `${AS_ADMIN} user credentials USER --out FILE`;

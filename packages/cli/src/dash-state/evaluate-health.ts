@@ -104,8 +104,8 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
   // When a partition heals, the events of the rejoining nodes arrive before the status that shows
-  // the healing. `establishes` marks this line as the cause of those events, so that the feed puts
-  // it before them.
+  // the healing. The feed should still show the healing first. So this note lists the rejoins in
+  // `establishes`, and the feed then sorts it before the events that depend on them.
   const establishes = before.cutOff.map(OBSERVED_FACTS.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };

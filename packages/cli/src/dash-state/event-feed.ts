@@ -18,7 +18,10 @@ const PAST_EVENT_MAX_AGE_MS = 12 * 3_600_000;
 /** The subject shown for events about the whole cluster. */
 export const CLUSTER_SUBJECT = "cluster";
 
-/** An event as a subject and the rest of its sentence. */
+/**
+ * An event, described by a sentence that is split into `subject` and `text`. For example, "n1" and
+ * "won the election".
+ */
 export interface FeedNote {
   /** A node id, or "you" for the user's actions. Null: the whole cluster. */
   readonly subject: NodeId | null;

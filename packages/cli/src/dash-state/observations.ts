@@ -4,8 +4,8 @@ import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 
 /**
- * What the dashboard knows about the nodes: its connections to them by address (`links`), and the
- * processes of a local cluster (`local`).
+ * What the dashboard knows about the nodes. `links` holds its connections to them, by address.
+ * `local` holds the processes of a local cluster.
  */
 export interface ObservedState {
   readonly links: ReadonlyMap<string, NodeLink>;

@@ -16,8 +16,11 @@ import { recentRate, type TrafficSample } from "./traffic.ts";
 export type Health = ClusterHealth | "connecting";
 
 /**
- * A node's role, or the way in which it is unavailable. `staging`: a learner that becomes a voter
- * once it has caught up. `cutOff`: in a minority partition. `lost`: unreachable from the dashboard.
+ * A node's role, or the way in which it is unavailable.
+ * - `staging`: a learner that becomes a voter once it has caught up.
+ * - `cutOff`: in a minority partition.
+ * - `silent`: a connection may be open, but the node does not reply.
+ * - `lost`: unreachable from the dashboard.
  */
 export type NodeCondition =
   | "leader"

@@ -21,8 +21,8 @@ import { addSample } from "./traffic.ts";
 import type { NodeUpdate } from "../cluster/observation/cluster-subscriber.ts";
 
 /**
- * A link (the dashboard's connection to one node) is marked `silent` after this long without a
- * message. A node sends a tick every 500 ms, so three have then been missed.
+ * A link is the dashboard's connection to one node. It is marked `silent` after this long without a
+ * message. A node sends a tick every 500 ms, so by then three ticks have been missed.
  */
 const SILENT_AFTER_MS = 1_500;
 
@@ -188,8 +188,8 @@ function recordContact(
 }
 
 /**
- * Adds a line to the feed (the dashboard's event list) saying that a node is back, if contact with
- * it had been lost.
+ * If contact with a node had been lost, adds a line saying that the node is back. The line goes to
+ * `feed`, the dashboard's event list.
  */
 function reportReconnect(
   updated: ClusterState,
@@ -341,9 +341,9 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
 }
 
 /**
- * Discards the recorded state if the cluster seems to have been rebuilt (deleted and created
- * again): `status` shows that the node has a new data directory, and no other node is still
- * connected.
+ * Discards the recorded state if the cluster seems to have been rebuilt, meaning deleted and
+ * created again. That is assumed when `status` shows a new `incarnation` and no other node is still
+ * connected. An incarnation identifies a node's data directory.
  */
 function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
   const links = [...state.links.values()];

@@ -71,8 +71,8 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
 ]);
 
 /**
- * Moves the start of each node's first role period back to when the node took that role. Until
- * then, the period starts when the dashboard first saw the node. The true time comes from the
+ * Moves the start of each node's first role period back to when the node took that role. As first
+ * recorded, that period starts when the dashboard first saw the node. The true time comes from the
  * node's past events in `feed`, if there are any.
  */
 export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {

@@ -36,8 +36,8 @@ export interface TrafficSample {
   /** Last index of the longest log; 0 if unknown. */
   readonly lastIndex: LogIndex;
   /**
-   * Each node's counters, by `bootId` (unique to one run of a process). A restart resets the
-   * counters, and would look like a negative rate if they were kept by node id.
+   * Each node's counters, by `bootId`, which is unique to one run of a process. A restart resets
+   * the counters. If they were kept by node id, that would look like a negative rate.
    */
   readonly counters: ReadonlyMap<string, ProcessCounters>;
 }

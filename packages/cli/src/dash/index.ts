@@ -39,7 +39,10 @@ export async function runDash(options: DashOptions): Promise<number | "tour"> {
   }
 }
 
-/** Why plain output is used: "" if the user asked for it, null if a screen can be drawn. */
+/**
+ * Why the dashboard must print plain lines instead of drawing a full screen. Returns "" if the user
+ * asked for plain lines, and null if a screen can be drawn.
+ */
 export function whyPlain({ plain, stdout, env }: DashOptions): string | null {
   if (plain || env["INK_SCREEN_READER"] === "true") return "";
   if (stdout.isTTY !== true) return "the output is not a terminal";

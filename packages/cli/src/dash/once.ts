@@ -106,6 +106,7 @@ async function until(dashboard: Dashboard, waitMs: number, isDone: () => boolean
   clearTimeout(timer);
 }
 
+/** Explains a recent episode, such as an election, with one sentence for each of its steps. */
 async function printSteps(
   dashboard: Dashboard,
   kind: Episode["kind"],
@@ -152,8 +153,8 @@ function trimmed(lines: readonly string[]): string[] {
 }
 
 /**
- * Whether every directly connected node has sent its past events. One received event shows that,
- * and every node has at least the event for its own start.
+ * Whether every directly connected node has sent its past events. Every node has at least one past
+ * event, for its own start. So it is enough to check that some event has arrived from each node.
  */
 function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(

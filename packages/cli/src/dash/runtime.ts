@@ -48,8 +48,8 @@ export class DashRuntime {
   #streams: ClusterSubscriber | null = null;
   #load: DemoLoad | null = null;
   /**
-   * The latest lookup (a fetch of the data for the current page): whether it is in flight, what it
-   * asked for, and when it may be repeated.
+   * The latest fetch of the current page's data: whether it is in flight, what it asked for, and
+   * when it may be repeated.
    */
   #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };
 

@@ -20,7 +20,7 @@ ${MEMORY_LIMIT}=${isNewCluster ? "1g" : "0"}
   return { path: VARIABLES_FILE, text, mustBeCurrent: false, belongsToUser: true };
 }
 
-/** A warning unless `variables`, the text of {@link VARIABLES_FILE}, sets a memory limit. */
+/** Returns a warning if the text of {@link VARIABLES_FILE} sets no memory limit. */
 export function memoryWarnings(variables: string): string[] {
   const limit = new RegExp(String.raw`^[^#\n]*${MEMORY_LIMIT} *= *["']?[1-9]`, "mu");
   if (limit.test(variables)) return [];

@@ -125,9 +125,10 @@ export class DeploymentFolder {
 
   /**
    * Whether the user has edited the existing file in a way that conflicts with the newly generated
-   * `file`. That is so if the generated text has changed since the user's copy was written, or if
-   * an edit overrides a command-line flag. To detect this, each file has a line with the checksum
-   * of the text that was originally generated.
+   * `file`. An edited file conflicts in two cases:
+   * - The generator now produces different text. To show this, each file has a line with the
+   * checksum of its originally generated text.
+   * - An edit overrides a command-line flag.
    */
   conflictsWith(file: GeneratedFile): boolean {
     const existingText = this.read(file.path);

@@ -7,7 +7,7 @@ export const ETCD_PORT = 2379;
 export const KEY_FILE = "cluster.key";
 export const CONFIG_FILE = "quorate.json";
 
-/** Where the configuration and the key are, on a host and in a container. */
+/** The folder of the configuration file and the cluster key, both on a host and in a container. */
 export const CONFIG_FOLDER = "/etc/quorate";
 export const STATE_FOLDER = "/var/lib/quorate";
 
@@ -29,8 +29,8 @@ export interface Deployment {
    */
   readonly etcdPort: number | null;
   /**
-   * The nodes whose systemd unit name includes the node's name, which keeps the units apart when
-   * nodes share a host. Such a node keeps its unit name even if it later has the host to itself.
+   * The nodes whose systemd unit is named after the node. Nodes that share a host need such names
+   * to keep their units apart. A node keeps its unit name even if it later has the host to itself.
    */
   readonly nodesWithNamedUnits?: ReadonlySet<NodeId>;
 }
@@ -40,9 +40,9 @@ export interface GeneratedFile {
   readonly path: string;
   readonly text: string;
   /**
-   * True if the printed deployment steps are safe only when this file matches the current node list
-   * and image. This matters when `--update` cannot replace the file because the user has edited it:
-   * the command then stops if this is true, and only warns if it is false.
+   * Decides what `quorate new --update` does if it cannot replace this file because the user has
+   * edited it. If true, the command stops, because the deployment steps that it prints are safe
+   * only when the file has the current node list and image. If false, the command only warns.
    */
   readonly mustBeCurrent: boolean;
   /**
@@ -52,8 +52,9 @@ export interface GeneratedFile {
    */
   readonly overridesFlags?: (edited: string) => boolean;
   /**
-   * True if the file is written only once, for the user to edit. It lacks the checksum line by
-   * which edits to other generated files are detected, and is never replaced or reported as edited.
+   * True if the file is written only once, for the user to edit. Other generated files contain a
+   * checksum line, which reveals edits. This file has none, and is never replaced or reported as
+   * edited.
    */
   readonly belongsToUser?: boolean;
 }

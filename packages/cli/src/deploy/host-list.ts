@@ -55,8 +55,9 @@ export function isLoopback(node: PlannedNode): boolean {
 }
 
 /**
- * Parses one `[NODE=]HOST[:PORT]`. The name must leave room for a suffix such as `.abcdef`, which
- * marks the id of a node that joined later.
+ * Parses one `[NODE=]HOST[:PORT]`. A node that joins a running cluster gets an id made of its name
+ * and a suffix such as `.abcdef`. The name must therefore leave room for that suffix, and must not
+ * end in one itself.
  */
 function parseHost(word: string): { name: string | null; address: string } {
   const equalsIndex = word.indexOf("=");

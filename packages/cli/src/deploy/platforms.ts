@@ -84,8 +84,8 @@ export interface Platform {
   /** Commands that restart a running node with changed files. None if `startCommands` does that. */
   readonly restartCommands: (node: PlannedNode) => string[];
   /**
-   * The nodes whose address has changed. To use the new one, they need `restartCommands` after
-   * `startCommands`.
+   * The nodes whose address has changed. They use their new address only after `startCommands` and
+   * then `restartCommands` have been run.
    */
   readonly moved?: readonly PlannedNode[];
   /** The command that stops a removed node. Absent if `startCommands` does that. */

@@ -30,12 +30,12 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
 }
 
 /**
- * The nodes that keep a named unit, `quorate-NAME.service`, because an earlier run of the generator
+ * The nodes that keep a named unit, `quorate-NAME.service`, because an earlier run of `quorate new`
  * wrote one. A new node that reuses the name of a removed node inherits its unit, because later
- * runs could not tell which of the two the file was written for.
- * A file without a checksum comes from release 0.2.0, and is no evidence by itself: when a node
- * became the only one on its host, that release switched it to `quorate.service` and left the old
- * file behind.
+ * runs could not tell which of the two nodes the file was written for.
+ * A unit file counts only if it has a checksum line, or if `quorate-NAME.service.new` exists. A
+ * file without a checksum comes from release 0.2.0, and may be unused: when a node became the only
+ * one on its host, that release switched it to `quorate.service` and left the old file behind.
  */
 export function findNodesWithNamedUnits(
   earlier: Deployment,
@@ -91,7 +91,7 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
   return ports[neighbours.indexOf(node)] ?? HTTP_PORT;
 }
 
-/** The port of etcd's API for each node that has a unit of its own, by name. */
+/** The port of etcd's API for each node that has a named unit, by node name. */
 export type EtcdPortsByNode = ReadonlyMap<string, number>;
 
 /**
@@ -135,8 +135,9 @@ function etcdFlag({ name }: PlannedNode, etcdPorts: EtcdPortsByNode): string {
 }
 
 /**
- * The systemd unit files. With `addsEtcd` (the etcd API is being enabled), the per-node units must
- * be regenerated, to get their etcd ports.
+ * Generates the systemd unit files.
+ * @param addsEtcd Whether this run enables the etcd API. The named units must then be regenerated,
+ * because each contains its node's etcd port.
  */
 export function unitFiles(
   deployment: Deployment,

@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
 
 /*
- * Parses and formats Go string literals, for compatibility with etcdctl. It uses them in the input
- * of `txn`, and in the keys and values that `watch` passes to a command.
+ * Parses and formats Go string literals, for compatibility with etcdctl. etcdctl uses such literals
+ * in the input of `txn`, and in the keys and values that `watch` passes to a command.
  */
 
 const ESCAPES: Readonly<Record<string, number>> = {

@@ -119,7 +119,10 @@ function parseInstants(text: string, nowMs: number): number[] | null {
     .filter((instantMs) => instantMs + localOffsetMs(instantMs) === wallClockMs);
 }
 
-/** `HH:MM:SS.mmm`, which may be out of range. */
+/**
+ * Formats the matched fields as `HH:MM:SS.mmm`. `half` is "am" or "pm". An impossible hour such as
+ * `13pm` becomes 99, so that the caller rejects it like any other field that is out of range.
+ */
 function formatClock(fields: Readonly<Record<string, string | undefined>>): string {
   const { hour = "0", minute = "00", second = "00", fraction = "", half } = fields;
   let hours = Number(hour);

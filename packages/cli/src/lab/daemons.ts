@@ -11,7 +11,7 @@ import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processe
 import { runLabProgram } from "../process/lab-program.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
-/** The cluster that a story (a scripted Raft lesson) starts with. Its nodes are n1, n2, … */
+/** The cluster that a story starts with. A story is a scripted Raft lesson. The nodes are n1, n2, … */
 export interface ClusterSetup {
   readonly voters: number;
   /** Extra nodes that run and wait to be added to the cluster. */

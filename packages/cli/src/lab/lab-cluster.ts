@@ -30,9 +30,10 @@ const SLOW_POLLING: Polling = { timeoutMs: 180_000, intervalMs: 200 };
 const ENTRIES_FETCHED = 16;
 
 /**
- * Observes and controls the cluster of a story (a scripted Raft lesson). Elections are scripted: a
- * gate (a message filter) drops each node's pre-votes until the story lets that node campaign. In
- * basic Raft, which has no pre-votes, the story expires the node's election timer instead.
+ * Observes and controls the cluster of a scripted Raft lesson, called a story. The story decides
+ * who starts an election: a gate drops each node's pre-votes until the story lets that node
+ * campaign. In basic Raft, which has no pre-votes, the story expires the node's election timer
+ * instead.
  */
 export class LabCluster {
   readonly daemons: Daemons;
@@ -131,6 +132,7 @@ export class LabCluster {
     return () => node.aim(fault, 0);
   }
 
+  /** Installs a gate on node `id`. Resolves with a function that removes it. */
   gate(id: NodeId, options: GateOptions): Promise<() => Promise<void>> {
     if (options.action === "crash") this.daemons.processOf(id).allowExit();
     const matchAll = { peer: null, index: null, commit: null, term: null };
@@ -148,6 +150,10 @@ export class LabCluster {
     for (const id of ids) await (await this.gate(id, { message: "PreVote" }))();
   }
 
+  /**
+   * Has `id` start an election. Here that only takes removing its gate; a subclass also handles
+   * basic Raft.
+   */
   campaign(id: NodeId): Promise<void> {
     return this.letCampaign(id);
   }
@@ -182,7 +188,7 @@ export class LabCluster {
     return this.delayMessages();
   }
 
-  /** Sets the delay of every link between running nodes that is not cut. */
+  /** Sends the current link cuts to the running nodes, and delays every other link by `delayMs`. */
   protected async delayMessages(delayMs: number = this.#delayMs): Promise<void> {
     const { daemons } = this;
     this.#delayMs = delayMs;

@@ -10,8 +10,8 @@ import { observeProcess } from "../process/process-identity.ts";
 import type { RunFile } from "./folders/run-file.ts";
 
 /**
- * A node that this command started or adopted. To adopt a node is to write its missing `run.json`
- * (the record of its process) after finding it already running.
+ * A node that this command started or adopted. Each node's process is recorded in a `run.json`
+ * file. If a node is found running without that file, the command adopts it by writing the file.
  */
 export interface LaunchedNode {
   readonly id: NodeId;

@@ -345,8 +345,9 @@ export class LocalCluster {
   }
 
   /**
-   * Deletes the logs, data and `cluster.json` that provably belong to this cluster; for a copy,
-   * only the copy. Returns the paths that remain. All its processes must have exited.
+   * Deletes the logs, data and `cluster.json` that provably belong to this cluster. If this folder
+   * is a copy, the original cluster's files are left alone. Returns the paths that remain. All the
+   * cluster's processes must have exited.
    */
   delete(): string[] {
     this.throwIfSymlink();

@@ -24,7 +24,10 @@ import { caPathOf, keyPathOf, readStoredCluster } from "./folders/stored-cluster
 
 const SET_ASIDE_FOLDER = "before-restore";
 
-/** A cluster that was set aside. `file` describes it as it was at its original location. */
+/**
+ * A cluster that was set aside. `file` is the content of its `cluster.json`, with the data
+ * directory that the cluster had before it was moved.
+ */
 export interface SetAsideCluster extends FoundCluster {
   /** The cluster's folder in the state root. */
   readonly clusterFolder: string;

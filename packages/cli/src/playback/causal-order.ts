@@ -13,8 +13,8 @@ export interface OrderedEvent {
    */
   readonly atMs: number;
   /**
-   * For a send event, the matching receive event (its "receipt"), and vice versa. Null if no trace
-   * shows it.
+   * Links a message's send event to its receive event, and vice versa. Null if no trace shows the
+   * other event.
    */
   partner: OrderedEvent | null;
 }
@@ -84,10 +84,10 @@ function wasSent(group: MessageGroup | undefined): boolean {
 }
 
 /**
- * Whether a receive event cannot be merged yet because, in the events merged so far, the sender has
- * not reached the term or role in which it sent the message. This keeps the order causal even if
- * the send event itself was not retained. `senderNextEvent` is the sender's first event that is not
- * yet merged.
+ * Whether a receive event must wait for more of its sender's events. It must if the events merged
+ * so far have not brought the sender to the term or role in which it sent the message. This keeps
+ * the order causal even if the trace no longer has the send event. `senderNextEvent` is the
+ * sender's first event that is not yet merged.
  */
 function awaitsSender(
   { fact }: TraceEvent<MessageFact>,

@@ -4,8 +4,8 @@ import { formatList } from "../output/format-list.ts";
 import type { TransitionFact } from "./trace-event.ts";
 
 /**
- * The state of a node's Raft core after it has reported a decision, such as to campaign or to
- * refuse a vote, and before it acts on it.
+ * The state of a node's Raft core at the moment of a decision, such as to campaign or to refuse a
+ * vote. The core has reported the decision, but has not yet acted on it.
  */
 export interface DecisionContext {
   readonly id: NodeId;

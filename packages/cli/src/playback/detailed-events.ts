@@ -59,6 +59,10 @@ export class DetailedEvents {
     this.#unconfirmedCount = 0;
   }
 
+  /**
+   * Remembers the event's message. Returns the previous message with the same direction, peer and
+   * type, if that was in the same term.
+   */
   #swapLastMessage(event: TraceEvent): Message | undefined {
     if (!isMessageEvent(event)) return undefined;
     const { kind, peer, message } = event.fact;

@@ -15,20 +15,20 @@ export interface EventStep {
   readonly ordered: OrderedEvent;
   readonly step: Step;
   /**
-   * The rule for folding (merging) this step with the steps that are alike, such as the same action
-   * on other nodes. Absent if it always stays a separate step.
+   * The rule for folding this step. Folding merges similar steps into one, such as the same action
+   * on several nodes. Absent if this always stays a separate step.
    */
   readonly foldRule?: FoldRule | undefined;
   /**
-   * If set, this step is omitted when similar steps are folded (merged). Its change to the node's
-   * state is then shown as part of the same node's previous step.
+   * If set, this step is omitted when similar steps are folded. Its change to the node's state is
+   * then shown as part of the same node's previous step.
    */
   readonly isImplied?: boolean;
 }
 
 /**
- * How to fold (merge) steps. Steps of the same `kind` differ only in the node `nodeId`, and can be
- * shown as one.
+ * How to fold several steps into one. Steps can be folded if their rules have the same `kind`,
+ * which means that they differ only in their node.
  */
 export interface FoldRule {
   readonly kind: string;
@@ -54,8 +54,8 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
 
 /**
  * Builds one step for each sentence that `describe` returns for an event. Events without a sentence
- * only update the node states that later steps show. A node is shown as down once another node
- * reports it as its lost leader, in a `turn` (election transition) event.
+ * only update the node states that later steps show. A `turn` event is a node's transition in an
+ * election. If it reports a lost leader, that leader is shown as down.
  */
 export function buildSteps(
   order: readonly OrderedEvent[],

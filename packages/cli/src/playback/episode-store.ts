@@ -11,8 +11,8 @@ import type { NodeHealth } from "../cluster/health/node-health.ts";
 import type { NodeLink } from "../dash-state/node-link.ts";
 
 /**
- * These limits bound memory use. An episode (an election or a write, as steps to replay) takes up
- * to 100 KB, and usually a tenth of that.
+ * These limits bound memory use. An episode is an election or a write, stored as steps to replay.
+ * It takes up to 100 KB, and usually a tenth of that.
  */
 const ELECTIONS_MAX = 100;
 const WRITES_MAX = 400;
@@ -244,9 +244,9 @@ export class Outages {
     const unavailableNodes = new Map<NodeId, Unavailability>();
     for (const { id, fromMs, toMs, unavailability } of this.#outages.toReversed()) {
       const isLostLeader = episode.steps.some(({ down }) => down?.includes(id) === true);
-      // Having sent a message is not enough to count as taking part: the node's trace must be
-      // available too. For example, a leader that shuts down sends some last messages, but should
-      // be shown as unavailable. Its trace is lost when it exits.
+      // A node took part only if it sent a message and its trace is available. A message alone is
+      // not enough. For example, a leader that shuts down still sends a few messages, but its trace
+      // is lost when it exits, so it is shown as unavailable.
       const tookPart =
         episode.steps.some(({ message }) => message?.from === id) &&
         episode.steps.some(({ states }) => states.has(id));

@@ -1,8 +1,8 @@
 import type { NodeId, NodeStatus, Role } from "@quorate/wire";
 
 /**
- * Provides episodes (an election or a write, as steps to replay) from a live cluster or a
- * recording.
+ * Provides episodes from a live cluster or a recording. An episode is an election or a write, as
+ * steps to replay.
  */
 export interface EpisodeSource {
   /**
@@ -25,8 +25,8 @@ export interface Episode {
   /** Never empty. */
   readonly steps: readonly Step[];
   /**
-   * A shorter version of `steps`. A broadcast or a round of pre-votes is folded (merged) into one
-   * step, and messages to dead nodes are omitted.
+   * A shorter version of `steps`. A broadcast or a round of pre-votes is merged into one "folded"
+   * step. Messages to dead nodes are omitted.
    */
   readonly foldedSteps?: readonly Step[];
   /**

@@ -1,4 +1,7 @@
-/* Folds (merges) similar steps, such as the messages of a broadcast, into one. */
+/*
+ * A recorded election or write is played back one step at a time. Folding merges similar steps,
+ * such as the messages of a broadcast, into one.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@quorate/wire";
 import type { OrderedEvent } from "./causal-order.ts";

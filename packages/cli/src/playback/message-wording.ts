@@ -137,7 +137,10 @@ type VoteReply = PreVoteReply | RequestVoteReply;
 /** A verb phrase in its forms for one node and for several. */
 export type VerbPhrase = readonly [singular: string, plural: string];
 
-/** "n1 and n2 move to term 3; n4 steps down". */
+/**
+ * Groups the nodes that share a verb phrase, and joins the groups. For example: "n1 and n2 move to
+ * term 3; n4 steps down".
+ */
 export function joinByPhrase(nodes: readonly (readonly [NodeId, VerbPhrase])[]): string {
   return [...Map.groupBy(nodes, ([, [singular]]) => singular)]
     .map(

@@ -20,9 +20,9 @@ export interface Decisions {
 }
 
 /**
- * The kinds of effects (outputs of the Raft core) on which the replay must agree with the trace.
- * These are the effects that playback shows, or that prove that the replayed core decided as the
- * real node did. A `dice` effect records a random number that the core drew.
+ * The kinds of Raft core outputs, called effects, on which the replay must agree with the trace.
+ * Each is either shown in playback, or proves that the replayed core decided as the real node did.
+ * A `dice` effect records a random number that the core drew.
  */
 const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 

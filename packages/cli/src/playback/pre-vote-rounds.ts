@@ -99,7 +99,10 @@ function endsCampaign({ event: { before, after } }: OrderedEvent): boolean {
   return before.role === "preCandidate" && after.role === "follower";
 }
 
-/** The singular and plural forms, which are the same here. */
+/**
+ * Describes a granted pre-vote. A `VerbPhrase` has a singular and a plural form, which are the same
+ * here.
+ */
 const GRANT_PHRASE: VerbPhrase = ["would vote for it", "would vote for it"];
 
 function summarizeRound({ opening, tries, requests, replies, last }: Round): EventStep {

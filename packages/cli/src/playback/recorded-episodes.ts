@@ -15,8 +15,8 @@ const WRITE_INTERVAL_MS = 250;
 const SETTLING_MS = 2000;
 
 /**
- * Collects episodes (an election or a write, as steps to replay) while a recording is read. Pass it
- * to `readRecording`.
+ * Collects episodes while a recording is read. An episode is an election or a write, as a list of
+ * steps to replay. Pass this object to `readRecording`.
  */
 export class RecordedEpisodes implements EpisodeSource {
   readonly #traces = new ClusterTraces();

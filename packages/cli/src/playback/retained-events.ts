@@ -10,8 +10,8 @@ import { type MessageFact, isMessageEvent, type Message, type TraceEvent } from 
 const ELECTION_EVENTS_MAX = 1000;
 /**
  * The number of events about client writes that are kept per node. Replaying a write needs its
- * events from all nodes, but their traces are read at different times. This many are enough for the
- * kept events to overlap, even on a busy cluster.
+ * events from all nodes, but their traces are read at different times. The limit is high enough
+ * that a recent write is still kept for every node, even on a busy cluster.
  */
 export const WRITE_EVENTS_MAX = 4000;
 /**
@@ -28,8 +28,8 @@ export class RetainedEvents {
   electionEvents: TraceEvent[] = [];
   writeEvents: TraceEvent[] = [];
   /**
-   * Only a new leader's first few messages on each link are retained. This records which ones have
-   * been retained in `#term`; see `#tryRetain`.
+   * Only the first few messages between a new leader and each peer are retained. This records which
+   * ones have been retained in `#term`; see `#tryRetain`.
    */
   readonly #retainedByLink = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
@@ -84,7 +84,10 @@ export class RetainedEvents {
     }
   }
 
-  /** Marks the election attempts that failed to depose the leader of `term`. */
+  /**
+   * Call while the leader of `term` is still active. Finds the last election event of a higher term
+   * before `beforeMs`, and marks it as a failed attempt to depose that leader.
+   */
   markLeaderSurvived(term: number, beforeMs: number): void {
     const last = this.electionEvents
       .slice(-64)
@@ -176,8 +179,9 @@ export class RetainedEvents {
   }
 
   /**
-   * Whether to retain a message. For each `kind` (a category of message on one link), at most `max`
-   * messages are retained per term, each with a different `variant`, such as its `prevLogIndex`.
+   * Whether to retain a message. `kind` names one sort of message on one link. At most `max` such
+   * messages are retained per term. Each must have a different `variant`, such as its
+   * `prevLogIndex`.
    */
   #tryRetain(kind: string, variant: number, max: number): boolean {
     const variants = this.#retainedByLink.get(kind) ?? new Set();

@@ -5,8 +5,8 @@ import { WRITE_EVENTS_MAX } from "./retained-events.ts";
 import type { NodeRecord, Span, Traces } from "./trace-event.ts";
 
 /**
- * The tolerance for deciding whether a node's trace covers an episode (an election or a write to
- * replay). The trace may miss this much at either end.
+ * An episode is the election or the write that is being replayed. A node's trace still counts as
+ * covering the episode if it misses this much at either end.
  */
 const SLACK_MS = 15;
 

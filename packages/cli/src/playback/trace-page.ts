@@ -12,8 +12,8 @@ export interface TraceLine {
 }
 
 /**
- * The most log entries accepted in a checkpoint (a node's saved Raft state), because a replay holds
- * every entry in memory. No real node reports more.
+ * A checkpoint is a node's saved Raft state. It may have at most this many log entries, because a
+ * replay holds every entry in memory. No real node reports more.
  */
 const ENTRIES_MAX = 1_000_000;
 

@@ -261,6 +261,10 @@ export class TraceReader {
     for (const one of waiting) if (one.afterSequence <= sequence) this.#addMessageEvent(one.fact);
   }
 
+  /**
+   * Handles an `apply` row. It has three cells for each entry, starting with the entry's index and
+   * term.
+   */
   #onApply([, ...entries]: Row): void {
     const [firstIndex, index] = [parseUint(entries[0]), parseUint(entries.at(-3))];
     this.#node.markApplied(index);

@@ -16,8 +16,9 @@ import { TraceCoverage } from "./trace-gaps.ts";
 import { carriesEntry, eventsForWrite, type Write } from "./write-events.ts";
 
 /**
- * Builds an episode (a list of steps to replay) that follows one write from its proposal until it
- * is applied. The result's `atMs` is a time from the nodes' traces, not from this process's clock.
+ * Builds the steps that replay one write, from its proposal until it is applied. Such a list of
+ * steps is called an episode. The result's `atMs` is a time from the nodes' traces, not from this
+ * process's clock.
  */
 export function buildWriteEpisode(traces: Traces, write: Write): Episode {
   const { order, shifts } = causalOrder(eventsForWrite(traces.records, write), traces.records);
@@ -67,9 +68,8 @@ function describeMessage({ from, to, message }: Delivery, { index }: Write): str
 }
 
 /**
- * The rule for folding (merging) this message's step with similar steps, for a step's `foldRule`
- * field. For example, two sends become "n1 sends entry 5 to n2 and n3". A message that is not known
- * to have arrived is never folded.
+ * The rule for merging this message's step with similar steps. For example, two sends become "n1
+ * sends entry 5 to n2 and n3". A message that is not known to have arrived is never merged.
  */
 function messageFoldRule(ordered: OrderedEvent, write: Write): FoldRule | undefined {
   const delivery = toDelivery(ordered);

@@ -8,8 +8,8 @@ import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 
 /**
- * Common signals that would kill this process and leave the child command running, for example
- * without the lock that `quorate lock` holds for it.
+ * Common signals that would kill this process and leave the child command running. A child of
+ * `quorate lock`, for example, would then run without its lock.
  */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
 const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);

@@ -69,9 +69,9 @@ export function observeProcess(pid: number, inUtc = true): ProcessObservation | 
 }
 
 /**
- * An id for the scope in which pids are unique. It combines the boot id (the prefix of `startTime`
- * on Linux) with the pid namespace. A host name would not do, because machines can share one. Nor
- * would the boot id alone, because containers share it.
+ * An id for the scope in which pids are unique. It combines the boot id with the pid namespace. On
+ * Linux, `startTime` begins with the boot id. A host name would not do, because machines can share
+ * one. Nor would the boot id alone, because containers share it.
  */
 export function pidNamespaceId(startTime: string): string {
   try {

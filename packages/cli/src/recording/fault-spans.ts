@@ -31,8 +31,9 @@ type Fault = Pick<FaultSpan, "label" | "text"> & {
 type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
 /**
- * A transitional span that is shorter than this is dropped. Nodes report one at a time, so a fault
- * that affects several nodes briefly seems to affect only some of them.
+ * Nodes report one at a time, so a fault that affects several nodes briefly seems to affect only
+ * some of them. To hide that, a span shorter than this is dropped if it directly precedes or
+ * follows another span of its kind.
  */
 const TRANSITION_MAX_MS = 250;
 

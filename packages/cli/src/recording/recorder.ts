@@ -33,7 +33,10 @@ export class Recorder {
   readonly #path: string;
   readonly #file: number;
   readonly #addresses = new Map<string, string>();
-  /** Nodes that do not show this user their traces. Asking again would only fill the audit log. */
+  /**
+   * Nodes that deny this user permission to read their traces. Asking again would only fill the
+   * audit log.
+   */
   readonly #deniedNodes = new Set<string>();
   readonly #writeFailure = new AbortController();
 

@@ -157,6 +157,7 @@ function checkedReport(report: LinkReport): LinkReport {
   }
 }
 
+/** Encodes and then decodes `message`, so that the network decoder validates it. */
 function validateByRoundTrip<M extends WireMessage>(message: M): M {
   return decodeBody(encodeFrame(message).subarray(FRAME_PREFIX_BYTES)) as M;
 }

@@ -105,8 +105,9 @@ function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
 }
 
 /**
- * Sorts elections by term. An election that was reported late can seem to follow one of a higher
- * term, which is impossible, so its time is moved back to that election's time.
+ * Sorts elections by term, and makes their times agree with that order. For example, a late report
+ * can give the election of term 4 a later time than that of term 5. Term 4 then gets the time of
+ * term 5.
  */
 function inTermOrder(elections: RunSummary["elections"]): RunSummary["elections"] {
   let latestMs = Infinity;

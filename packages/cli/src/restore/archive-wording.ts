@@ -1,4 +1,4 @@
-/* Messages about an archive (a continuous backup), for the commands that restore or check one. */
+/* Messages for the commands that restore or check an archive. An archive is a continuous backup. */
 import type {
   ArchivePoint,
   ArchiveProblem,

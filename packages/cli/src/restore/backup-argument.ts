@@ -16,7 +16,10 @@ import { restoreRefusedError, timeText } from "./archive-wording.ts";
 /** What `--from -` stands for. */
 export const STDIN_PATH = "/dev/stdin";
 
-/** The backup file, or the point in an archive (a continuous backup), that `--from` names. */
+/**
+ * What `--from` names: a backup file, or a point in time in an archive. An archive is a continuous
+ * backup.
+ */
 export interface BackupArgument extends OpenedBackup {
   /** Absolute. */
   readonly path: string;

@@ -24,7 +24,10 @@ interface FailedRequest {
 const DIAGNOSIS_TIMEOUT_MS = 300;
 
 interface FailureHandling {
-  /** Null if it depends on whether the request may have taken effect. */
+  /**
+   * Null if the error code alone does not decide the exit reason. {@link exitReasonOf} then also
+   * considers whether the request may have taken effect.
+   */
   readonly exitReason: ExitReason | null;
   /** Whether the request itself is the cause, and not the cluster's health. */
   readonly isCausedByRequest: boolean;
@@ -194,7 +197,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const showsAttempts = target.cluster === null || wasHandshakeRefused(error);
   const attempts = error.code === "unreachable" && showsAttempts ? describeAttempts(error) : [];
   const facts = [
-    // `missing` and `attempts` both describe each endpoint, so only one of them is shown.
+    // `missing` and `attempts` would describe the same nodes, so only one of them is shown.
     ...(missing === null || attempts.length > 0 ? [] : [missing]),
     ...attempts,
     ...(isUnreachable ? [`endpoints: ${target.rule}`] : []),

@@ -11,8 +11,8 @@ const STATUS_TIMEOUT_MS = 1000;
 const ROLES = ["leader", "follower"];
 
 /**
- * Injects faults into a test's cluster. It implements the methods of `DaemonCluster`, where they
- * are documented.
+ * Injects faults into a test's cluster. The methods are documented on `DaemonCluster`, which
+ * exposes them to tests.
  */
 export class ClusterFaults {
   readonly #daemons: readonly TestDaemon[];

@@ -41,9 +41,9 @@ createInterface({ input: testSocket })
     const request = JSON.parse(line) as KeeperRequest;
     const { id, method } = request;
     const done = queue.then(() => run(request));
-    // Each call waits for the previous one, but none waits for a `leader` call. `leader` waits
-    // until a leader is elected, which may need a later call that restarts a node or heals the
-    // network.
+    // Calls run one after another, except that a `leader` call does not hold up later calls. It
+    // waits until a leader is elected, and that may first need a later call to restart a node or
+    // heal the network.
     if (method !== "leader") queue = done.catch(() => undefined);
     done.then(
       (result) => send({ id, result }),

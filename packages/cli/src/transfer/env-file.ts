@@ -96,7 +96,7 @@ class EnvReader {
     });
   }
 
-  /** Reads from the quote that `first` begins with to its closing quote, on this or a later line. */
+  /** Reads a quoted value, which may span several lines. `first` starts with the opening quote. */
   #readQuoted(first: string, pattern: RegExp): string {
     const quote = first.charAt(0);
     const parts: string[] = [];

@@ -12,8 +12,8 @@ import { type ImportSource, openSource, type SourceOptions } from "./import-sour
 import type { NumberedKey } from "./read-keys.ts";
 
 /**
- * The flags that select which keys are imported (such as `prefix`), and the prefix that is added to
- * them in the store (`into`).
+ * The flags that select and rename the imported keys. Only keys that begin with `prefix` are
+ * imported, and `into` is prepended to each.
  */
 export interface InputFlags extends KeyFlags, SourceOptions {
   readonly prefix: string;

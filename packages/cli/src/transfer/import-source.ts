@@ -87,8 +87,8 @@ function isExportLine(line: string): boolean {
 }
 
 /**
- * Returns the first non-blank line (null if it cannot be decoded or is too long for an export), and
- * a stream that still yields the whole input.
+ * Returns the first non-blank line, and a stream that still yields the whole input. The line is
+ * null if it cannot be decoded, or is too long for an export.
  */
 async function peek(input: Input): Promise<{ firstLine: string | null; wholeInput: Input }> {
   const rest = input[Symbol.asyncIterator]();

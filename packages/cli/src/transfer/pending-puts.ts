@@ -3,8 +3,8 @@ import type { QuorateClient, StoredRecord } from "@quorate/client/lib";
 import type { NumberedKey } from "./read-keys.ts";
 
 /**
- * A batch of N keys is looked up with one range read of at most N times this many records. If the
- * read hits that limit, the keys that it did not find are read one by one.
+ * Limits the range read that looks up a batch of keys: it may return this many records for each key
+ * in the batch. If the read hits that limit, the keys that it did not find are read one by one.
  */
 const SCANNED_PER_KEY_MAX = 4;
 

@@ -51,7 +51,8 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
 
 /** @param place where the error is, such as `line 3`. */
 export function invalidAt(place: string, lineError: InvalidLineError): CommandError {
-  // A message either continues the sentence ("is not valid JSON"), or starts with a field's name.
+  // Most messages continue the sentence, as in `line 3 is not valid JSON`. A message that starts
+  // with a quoted field name needs a colon before it.
   const separator = lineError.message.startsWith('"') ? ": " : " ";
   return new CommandError("usage", `${place}${separator}${lineError.message}`, {
     try: lineError.remedies,
@@ -97,7 +98,10 @@ class LineReader {
     }
   }
 
-  /** Checks that the line is valid at this position. Returns null if it is. */
+  /**
+   * Updates the key count and `isInsideExport` for this line. Returns an error if the line is not
+   * valid at this point of the file, and otherwise null.
+   */
   #checkPosition(line: ExportLine): InvalidLineError | null {
     const wasOpen = this.isInsideExport;
     switch (line.kind) {

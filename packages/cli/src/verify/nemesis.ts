@@ -31,9 +31,8 @@ export interface NemesisOptions {
   readonly random: Dice;
   readonly availability: Availability;
   /**
-   * Called with `tried` after each attempt to inject a fault, whether or not it took effect. Called
-   * with `healed` once a fault that took effect has been healed and the wait for the nodes to catch
-   * up is over.
+   * Called with `tried` after each attempt to inject a fault. If the fault took effect, this is
+   * called again with `healed`, after healing the fault and waiting for the nodes to catch up.
    */
   readonly onRecord: (record: FaultRecord, stage: "tried" | "healed") => void;
 }

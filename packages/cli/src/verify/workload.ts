@@ -30,8 +30,8 @@ const CHAINS = 2;
 const USES_PER_GENERATION = 1500;
 
 /**
- * The most appends to a chain (a key whose value is a list) before a new one starts, to keep values
- * short.
+ * The most appends to one chain key, whose value is a list. After that a new key is used, to keep
+ * values short.
  */
 export const CHAIN_LENGTH_MAX = 40;
 

@@ -194,9 +194,9 @@ function explainMissingQuorum(leader: NodeStatus, index: LogIndex, quorum: numbe
 }
 
 /**
- * Whether the node can write to its disk. This also checks `aimedFaults` (the faults injected into
- * this node), because an injected full or failing disk shows in `storageState` only after the next
- * write.
+ * Whether the node can write to its disk. An injected full or failing disk shows in `storageState`
+ * only after the next write. So this also checks `aimedFaults`, which lists the faults injected
+ * into this node.
  */
 function canWrite({ storageState, aimedFaults = [] }: NodeStatus): boolean {
   return (

@@ -147,7 +147,7 @@ export class LinkSubscription implements Subscription, ClientResource {
     if (this.#markEnded()) this.#request.abandon();
   }
 
-  /** The client was closed. No handler is called. */
+  /** Called when the client is closed. Ends the stream without calling any handler. */
   end(): void {
     this.cancel();
   }

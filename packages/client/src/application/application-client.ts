@@ -27,7 +27,11 @@ export type CallArguments<Call, Options> =
 /** What a call resolves with. */
 export type CallResult<Call> = Call extends CallSignature ? Call["result"] : never;
 
-/** Calls a typed application. A call rejects with its handler's `RefusalError`, or with `invalid` for bad input or a failed handler. */
+/**
+ * Calls the commands and queries of an application made with `defineApplication`. If a handler
+ * throws a `RefusalError`, the call rejects with it. Bad input or any other failure of a handler
+ * rejects with the code `invalid`.
+ */
 export interface ApplicationClient<Definition extends ApplicationTypes = ApplicationTypes> {
   /** Runs a command exactly once, even across failovers, and resolves with its result. */
   apply<Name extends keyof CallsByName<Definition, "commands">>(

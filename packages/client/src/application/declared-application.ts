@@ -53,8 +53,8 @@ export class DeclaredApplication implements TypedApplication {
   readonly #declaredFields: readonly string[];
   readonly #failures = new FailureLog();
   /**
-   * State fields from a snapshot that only another version of the application declares. They are
-   * kept, but not hashed.
+   * Fields that the loaded snapshot has, but that this version of the application does not declare.
+   * They stay in the state, but are not hashed.
    */
   #undeclaredFields: readonly string[] = [];
   #state: State;

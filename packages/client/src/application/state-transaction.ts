@@ -5,9 +5,10 @@ import { asEntries, UndoLog } from "./undo-log.ts";
 /**
  * Gives one call of a command or query handler access to the application's state, and can roll its
  * changes back. The cost depends on what the handler touches, not on the state's size.
- * At commit, the objects that the handler stored in the state are replaced with deep copies, made
- * by `unflatten`. Loading a snapshot creates the same kind of objects. So handlers behave the same
- * on a member that loaded a snapshot and on a member that applied every command.
+ * At commit, the objects that the handler stored in the state are replaced with deep copies. The
+ * copies are made by serializing with `flatten` and deserializing with `unflatten`, as for a
+ * snapshot. So handlers behave the same on a member that loaded a snapshot and on a member that
+ * applied every command.
  */
 export class StateTransaction implements StateAccess {
   /** Maps each view (the proxy or copy that the handler gets) to the object behind it. */
@@ -150,8 +151,9 @@ export class StateTransaction implements StateAccess {
 
   /**
    * The operations behind the proxy of a handler object. A view that is assigned into such an
-   * object stays a view. The handler may still have a direct reference to the object, and through
-   * it could otherwise reach unproxied state.
+   * object is stored as it is, without unwrapping. The handler may still have a direct reference to
+   * the object. If the object held an unwrapped part of the state, the handler could change that
+   * part without going through a proxy.
    */
   #handlerObjectAccess(undo: UndoLog): StateAccess {
     return {
@@ -183,6 +185,10 @@ export class StateTransaction implements StateAccess {
     return original ?? value;
   }
 
+  /**
+   * Returns `undo`, which makes changes and records them for a rollback.
+   * @throws TypeError in a query, or after the handler has returned.
+   */
   #writer(undo = this.#undo): UndoLog {
     if (this.#mode === "command") return undo;
     const who = this.#mode === "query" ? "a query" : "a handler that has returned";

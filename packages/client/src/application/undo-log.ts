@@ -1,6 +1,6 @@
 import { setOwn } from "@quorate/wire";
 
-/** The entries of a Map, a Set or a plain object. */
+/** A common interface to the entries of a Map, a Set or a plain object. */
 interface Entries {
   has(key: unknown): boolean;
   get(key: unknown): unknown;
@@ -13,9 +13,10 @@ interface Entries {
 const SPREAD_MAX_ITEMS = 1000;
 
 /**
- * Numbers each container's keys in insertion order, starting when a key is first deleted from the
- * container. Undoing a deletion adds the key back at the end, so a rollback then sorts the keys by
- * these numbers. This saves each deletion from searching for the key's position.
+ * The insertion order of each container's keys, as a number for each key. Undoing a deletion adds
+ * the key back at the end, so a rollback sorts the keys by these numbers to restore their order. A
+ * deletion therefore need not search for the key's position. A container's keys are numbered only
+ * from its first deletion on.
  */
 const insertionRanks = new WeakMap<object, Map<unknown, number>>();
 let nextRank = 0;
@@ -112,6 +113,7 @@ function rankKeys(container: object): Map<unknown, number> {
   return ranks;
 }
 
+/** Like `Array.prototype.splice`, but safe for any number of `items`. Returns the removed items. */
 function splice(
   array: unknown[],
   start: number,

@@ -213,6 +213,7 @@ export const DELETE_RANGE_RULES: readonly OptionRule[] = [
   ),
 ];
 
+/** Rejects other spellings of `leaseId`, such as `lease_id`. */
 export const GRANT_RULES: readonly OptionRule[] = [aliasRule("leaseId", "leaseId")];
 
 export const LOCK_RULES: readonly OptionRule[] = [

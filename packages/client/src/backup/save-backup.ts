@@ -71,8 +71,8 @@ const OPTIONS = [...LIMIT_OPTIONS, "consistency", "endpoint", "onProgress"];
 /** A backup starts again at most this many times, in case every attempt fails in the same way. */
 const RESTARTS_MAX = 2;
 /**
- * How long to wait for the nodes' statuses when choosing a source. An unresponsive node delays the
- * backup by this much. It is multiplied by the number of the retry round.
+ * How long the first round of the search for a source node waits for the nodes' statuses. Round n
+ * waits n times as long. One unresponsive node delays the backup by the whole wait.
  */
 const STATUS_TIMEOUT_MS = 1000;
 const STATUS_TIMEOUT_MIN_MS = 250;

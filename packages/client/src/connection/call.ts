@@ -243,8 +243,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
-    // Check the signal before sending. A lock's signal checks the lock's deadline whenever
-    // `aborted` is read, so this read can itself abort the signal and end the call.
+    // Check the signal before sending. The caller may have passed a lock's signal, which checks the
+    // lock's deadline whenever `aborted` is read. So this read can itself abort the signal and end
+    // the call.
     if (this.#limits.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);

@@ -19,8 +19,8 @@ const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
 /**
  * Before a write, the client checks whether its leases expired while the event loop was blocked. It
- * checks at most this often. A block that is long enough to expire a lease lasts much longer, so
- * the check always runs after one.
+ * checks at most this often. The interval is much shorter than any lease's TTL, so the check is
+ * never skipped after a stall that could have expired a lease.
  */
 const DEADLINE_CHECK_MS = 250;
 
@@ -49,7 +49,7 @@ export interface ClientResource {
   checkDeadline?(nowMs: number): void;
   /**
    * Called when the cluster turns out to have been rebuilt, restored or recovered, so that it has a
-   * different history (a new "lineage"). Present only if that invalidates the object.
+   * different history. Present only if that invalidates the object.
    */
   historyChanged?(error: RequestError): void;
 }

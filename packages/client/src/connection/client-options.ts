@@ -31,10 +31,10 @@ export interface QuorateClientOptions extends SecurityOptions {
    */
   readonly clientName?: string;
   /**
-   * Whether writes use a session, which the first write opens. The cluster then deduplicates them,
-   * so a write can be retried until it times out and still takes effect at most once. With false, a
-   * write whose reply is lost is not retried and has the outcome `unknown`; in return, a client
-   * that rarely writes saves opening the session. Default: true.
+   * Whether writes use a session, which the first write opens. The cluster then deduplicates
+   * writes, so a write can be retried until it times out and still takes effect at most once. With
+   * false, a write whose reply is lost is not retried and has the outcome `unknown`. In return, a
+   * client that rarely writes avoids the cost of opening a session. Default: true.
    */
   readonly sessions?: boolean;
 }

@@ -168,8 +168,8 @@ export class EndpointCheck {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
       const addresses = new Set(members.map(({ address }) => address));
       // Skip a node whose member list cannot be compared with the endpoints. Behind a proxy, the
-      // addresses differ. A recovered cluster (`replaces` is not empty) may have dropped most
-      // members.
+      // addresses differ. If `replaces` is not empty, the cluster was recovered, and may have
+      // dropped most of its members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
       const nonMembers = this.unheard
         .map((link) => link.endpoint)
@@ -221,9 +221,10 @@ function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
 }
 
 /**
- * Whether `node` is at the address of a member of the given cluster. It is if the client reached it
- * at that address. If `node` only advertises that address, it may be on another network with the
- * same addresses. The cluster must then also report a refused handshake with that member.
+ * Whether `node` is at the address of a member of the given cluster. Having reached `node` at that
+ * address proves it. An advertised address alone does not, because `node` may be on another network
+ * with the same addresses. In that case, the cluster must also report a refused handshake with that
+ * member.
  */
 function usesMemberAddress(node: StatusAt, { members, peers }: NodeStatus): boolean {
   return members.some(

@@ -24,9 +24,9 @@ export interface TimedCall extends Interruptible {
 const TIMER_DELAY_MIN_MS = 1;
 
 /**
- * The in-flight calls of one client. They share one timer, because separate timers for each call
- * would cost more than sending the request. The timer does not keep the process alive. The sockets
- * and timers that a call waits on do that.
+ * The in-flight calls of one client. They share one timer, because a timer for each call would cost
+ * more than sending the request. The shared timer does not keep the process alive. It need not,
+ * because each call waits on a socket or another timer that does.
  */
 export class InFlightCalls {
   readonly #stack: NetworkStack;

@@ -306,9 +306,9 @@ export class KnownNodes {
 
   /**
    * Requests the status of an "unproven" voter as soon as it connects, so that it can be accepted
-   * early. This is needed only if the cluster has no origin (the unique id of its lineage). The
-   * client can then detect a rebuilt cluster in just one way: a node that it accepted earlier comes
-   * back with a different data directory.
+   * early. This is needed only if the cluster reports no `origin`, the unique id of its lineage.
+   * Without that id, the client detects a rebuilt cluster only when a node that it accepted earlier
+   * comes back with a different data directory.
    */
   #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;

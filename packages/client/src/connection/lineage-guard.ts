@@ -44,9 +44,10 @@ export interface ClusterView {
 
 /**
  * Keeps a client on one lineage, which is a cluster's history since its creation, restore or
- * recovery. A lineage is identified by an id called the origin. The guard checks each node's hello
- * (handshake message), and marks the link with a mismatch unless the node is shown to belong. If
- * another lineage has replaced the client's, the guard switches to it (decisions 0017 and 0033).
+ * recovery. A lineage is identified by an id called the origin. The guard checks the hello that
+ * each node sends in its handshake. Unless the node is shown to belong, the guard rejects it by
+ * setting `mismatch` on its link. If another lineage has replaced the client's, the guard switches
+ * to the new one (decisions 0017 and 0033).
  */
 export class LineageGuard {
   readonly #options: LineageGuardOptions;

@@ -173,7 +173,7 @@ export class NodeLink {
     return this.#nodeHello;
   }
 
-  /** Why the connected node must not be sent store requests. Null: it may be. */
+  /** Why the connected node must not be sent key-value requests, or null if it may serve them. */
   get mismatch(): Mismatch | null {
     return this.#mismatch;
   }
@@ -195,8 +195,8 @@ export class NodeLink {
   }
 
   /**
-   * Reconnects to get an up-to-date hello (handshake message), if the node runs an earlier release
-   * that sends no hello updates.
+   * Reconnects to get an up-to-date hello message from the node. Does so only if the node runs an
+   * earlier release, which sends no updates after the handshake.
    */
   renewHello(): void {
     if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) this.reconnect();
@@ -419,9 +419,9 @@ export class NodeLink {
 
   #updateHello({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
-    // Keep whichever list of epochs (periods of leadership) is newer. Updates can arrive out of
-    // order: a follower that forwards requests also relays the leader's updates, which may be ahead
-    // of the follower's own.
+    // An epoch is a numbered period of leadership. Keep whichever list of epochs is newer, because
+    // updates can arrive out of order. A follower that forwards requests also relays the leader's
+    // updates, which may be ahead of the follower's own.
     const isOutdated = lastNumberOf(epochs) < lastNumberOf(this.#nodeHello.epochs);
     this.#nodeHello = {
       ...this.#nodeHello,

@@ -23,8 +23,8 @@ const LONG_POLL_MS = 50;
 
 /**
  * For this long after a search starts, nodes are polled every `FAST_PAUSE_MS`, because an election
- * can take a few hundred ms. Time spent in a long poll counts towards that pause, so it mainly
- * affects nodes that are down or do not support long polls.
+ * can take a few hundred ms. Time spent in a long poll is subtracted from the pause. In practice,
+ * the search therefore pauses mainly for nodes that are down or do not support long polls.
  */
 const FAST_PHASE_MS = 1000;
 const FAST_PAUSE_MS = 10;
@@ -42,7 +42,10 @@ const BURST_PAUSE_MS = 3;
  * election timeout, and forwarding would be useless.
  */
 const FORWARD_AFTER_MS = 300;
-/** How long other addresses get to connect before the search settles for the one that works. */
+/**
+ * A search may be connected only to a second-best node, such as a forwarding follower. It gives the
+ * other nodes this long to connect before it uses that node.
+ */
 const CONNECT_GRACE_MS = 100;
 
 /**
@@ -65,7 +68,10 @@ const BALANCER_TRIES = 3;
 /** A request that waits for a node. */
 export interface Waiter {
   readonly need: NodeNeed;
-  /** This node has just failed the request, so it is used only if it leads, or no other is reachable. */
+  /**
+   * The endpoint at which the request has just failed. It is chosen again only if it is the leader,
+   * or if no other node is reachable.
+   */
   readonly avoid: string | null;
   onFound(endpoint: string): void;
   /** Called instead of `onFound` if the nodes refuse this client, or it refuses them. */
@@ -77,10 +83,7 @@ type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 interface Probe {
   request: LinkRequest | null;
   pollTimer: StackTimer | null;
-  /**
-   * How many polls in a row failed because the node refused this client's credentials, or the
-   * reverse.
-   */
+  /** How many polls in a row failed because one side rejected the other's credentials. */
   consecutiveDenials: number;
 }
 

@@ -55,8 +55,9 @@ export class PinnedLineage {
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, DataDirectoryIdentity>();
   /**
-   * `id/incarnation` of each accepted node, and of each peer that one of them has admitted. An
-   * incarnation is the random id of a data directory.
+   * The data directories known to belong to this lineage, as `id/incarnation`. An incarnation is
+   * the random id of a data directory. The set covers each accepted node, and the peers that its
+   * hello lists in `acquaintances`.
    */
   readonly #knownIncarnations = new Set<string>();
   /**
@@ -133,7 +134,7 @@ export class PinnedLineage {
     return known !== undefined && known.incarnation !== incarnation;
   }
 
-  /** Null: nothing in the node's hello contradicts this lineage. */
+  /** Returns how the node's hello contradicts this lineage, or null if it does not. */
   compare(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
     if (this.#clusterId !== null && clusterId !== this.#clusterId) {

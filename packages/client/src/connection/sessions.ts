@@ -50,8 +50,8 @@ const WINDOW = 64;
 const SESSIONS_MAX = 6;
 
 /**
- * The timeout for opening an extra session. Failing to open one fails no write: writes keep waiting
- * for the existing sessions, and the next write that has to wait starts another attempt.
+ * The timeout for opening an extra session. If the attempt fails, the waiting writes do not: they
+ * keep waiting for the existing sessions. The next write that has to wait starts another attempt.
  */
 const EXTRA_OPEN_TIMEOUT_MS = 5000;
 

@@ -29,7 +29,10 @@ export interface RequestRetryMessage extends RequestStartMessage {
 
 /** The message of the channel `quorate:request:end`. */
 export interface RequestEndMessage extends RequestStartMessage {
-  /** Includes all retries, and any wait for the client session that deduplicates writes to open. */
+  /**
+   * Includes all retries. It also includes any time spent waiting for the client's session to open.
+   * Writes need that session for deduplication.
+   */
   readonly durationMs: number;
   /** The `code` and `outcome` of the request's `RequestError`. Null if the request succeeded. */
   readonly error: { readonly code: ClientErrorCode; readonly outcome: Outcome } | null;

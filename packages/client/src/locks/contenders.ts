@@ -13,7 +13,7 @@ import type { Reads } from "../store/reads.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** Leaves space for a slash and a lease id. */
+/** The longest name of a lock or election. A key adds a slash and a lease id of up to 16 digits. */
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
 const PAGE_KEYS = 500;
 /** Matches the leading hexadecimal digits of a key's suffix, up to the 16 that a lease id can have. */
@@ -103,7 +103,7 @@ export class Contenders {
   }
 }
 
-/** The character after the last one of `digits`. */
+/** The character whose code follows that of the last digit: "c" for "1b". */
 function successorOf(digits: string): string {
   return String.fromCodePoint((digits.codePointAt(digits.length - 1) ?? 0) + 1);
 }

@@ -199,9 +199,9 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   }
 
   /**
-   * Yields the current leader's values, and returns when the leader may have changed. `lineage` is
-   * the cluster history in which observing began. If a restore or recovery has ended that history,
-   * this throws `historyChanged`.
+   * Yields the current leader's values, and returns when the leader may have changed. Throws
+   * `historyChanged` if the cluster has been restored or recovered since the observer started.
+   * `lineage.endedBy` tells whether that has happened.
    */
   async *#follow(
     lineage: PinnedLineage,

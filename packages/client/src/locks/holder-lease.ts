@@ -61,9 +61,10 @@ class SpareLeases {
   add(lease: ClientLease, ttlMs: number): void {
     const timer = this.#calls.context.platform.stack.after(REUSE_WINDOW_MS, () => {
       this.#spares.delete(spare);
-      // Do not revoke a lease that has already ended, as it may have because the cluster was
-      // restored. The client may report a restore only once, by failing the next request with
-      // `historyChanged`. That error must reach the application, and not this background request.
+      // Do not revoke a lease that has already ended. It may have ended because the cluster was
+      // restored from a backup. The client may report a restore only once, by failing the next
+      // request with `historyChanged`. A background revoke would swallow that error, which the
+      // application must see.
       if (!lease.signal.aborted) void lease[Symbol.asyncDispose]();
     });
     timer.unref();
@@ -228,8 +229,9 @@ export class HolderLease {
   /**
    * Revokes the lease as soon as the cluster is reachable again. Leases survive an outage of the
    * cluster. If this client gave up during the outage, its key would stay in the lock's queue and
-   * block the other waiters. The request bypasses the usual path, so that a pending
-   * `historyChanged` error still goes to the application.
+   * block the other waiters.
+   * After a restore from a backup, the next ordinary request may fail with `historyChanged`. This
+   * request bypasses that check, so that the error still goes to the application.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {

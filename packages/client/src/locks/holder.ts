@@ -44,9 +44,9 @@ export interface AcquireOptions {
   /** The timeout and abort signal for the wait. */
   readonly limits: RequestLimits;
   /**
-   * Called with each failure that makes the contender start again. If it is set, the requests that
-   * join the queue get a timeout, so that their failures are reported instead of being retried
-   * silently forever.
+   * Called with each failure that makes the contender start again. Setting this callback also gives
+   * a timeout to the requests that join the queue. Otherwise they would be retried silently
+   * forever, and no failure would be reported.
    */
   readonly onRetry?: (error: RequestError) => void;
   /** Called each time the contender's key has been stored. */
@@ -83,7 +83,11 @@ const FINAL_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "history
  */
 const KEY_MONITOR_DELAY_MS = 50;
 
-/** Resolves when this client is a holder. */
+/**
+ * Resolves when this client is a holder. At first the queue's watcher notices if the contender's
+ * own key is deleted. It calls `onUnwatched` when it stops doing so, and a separate monitor then
+ * takes over.
+ */
 export function acquire(deps: ClientDependencies, options: AcquireOptions): Promise<Holder> {
   return contend(deps, options, async (attempt, lease) => {
     const holder = await enqueue(attempt, lease);

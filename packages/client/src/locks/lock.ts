@@ -83,7 +83,10 @@ export async function tryLock(
   return holder === null ? null : new HeldLock(holder);
 }
 
-/** `timeoutMs` is the default timeout. @throws RequestError `invalid` or `tooLarge`. */
+/**
+ * Validates a lock's name and options, and fills in the defaults.
+ * @throws RequestError `invalid` or `tooLarge`.
+ */
 export function parseLockOptions(
   name: ByteSource,
   options: OrDefault<LockOptions>,

@@ -24,8 +24,8 @@ const NEAR_PLACES = 4;
 /** A client stops watching all keys if its first waiter is this many places back. */
 const FAR_PLACES = 32;
 /**
- * The most permits that a semaphore may have for its waiters to watch single keys. A waiter then
- * needs one watch per permit. With more permits, clients always watch the whole queue.
+ * A waiter that watches single keys needs one watch per permit of the semaphore. If a semaphore has
+ * more permits than this, clients always watch the whole queue instead.
  */
 const SINGLE_WATCHES_MAX = 16;
 /**
@@ -63,7 +63,10 @@ interface Waiter extends Ticket {
 
 const watchers = new WeakMap<WatcherDependencies, Map<string, QueueWatcher>>();
 
-/** Waits for the turn of a contender whose key exists. All waiters of a client share one watcher per name. */
+/**
+ * Waits for the turn of a contender that has already put its key. A client's waiters in the same
+ * queue share one watcher.
+ */
 export function waitInQueue(
   deps: WatcherDependencies,
   { contenders, admission }: { readonly contenders: Contenders; readonly admission: AdmissionRule },

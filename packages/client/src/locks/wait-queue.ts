@@ -10,14 +10,14 @@ import type { OrDefault } from "../arguments/or-default.ts";
 export interface AdmissionRule {
   readonly limit: number;
   /**
-   * For a semaphore: the value that each contender writes to its key, which encodes the limit. An
-   * older contender with a different value uses a different limit, so it blocks this one until it
-   * leaves. Null: values are ignored.
+   * For a semaphore: the value that each contender writes to its key, which encodes the limit. A
+   * contender must wait while an older contender with a different limit is in the queue. Null if
+   * the keys' values are ignored.
    */
   readonly value: string | null;
 }
 
-/** A contender's key. Its token is the key's create revision. */
+/** A contender's place in the queue: its key, and that key's create revision as `token`. */
 export interface Ticket {
   readonly key: Uint8Array;
   readonly token: number;
@@ -25,7 +25,7 @@ export interface Ticket {
 
 interface Contender extends Ticket {
   readonly lease: string | null;
-  /** Null unless the {@link AdmissionRule} has a value. */
+  /** The value of the contender's key. Null unless the queue belongs to a semaphore. */
   readonly value: string | null;
 }
 
@@ -101,7 +101,7 @@ export class WaitQueue {
     return conflictingValue === null ? null : { kind: "disagrees", conflictingValue };
   }
 
-  /** Oldest first, and at most `countMax`. */
+  /** Returns up to `countMax` of the contenders that are older than `token`, oldest first. */
   aheadOf(token: number, countMax: number = Infinity): Contender[] {
     const ahead: Contender[] = [];
     for (const contender of this.#byKey.values()) {

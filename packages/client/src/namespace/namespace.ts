@@ -112,7 +112,7 @@ class PrefixedCalls implements ClientCalls {
     );
   }
 
-  /** See {@link storedKey}. */
+  /** Adds the prefixes of this namespace and of all enclosing namespaces to `key`. */
   toStoredKey(key: Uint8Array): Uint8Array {
     return storedKey(this.#outer, this.#prefix.add(key));
   }

@@ -31,8 +31,8 @@ type KeyedField<M> = { [F in keyof M]-?: M[F] extends Keyless ? never : F }[keyo
 type KeyedFields<M> = { readonly [F in KeyedField<M>]: M[F] };
 
 /**
- * For each message type that could hold a key, a function that returns the translated values of the
- * fields that could hold one.
+ * One translation function per message type. Each function returns new values for those fields of
+ * its message that could hold a key. Message types without such fields have no entry.
  */
 type TranslationTable<Message extends { readonly type: string }> = {
   readonly [M in Message as [KeyedField<M>] extends [never] ? never : M["type"]]: (

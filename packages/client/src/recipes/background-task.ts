@@ -10,8 +10,8 @@ import { isDenied } from "../security/denial.ts";
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 2000;
 /**
- * Errors that are retried even before the first success. `historyChanged` (the cluster was restored
- * or recovered) is not among them, because the caller must see it.
+ * Errors that are retried even before the first success. `historyChanged` is not among them,
+ * because the caller must learn that the cluster was restored or recovered.
  */
 const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
 
@@ -42,9 +42,9 @@ export interface Wait {
 }
 
 /**
- * The background work of a mirror (a local copy of keys) or a service registration. It restarts the
- * work after each failure, reports its state, and ends when the caller's signal aborts or the
- * client closes.
+ * Runs the background work that keeps a local mirror of keys, or a service registration, up to
+ * date. It restarts the work after each failure, reports its state, and ends when the caller's
+ * signal aborts or the client closes.
  */
 export class BackgroundTask<State extends string> implements ClientResource {
   readonly #calls: ClientCalls;

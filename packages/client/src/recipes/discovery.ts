@@ -28,7 +28,10 @@ export interface Discovery<Value = string>
     >,
     AsyncIterable<readonly ServiceInstance<Value>[]>,
     AsyncDisposable {
-  /** Sorted by id, without those that have invalid values. While disconnected, the last known list. */
+  /**
+   * The instances, sorted by id. Instances with invalid values are left out. While the client is
+   * disconnected, this is the last known list.
+   */
   readonly instances: readonly ServiceInstance<Value>[];
 }
 

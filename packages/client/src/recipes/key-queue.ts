@@ -82,8 +82,8 @@ interface Chain {
   turns: number;
   sizeBytes: number;
   /**
-   * The number of turns that are still running. A turn that was overtaken, because its
-   * `releaseAfter` timer let the waiting calls go ahead, no longer counts.
+   * The number of turns that are still running. A turn no longer counts once its `releaseAfter`
+   * timer has let the waiting calls overtake it.
    */
   running: number;
   hasConflict: boolean;

@@ -182,7 +182,8 @@ class Candidate implements ClientResource {
     try {
       if (!sources.some(({ aborted }) => aborted)) await this.#work(leading);
     } catch (error) {
-      // After an abort, the function may well end by throwing, so that does not fail the call.
+      // After an abort, `work` is likely to end by throwing. Such an error does not make `lead`
+      // reject.
       if (!leading.signal.aborted) throw error;
       if (!isAbortError(error, signal)) this.#onError(error);
     } finally {

@@ -110,9 +110,10 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   invalidEntries(): readonly InvalidEntry[];
   /**
    * Streams the changes from this call on. If the mirror has to load all keys again, the difference
-   * from its old copy arrives as a change. Changes that the loop has not read yet are merged, so a
-   * slow loop makes the mirror retain at most one old value per key. The loop ends with
-   * {@link close} or when the client is closed, and fails with `canceled` if a signal aborts.
+   * from its old copy arrives as a change. Changes that the loop has not read yet are merged. So
+   * however slow the loop is, the mirror retains at most one old value per key for it. The loop
+   * ends with {@link close} or when the client is closed, and fails with `canceled` if a signal
+   * aborts.
    */
   changes(options?: { readonly signal?: AbortSignal }): MirrorChangeStream<Value>;
   /**

@@ -77,8 +77,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #age: MirrorAge;
   #revision = 0;
   /**
-   * The cluster lineage in which {@link #revision} is valid; a restore or recovery starts a new
-   * lineage. Null before the first load.
+   * The cluster history that {@link #revision} belongs to. A restore or recovery starts a new
+   * lineage, whose revisions cannot be compared with the old ones. Null before the first load.
    */
   #lineage: PinnedLineage | null = null;
   /**

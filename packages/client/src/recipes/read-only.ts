@@ -1,6 +1,6 @@
 /*
- * A mirror (a local copy of keys) gives the same values to all of its readers, so no reader may be
- * able to modify a value.
+ * A mirror is a local copy of keys. It gives the same values to all of its readers, so no reader
+ * may be able to modify a value.
  */
 import { inspect, types } from "node:util";
 import type { LeaseId } from "@quorate/wire";
@@ -78,9 +78,10 @@ export function readOnlyRecord(record: StoredRecord): StoredRecord {
 }
 
 /**
- * A frozen copy of the plain objects, arrays, maps, sets and dates in `root`. The originals may belong
- * to the application, so they stay untouched. Instances of other classes are kept by reference. It does
- * not recurse, because JSON may nest deeply.
+ * A deep, frozen copy of the plain objects, arrays, maps, sets and dates in `root`. The originals
+ * may belong to the application, so they stay untouched. Instances of other classes are kept by
+ * reference. The function uses a loop, because recursion could overflow the stack on deeply nested
+ * JSON.
  */
 export function frozenCopy<Root extends object>(root: Root): Root {
   const copies = new Map<object, object>();

@@ -130,9 +130,9 @@ class LiveRegistration implements Registration {
    */
   readonly #ownLeases = new Set<LeaseId>();
   /**
-   * Identifies the cluster's history (its lineage) at the time when this instance last owned the
-   * key. If the current lineage differs, the cluster has since been restored or recovered. Null
-   * until the first registration.
+   * The cluster's lineage when this instance last owned the key. A lineage is one unbroken history
+   * of the cluster's data: each restore or recovery starts a new lineage. Null until the first
+   * registration.
    */
   #lastOwnedLineage: PinnedLineage | null = null;
   #isSuperseded = false;
@@ -260,10 +260,10 @@ class LiveRegistration implements Registration {
   }
 
   /**
-   * Whether to leave the key to the other process whose lease it is attached to. A registration
-   * takes over such a key only when it first registers, so two live processes never fight over it.
-   * The exception is a cluster restore, which can bring back the key of a dead process. The
-   * registration that owned the key just before the restore then takes it back.
+   * Whether another process owns the key, and this registration must leave it alone. A registration
+   * takes over another process's key only when it first registers, so two live processes never
+   * fight over it. The exception is a cluster restore, which can bring back the key of a dead
+   * process. The registration that owned the key just before the restore then takes it back.
    */
   #isSupersededBy({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;

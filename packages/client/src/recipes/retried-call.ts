@@ -18,8 +18,8 @@ import { rethrowToCaller } from "../runtime/caller-stack.ts";
 export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttempts"];
 
 /**
- * The final fraction of the timeout, in which no attempt should run, because a commit that times
- * out has the outcome `unknown`.
+ * No attempt should run during this final fraction of the timeout. If a commit timed out, its
+ * outcome would be `unknown`.
  */
 const RESERVE_FRACTION = 0.1;
 /**
@@ -71,9 +71,9 @@ interface QueuePosition {
   /** The call's number in the queue. Lower tickets go first. */
   ticket: number;
   /**
-   * The timeout restarts whenever the queue advances ahead of this ticket. It normally equals
-   * `ticket`. A starving call keeps the old value when it moves to the back of the queue, so that
-   * it eventually times out.
+   * The call's timeout restarts whenever the queue advances ahead of this ticket. This field
+   * normally equals `ticket`. A starving call keeps the old value here when it moves to the back of
+   * the queue, so that the call eventually times out.
    */
   deadlineTicket: number;
   readonly key: Uint8Array;

@@ -34,17 +34,17 @@ const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_RULES = [...VALUE_RULES, ...UNCONDITIONAL_RULES];
 /**
- * Commits up to this size include probes: reads that identify the conflicting keys if the commit
- * fails. Larger commits go without, because the probes would send every key of the conditions a
- * second time.
+ * If a commit fails, extra reads in its failure branch identify the conflicting keys. These reads
+ * are called probes. A commit above this size has no probes, because they would send every key of
+ * the conditions a second time.
  */
 const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
   /**
    * Timeout in ms for all attempts together, including the time that the function takes. Default:
-   * the client's `timeoutMs`. A client queues calls that contend for the same key, and the default
-   * timeout restarts each time that the call moves up in that queue.
+   * the client's `timeoutMs`. A client queues calls that contend for the same key. If you do not
+   * set this option, the timeout restarts each time the call moves up in that queue.
    */
   readonly timeoutMs?: number;
   /** How often the function may run. Default: as often as the timeout allows. */
@@ -214,7 +214,7 @@ class TxAttempt implements Tx {
     this.#writes.set(keyId(keyBytes), { key: keyBytes, put: null });
   }
 
-  /** The function has settled. */
+  /** Call once the user's function has returned or thrown. Later reads and writes are refused. */
   end(): void {
     this.#hasEnded = true;
   }
@@ -310,6 +310,7 @@ function misuseError(what: string): RequestError {
   return new RequestError("invalid", "notApplied", { message });
 }
 
+/** Throws if `count` exceeds `max`. In the error message, the `#` in `what` is replaced by `count`. */
 function requireAtMost(
   code: "tooManyOperations" | "tooLarge",
   count: number,

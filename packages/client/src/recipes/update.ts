@@ -29,8 +29,8 @@ interface Update<Result> {
 
 /**
  * Atomically reads, changes and writes one key, retrying on a conflict. This client's updates of
- * the same key take turns. Each hands its new value to the next as soon as the write is sent, so
- * the next update need not wait for the commit.
+ * the same key take turns. As soon as an update has sent its write, it hands the new value to the
+ * next update as that update's `baseState`. So the next update need not wait for the commit.
  */
 export function update<Result>(
   deps: ClientDependencies,
@@ -86,8 +86,8 @@ async function runOnce<Result>(
 
 /**
  * Writes `value` if the key is unchanged. Calls `onSent` once the write has been sent, which lets
- * the next queued update of the key proceed. Any earlier, that update could overtake a write that
- * is still waiting for its lease to be granted.
+ * the next queued update of the key proceed. A write with a TTL may first have to wait for a lease.
+ * If `onSent` were called before that wait, the next update could overtake this write.
  */
 async function commit(
   { deps: { writes }, call, key, expiry }: Update<unknown>,

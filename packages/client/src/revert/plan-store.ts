@@ -3,7 +3,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import type { RevertAction, RevertStep } from "./revert-types.ts";
 
 /**
- * What a revert, which resets keys to their state at an earlier revision, will do to one key. The
+ * What a revert will do to one key. A revert resets keys to their state at an earlier revision. The
  * step carries the old value, so that it can run even after that revision is compacted.
  */
 export interface PlannedStep extends RevertStep {

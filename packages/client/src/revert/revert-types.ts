@@ -20,7 +20,7 @@ export type RevertAction = "create" | "change" | "delete" | "skip";
  */
 export type SkipReason = "lock" | "leased" | "leaseEnded" | "leaseRefused" | "conflict";
 
-/** One key of a revert. */
+/** The action that a revert takes on one key. */
 export interface RevertStep {
   readonly action: RevertAction;
   readonly key: Uint8Array;
@@ -34,7 +34,10 @@ export interface RevertStep {
 export interface RevertSummary {
   /** The revision whose keys are brought back. */
   readonly toRevision: number;
-  /** The store's revision at the preview. Reverting to it undoes this revert. */
+  /**
+   * The store's revision when the preview was computed, before the revert wrote anything. To undo
+   * the revert, revert again to this revision.
+   */
   readonly previewRevision: number;
   readonly created: number;
   readonly changed: number;
@@ -52,7 +55,10 @@ export interface RevertPreview extends RevertSummary {
 export interface RevertResult extends RevertSummary {
   /** The store's revision after the last write. */
   readonly revision: number;
-  /** Skipped keys with the reason `conflict` or `leaseRefused`. If 0, the revert is complete. */
+  /**
+   * The number of keys that were skipped with the reason `conflict` or `leaseRefused`. If 0, the
+   * revert is complete.
+   */
   readonly failed: number;
   /** The first 1,000 of those keys. */
   readonly failures: readonly RevertStep[];

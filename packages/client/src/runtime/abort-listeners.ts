@@ -39,8 +39,8 @@ export function removeAbortListener(signal: AbortSignal | null, listener: () => 
 }
 
 /**
- * Creates a controller whose signal has no listener limit, because programs receive it and may pass
- * it to any number of their own timers and requests.
+ * Creates a controller whose signal has no listener limit. The signal is handed to the user's
+ * program, which may pass it to any number of its own timers and requests.
  */
 export function publicAbortController(): AbortController {
   const controller = new AbortController();

@@ -68,7 +68,7 @@ function environmentVariable(variable: string): string | undefined {
     : undefined;
 }
 
-/** About 52 bits. */
+/** Returns about 52 random bits as text. */
 function randomDigits(): string {
   return Math.random().toString(36).slice(2);
 }

@@ -67,7 +67,10 @@ function showBytes(bytes: Buffer, { maxStringLength }: InspectOptions): string {
   return `<Bytes ${digits}${more > 0 ? ` ... ${more} more bytes` : ""}>`;
 }
 
-/** A copy of the fields of `source`, with all bytes converted, also those in lists. */
+/**
+ * Copies the fields of `source`, and applies `convert` to every byte array, including those inside
+ * lists.
+ */
 function convertByteFields(source: object, convert: (bytes: Buffer) => unknown): object {
   const converted = (field: unknown): unknown => {
     if (Array.isArray(field)) return field.map(converted);

@@ -87,21 +87,23 @@ export class CallScope implements ClientResource {
     }
   }
 
+  /** Aborts {@link signal} with `error`, which rejects the pending waits. */
   end(error: RequestError): void {
     this.#abort.abort(error);
   }
 
+  /** Called when the client finds that the cluster was restored or recovered. */
   historyChanged(error: RequestError): void {
     this.end(error);
   }
 
-  /** Like {@link release}, and also ends the requests and sleeps that are left. */
+  /** Cancels the call's pending requests and sleeps, and then calls {@link release}. */
   cancel(): void {
     this.#onAbort();
     this.release();
   }
 
-  /** Call this when the call is over. */
+  /** Stops the timer and unregisters this scope. Use it when the call is over. */
   release(): void {
     this.#timer.cancel();
     removeAbortListener(this.#callerSignal, this.#onAbort);

@@ -22,6 +22,7 @@ export class ChangeCollector {
   nextRevision: number;
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
+  /** Tracks whether the program has read a shared value as raw bytes. */
   readonly #valueAccess: ValueAccess = { hasReadRawBytes: false };
   readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
     lazilyCopiedRecord(record, this.#valueAccess);
@@ -42,6 +43,11 @@ export class ChangeCollector {
     return this.#bytes;
   }
 
+  /**
+   * Adds a message's events, and delivers every revision that is now complete. `isPart` means that
+   * the last revision continues in the next message. `alsoFor` is present if other watches get the
+   * same message.
+   */
   add(message: WatchEvents): void {
     const { revision, isPart, events, alsoFor } = message;
     if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);

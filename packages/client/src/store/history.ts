@@ -47,9 +47,9 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
   /** The store's revision when the list began. */
   readonly revision: number;
   /**
-   * The revision up to which the history has been compacted, or 0 if it has not been. An older
-   * change is listed only if it wrote a value that was still current at this revision. Such changes
-   * are listed in key order.
+   * The revision up to which the history has been compacted, or 0 if it has not been. A change from
+   * before this revision is listed only if its value was still current at this revision. Those
+   * changes are listed in key order.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;

@@ -66,8 +66,8 @@ export async function queryApplication(
 
 /**
  * Builds a query request. `holdMs` returns how long the node may wait for an answer. `minIndex`
- * keeps the node from answering from an older state than this client has seen. Unless the read is
- * stale, it needs a `led` node: one that knows the leader.
+ * keeps the node from answering from an older state than this client has seen. A linearizable query
+ * must go to a node that knows the leader, which `need: "led"` asks for.
  */
 function queryRequest(
   calls: ClientCalls,

@@ -119,6 +119,7 @@ export function readPage(
       return reply;
     },
   });
+  /** The kind of node that can serve the read. `led` means a node that knows the leader. */
   const need = consistency === "stale" ? "any" : "led";
   const sizeBytes = selection.key.byteLength + selection.rangeEnd.byteLength;
   return calls.call(sizeBytes, limits, { ...request, need, pinnedTo });

@@ -53,10 +53,13 @@ export interface WatchChange {
  * A stream of changes to a set of keys, one value per revision: in order, without gaps or
  * duplicates. If its node fails or lags, the watch automatically resumes on another.
  *
- * It can end with these errors: `compacted` if the next change has been compacted (a new watch can
- * start at the error's `compactRevision`), `historyChanged` after the cluster was rebuilt or
- * restored, `canceled`, `closed`, and an authentication or permission error that persists or occurs
- * before the watch has opened.
+ * It can end with these errors:
+ * - `compacted`: the next change has been compacted. A new watch can start at the error's
+ * `compactRevision`.
+ * - `historyChanged`: the cluster was rebuilt or restored.
+ * - `canceled` or `closed`.
+ * - An authentication or permission error, if it occurs before the watch has opened, or if it
+ * persists.
  *
  * A slow reader loses nothing and slows down no one else. The client buffers 1 MiB of changes per
  * watch and 64 MiB in total. Beyond that it closes the stream, and reopens it at the same revision

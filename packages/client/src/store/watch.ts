@@ -368,7 +368,10 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#close(this.#denial?.error ?? error);
   }
 
-  /** Backpressure. A reader that is waiting always gets the next change, however large. */
+  /**
+   * Whether the watch may buffer more changes. If not, its stream is closed until the reader
+   * catches up. A reader that is waiting always gets the next change, however large.
+   */
   #hasCapacity(): boolean {
     if (this.#queue.hasWaitingReader) return true;
     const isWatchFull = this.#unreadBytes >= UNREAD_MAX_BYTES;

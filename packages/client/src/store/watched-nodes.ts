@@ -8,8 +8,9 @@ import { Confirmations, readClock } from "./confirmations.ts";
 
 const PROBE_INTERVAL_MS = 2000;
 /**
- * Watches leave a node after this many silent probe intervals. One miss is tolerated, because an
- * election or a blocked event loop can cause it.
+ * Watches leave a node after it has sent neither events nor a successful probe reply for this many
+ * probe intervals. One such interval is tolerated, because an election or a blocked event loop can
+ * cause it.
  */
 const SILENT_INTERVALS_MAX = 2;
 /** Watches leave a lagging node only if it is at least this far behind another node. */
@@ -19,7 +20,7 @@ const LAG_MIN_MS = 1000;
  * and the second fetches the node's revision.
  */
 const COMPARISON_ROUNDS = 2;
-/** For this long, new watches prefer other nodes to one that has lagged. */
+/** After a node has lagged, new watches prefer other nodes for this long. */
 const AVOID_LAGGING_NODE_MS = 60_000;
 
 /** A reply older than this says nothing about how its node is doing now. */
@@ -158,9 +159,9 @@ export class WatchedNodes {
   }
 
   /**
-   * Probes the node now, unless it replied recently. A mirror (a local copy of keys, updated by a
-   * watch) learns from probe replies that it is up to date. After reconnecting, it should not have
-   * to wait for the next periodic probe.
+   * Probes the node now, unless it replied recently. This is for mirrors, which keep a local copy
+   * of keys through a watch. A mirror learns from probe replies that it is up to date, and should
+   * not have to wait for the next periodic probe after it reconnects.
    */
   probeIfDue(endpoint: string, { firstKey }: ServedWatch): void {
     if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;

@@ -6,9 +6,9 @@ import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.
 import { type Fields, enforceOptionRules } from "../arguments/option-rules.ts";
 
 /**
- * A selection of keys, in byte order: one key, all keys with a `prefix`, or the range `from`
- * (inclusive) `to` (exclusive). Without `from` the range starts at the store's first key, and
- * without `to` it extends to the last. {@link ALL_KEYS} selects every key.
+ * A selection of keys: one key, all keys with a `prefix`, or a range in byte order. A range
+ * includes `from` and excludes `to`. Without `from` it starts at the store's first key, and without
+ * `to` it extends to the last. {@link ALL_KEYS} selects every key.
  */
 export type Keys =
   | ByteSource

@@ -91,6 +91,7 @@ class CopiedRecord implements StoredRecord {
     return utf8(this.key);
   }
 
+  /** {@link storedValue} reuses this method on plain objects, which have no `#sharedValue`. */
   text(): string {
     return utf8((#sharedValue in this ? this.#sharedValue : null) ?? (this as StoredValue).value);
   }

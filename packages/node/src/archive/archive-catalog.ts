@@ -74,7 +74,8 @@ export async function findLineages(
 
 /**
  * The lineages that came after `lineage` through restores, recoveries and forks, newest first. A
- * fork keeps the origin, and begins when the cluster's log diverges from the archived log.
+ * fork is a lineage that begins when the cluster's log diverges from the archived log. It has the
+ * same origin as its predecessor, and a higher fork number.
  */
 export function successorsOf(lineage: Lineage, allLineages: readonly Lineage[]): Lineage[] {
   const successors = new Set([lineage]);
@@ -122,9 +123,9 @@ async function readLineage(
   const groups = await listGroups(source, folder);
   if (!hasHead && fullBackups.length === 0 && groups.length === 0) return null;
   const ends = [maxPoint(fullBackups), ...("what" in head ? [] : [head])];
-  // Log segments are stored in subfolders, called groups. Check the last three, because the last
-  // group may not hold the newest entries. A stalled archiver may have created that group late,
-  // when the archiver that took over had already stored later entries.
+  // Log segments are stored in subfolders, called groups. The last group may not hold the newest
+  // entries: an archiver can stall, and create a group after its replacement has already stored
+  // later entries. So check the last three groups.
   for (const group of groups.slice(-3)) {
     ends.push(maxPoint(await listSegments(source, folder, group)));
   }
@@ -145,7 +146,7 @@ async function readHead(
     if (bytes === null) throw damagedError("it is missing");
     const { header, entries } = decodeSegment(bytes);
     if (entries.length > 0) throw damagedError("it is a segment");
-    // A lineage's folder may have been copied under another name.
+    // The head must name this folder, to catch a lineage that was copied under another name.
     if (folder === "" || header.history === baseName(folder)) return header;
     throw damagedError(`it belongs to the lineage ${header.history}`);
   } catch (error) {

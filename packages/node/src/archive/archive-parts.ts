@@ -99,9 +99,10 @@ export async function* readLog(
           source.get(segmentAfterGap.name),
           reachedIndex,
         );
-  // Find out why entries are missing, from the header that follows them (of the next segment, or
-  // else of `head`). Its `previousIndex` is the last index that had been archived before. Missing
-  // entries up to that index were archived and then lost. Those after it were never archived.
+  // Find out why entries are missing. Use the header of the segment after them, or `head` if there
+  // is no such segment. Its `previousIndex` is the last index that had been archived before it was
+  // written. Missing entries up to that index were archived and then lost. Later ones were never
+  // archived.
   const nextHeader = next === null ? head : "what" in next ? next : next.header;
   const lastLostIndex =
     "what" in nextHeader ? lastMissingIndex : Math.min(lastMissingIndex, nextHeader.previousIndex);

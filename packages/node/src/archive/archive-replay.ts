@@ -56,8 +56,9 @@ export class ArchiveReplay {
   /** The time up to which the replayed users and permissions are known to be current. */
   #accessKnownUntilMs: number;
   /**
-   * The store computes its state hash at each `maintain` command, and a later one carries the
-   * leader's hash for comparison. This is the position of the latest hash computed.
+   * The position at which the store last computed its state hash. The store does that at each
+   * `maintain` command. A later `maintain` command carries the leader's hash, so that the two
+   * hashes can be compared.
    */
   #hashedPosition: ArchivePosition;
   /** The latest position at which the replayed state's hash matched the leader's. */
@@ -106,8 +107,9 @@ export class ArchiveReplay {
 
   /**
    * Applies entries until the store reaches `goal.revision`, or the next entry is later than
-   * `goal.timeMs`. Entries up to `earlierIndex` are applied whatever their timestamps. Returns
-   * `end` if the log ends intact before the goal. Call it once.
+   * `goal.timeMs`. Returns `end` if the log ends intact before the goal. Call it once.
+   * The caller may already have found the last entry at or before the goal's time, and pass its
+   * index as `earlierIndex`. Entries up to that index are applied whatever their timestamps.
    */
   async run(
     goal: ArchiveGoal & { readonly earlierIndex?: LogIndex },
@@ -180,9 +182,9 @@ export class ArchiveReplay {
     if (store.revision !== revision || store.access !== access) {
       this.#maxChangeTimeMs = Math.max(this.#maxChangeTimeMs, this.lastCommandTimeMs);
     }
-    // A restored cluster accepts a certificate that it does not know if it was issued after
-    // `#accessKnownUntilMs`. So advance that time at every change to users or permissions, or else
-    // a revoked certificate could be accepted again.
+    // A restored cluster cannot know of certificates issued after `#accessKnownUntilMs`, so it
+    // accepts them. Advance that time at every change to users or permissions. Otherwise a
+    // certificate that was issued and then revoked during the replayed log could be accepted again.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
     }
@@ -201,8 +203,9 @@ export class ArchiveReplay {
 
 function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMachine["apply"]> {
   const level = upgradeLevelOf(entry.data);
-  // Refuse a store level (data format version) that is too new: the store would silently skip the
-  // commands that it does not know.
+  // An upgrade command raises the store's level, which is the version of its command set. Refuse a
+  // level that is too new, because the store would silently skip the commands that it does not
+  // know.
   if (level > NEWEST_LEVEL) {
     throw damagedError(
       `it enables data format ${formatOf(level)}, which needs a newer version of Quorate`,

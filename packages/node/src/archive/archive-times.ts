@@ -1,10 +1,10 @@
 /*
  * Finds the log position in an archive that corresponds to a time. Like the store's history, it
- * uses the timestamps ("stamps") that leaders put on log entries. The times in object names are
- * less reliable, because they come from the clock of whichever node uploaded them.
+ * uses the timestamps that leaders put on log entries. The times in object names are less reliable,
+ * because they come from the clock of whichever node uploaded the object.
  * An archive has one lineage for each period between restores or recoveries of the cluster. A
- * lineage stores its log as segments, and consecutive segments form a group. Its `head` object
- * records how far archiving has got.
+ * lineage stores its log as segments. Consecutive segments form a group, which is identified by its
+ * first log index. The lineage's `head` object records how far archiving has got.
  */
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
@@ -87,7 +87,10 @@ export async function splitLogAtTime(
   return mergeRuns(kept.toSorted((left, right) => left.firstIndex - right.firstIndex));
 }
 
-/** The last time at which the cluster is known to have had no unarchived change, or 0. */
+/**
+ * The latest time at which the archive is known to have held every change of the cluster. Returns 0
+ * if the `head` object could not be read.
+ */
 export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): Promise<number> {
   const { head, folder } = lineage;
   if ("what" in head) return 0;
@@ -161,7 +164,7 @@ function mergeRuns(runs: readonly EntryRun[]): EntryRun[] {
   const result: EntryRun[] = [];
   for (const run of runs) {
     const last = result.at(-1);
-    // The segments of two writers may overlap.
+    // Skip a run that is already covered. Segments written by two archivers may overlap.
     if (run.lastIndex <= (last?.lastIndex ?? 0)) continue;
     if (last?.isLater === run.isLater) last.lastIndex = run.lastIndex;
     else result.push(run);
@@ -170,8 +173,8 @@ function mergeRuns(runs: readonly EntryRun[]): EntryRun[] {
 }
 
 /**
- * The timestamp of a command, if it has one. Changes to users always do. Other commands have one
- * only if they were written in a data format that supports stamps.
+ * The timestamp of a command, or null if it has none. Access-control changes always have a
+ * timestamp. Other commands have one only if their data format supports timestamps.
  */
 function readTimestamp(data: Uint8Array): number | null {
   const stampedMs = wallClockOf(data);

@@ -17,9 +17,10 @@ import { noFullBackup } from "./replay-to-goal.ts";
 type ReplayedSpan = ArchiveSpan & { readonly index: number };
 
 /**
- * Verifies an archive's full backups and the log segments between them. Each lineage (a cluster's
- * data between restores or recoveries) is checked separately: its log is replayed from its oldest
- * full backup. If a segment is missing or damaged, the replay resumes from the next full backup.
+ * Verifies an archive's full backups and the log segments between them. Every restore or recovery
+ * starts a new cluster history, called a lineage. Each lineage is checked separately, by replaying
+ * its log from its oldest full backup. If a segment is missing or damaged, the replay resumes from
+ * the next full backup.
  */
 export async function checkArchive(source: ArchiveSource): Promise<CheckedLineage[]> {
   const lineages = await findLineages(source);
@@ -72,8 +73,9 @@ async function checkLineage(
   const isKept = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
   return {
     spans: spans.filter(isKept).map(({ from, to }) => ({ from, to })),
-    // A gap is a run of entries that were never archived. `isGap` marks it as harmless, which it is
-    // only if a later full backup let the replay get past it.
+    // A gap is a run of entries that were never archived. A problem with `isGap` set counts as
+    // harmless. So keep that flag only if the replay got past the gap, by resuming from a later
+    // full backup.
     problems: problems.filter(isKept).map(({ name, what, index, isGap = false }) => ({
       name,
       what,

@@ -89,9 +89,9 @@ export async function replayTo(
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.reached;
     const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
-    // Accept a replay that fails exactly at the goal's time. Changes to users and leases do not
-    // raise the revision. So if such changes come just before the damage, giving their time is the
-    // only way to restore them.
+    // Accept a replay that hits damaged or missing entries exactly at the goal's time. The last
+    // intact entries may be changes to users or leases. Those do not raise the revision, so the
+    // operator can restore them only by asking for their time.
     const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
     if (problem === "goal" || isAtGoalTime) {
       const warnings = warningsFor(fullBackup, goal, [...broken.problems, ...bypassed]);

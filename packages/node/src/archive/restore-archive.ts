@@ -75,8 +75,9 @@ async function chooseLineage(
   lineages: readonly Lineage[],
   goal: ArchiveGoal,
 ): Promise<{ lineage: Lineage; runs: EntryRun[] } | ArchiveRefusal> {
-  // A lineage still counts as current if it was written after all its successors ended: it may be
-  // the production cluster, and its successors only test restores.
+  // A lineage is current if it has no successors. It is also current if its last write came after
+  // all its successors ended: it may be the production cluster, and the successors may have been
+  // mere trial restores.
   const current = lineages.filter((lineage) =>
     successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );

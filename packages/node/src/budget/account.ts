@@ -102,8 +102,8 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Whether `bytes` of memory would be granted now. Essential work (lease renewals and deletes) may
-   * use the pool's reserve.
+   * Whether `bytes` of memory would be granted now. Lease renewals and deletes count as essential
+   * work, for which the pool keeps some memory in reserve.
    */
   hasRoom(use: MemoryUse, bytes: number, isEssential = false): boolean {
     return !this.isClosed && this.#pool.fits(this, { use, bytes, isEssential });
@@ -203,9 +203,9 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * Refuses all waiting reservations and releases the account's memory. The exception is the memory
-   * of accepted requests (`pending`), which each request still releases itself. For any other use,
-   * `release` does nothing from now on.
+   * Refuses all waiting reservations and releases the account's memory. Memory with the use
+   * `pending` stays charged: it belongs to accepted requests, and each request releases its own.
+   * For any other use, `release` does nothing from now on.
    */
   close(): void {
     if (this.isClosed) return;
@@ -258,7 +258,7 @@ class AccountReservation implements Reservation, Waiter {
   readonly #account: Account;
   readonly #budget: BudgetOperations;
   /**
-   * The callback for the result. Null once it has been called, or the claim was granted or
+   * The callback for the result. Null once it has been called, or the reservation was granted or
    * released.
    */
   #done: ((shortfall: Shortfall | null) => void) | null;

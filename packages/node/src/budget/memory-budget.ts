@@ -5,7 +5,7 @@ import type { Owner, MemoryUse } from "./shares.ts";
 import { maxRequestBytes, USES } from "./shares.ts";
 
 const MIB = 1024 * 1024;
-/** Unauthenticated clients ("strangers") get an eighth of the budget, within these bounds. */
+/** Unauthenticated clients get an eighth of the budget, within these bounds. */
 const UNAUTHENTICATED_MIN_BYTES = 8 * MIB;
 const UNAUTHENTICATED_MAX_BYTES = 32 * MIB;
 
@@ -75,6 +75,7 @@ export class MemoryBudget {
     this.strangers.stop();
   }
 
+  /** An owner of the kind `stranger` is a client that has not authenticated. */
   #poolOf({ kind }: Owner): Pool {
     return kind === "stranger" ? this.strangers : this.users;
   }

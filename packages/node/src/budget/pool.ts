@@ -78,8 +78,8 @@ export class Pool {
   readonly #blockedAccounts = new Set<PoolAccount>();
   readonly #loanRecalls = new Set<() => void>();
   /**
-   * The usage of the largest user. It is approximate, because it is updated only on charges and
-   * eviction searches.
+   * The usage of the user that holds the most memory. It may refer to the wrong user for a while,
+   * because only {@link add} and {@link makeRoom} update it.
    */
   #largestUserUsage: Usage = new Usage();
   #isGrantScheduled = false;
@@ -149,8 +149,9 @@ export class Pool {
    */
   makeRoom(account: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
-    // Evict nobody for an upload that is waiting for the same user's other uploads. Those will
-    // either finish soon, or be classed as slow, which lifts the limit (see `otherUploadBytes`).
+    // Each user's uploads in progress may hold only a limited amount of memory. Evict nobody for an
+    // upload that waits behind the same user's other uploads. Those will either finish soon, or be
+    // classed as slow and no longer block it (see `otherUploadBytes`).
     if ((otherUploadBytes(account.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
     this.#largestUserUsage = largest(this.users.values())?.usage ?? this.#largestUserUsage;
@@ -193,6 +194,10 @@ export class Pool {
     for (const recall of this.#loanRecalls) recall();
   }
 
+  /**
+   * Whether the user, even with this request granted, would hold at most a quarter of what the
+   * largest user holds.
+   */
   #isSmallUser({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
     return 4 * (user.usage.total + bytes) <= this.#largestUserUsage.total;
   }

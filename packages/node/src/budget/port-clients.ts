@@ -38,7 +38,10 @@ export class PortClients {
     return largestGroup.length > (byUser.get(owner.name)?.length ?? 0) + 1;
   }
 
-  /** Disconnects others as needed, or `client` itself if its user holds the most. */
+  /**
+   * Adds a connection. If the port is then over its limit, one is disconnected. That may be
+   * `client` itself, if its user has the most connections.
+   */
   add(client: PortClient): void {
     this.#clients.add(client);
     while (this.#clients.size > this.#connectionsMax) {

@@ -24,7 +24,10 @@ const BOOLEAN_BY_TEXT = new Map([
  */
 const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_[A-Z_]+)?)$/u;
 
-/** The variable for a setting, or for `config`. */
+/**
+ * The name of the environment variable for a setting. `key` may also be `config`, the path of the
+ * configuration file.
+ */
 export function variableName(key: string): string {
   if (key === "hold-upgrades") return HOLD_UPGRADES_VARIABLE;
   return PREFIX + key.toUpperCase().replaceAll("-", "_");

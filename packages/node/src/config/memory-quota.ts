@@ -4,7 +4,7 @@ import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 const MIB = 1024 * 1024;
 
 /*
- * The sizing rule: a node's peak memory stays below BASE_BYTES + MEMORY_PER_QUOTA * quota. See
+ * The sizing rule: a node's peak memory stays below `BASE_BYTES` + `MEMORY_PER_QUOTA` * quota. See
  * docs/guides/sizing.md.
  */
 const BASE_BYTES = 320 * MIB;

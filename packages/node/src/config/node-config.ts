@@ -163,9 +163,9 @@ const GROUP_CHECKS: [string, Check][] = [
 ];
 
 /**
- * The validator for each field of a `NodeConfig`, in the order in which `assemble` creates the
- * fields. The nested objects `storeLimits` and `security` each have a single validator, from
- * `GROUP_CHECKS`. That pair is emitted for every store setting, and the map drops the duplicates.
+ * The check for each field of a `NodeConfig`, in the order in which `assemble` creates the fields.
+ * The nested objects `storeLimits` and `security` are each checked as a whole, by `GROUP_CHECKS`.
+ * Every setting in `storeLimits` adds those same two entries, and the map keeps one copy of each.
  */
 const CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {

@@ -51,8 +51,8 @@ export interface NodeConfig extends EtcdConfig {
   readonly autoJoin?: boolean;
   /**
    * When a member loses its data and restarts empty under the same name, it replaces its old
-   * membership automatically. This is how long the old member must have been silent first. 0
-   * disables the replacement. Default: 30 seconds.
+   * membership automatically. This is how long the old member must have been silent first. A value
+   * of 0 disables the replacement. Default: 30 seconds.
    */
   readonly autoReplaceMs?: number;
   /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
@@ -78,7 +78,10 @@ export interface NodeConfig extends EtcdConfig {
    * also uses longer defaults for `heartbeatIntervalMs` and `electionTimeoutMs`.
    */
   readonly slow?: boolean;
-  /** Elects as in the paper, without PreVote and CheckQuorum. `slow` implies it. */
+  /**
+   * Runs elections as in the Raft paper, without PreVote and CheckQuorum. The setting `slow`
+   * implies this one.
+   */
   readonly plainElections?: boolean;
   /**
    * The leader serves reads without contacting a quorum for a while after it last heard from one
@@ -89,7 +92,10 @@ export interface NodeConfig extends EtcdConfig {
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;
   readonly snapshotSendBytesPerSecond: number;
-  /** Entries that the log retains below a snapshot. */
+  /**
+   * How many of the entries that a snapshot covers stay in the log, so that slow followers can
+   * catch up from them.
+   */
   readonly trailingEntries: number;
   /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
@@ -122,7 +128,10 @@ export type EffectiveConfig = Partial<NodeConfig> & Required<Omit<NodeConfig, Fi
 
 type Group = "storeLimits" | "security";
 
-/** One field for each setting: a configuration with its groups flattened. */
+/**
+ * One field for each setting. It is a `NodeConfig` whose nested `storeLimits` and `security`
+ * settings are moved to the top level.
+ */
 export type SettingValues = Required<
   Omit<NodeConfig, Group> & Omit<StoreLimits, "keyMinBytes"> & SecurityValues
 >;
@@ -444,7 +453,7 @@ export function findSetting(flag: string): Setting | undefined {
   return Object.hasOwn(SETTINGS, flag) ? SETTINGS[flag] : undefined;
 }
 
-/** Makes `dataDir`, `data_dir` and `data-dir` one name. */
+/** Normalizes a setting's name, so that `dataDir`, `data_dir` and `data-dir` compare as equal. */
 export function normalizeName(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/gu, "");
 }

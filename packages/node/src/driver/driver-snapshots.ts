@@ -142,8 +142,9 @@ export class DriverSnapshots {
 
   /**
    * Whether the log may grow no further for now. While a snapshot is being written, the log may
-   * grow only by an allowance (`releasedBytes`), which rises as the snapshot progresses. Low-volume
-   * clients may exceed the allowance by `LOG_RESERVE_BYTES`. The log is full when both are used up.
+   * grow only by `releasedBytes`. That allowance rises as the snapshot progresses. A further
+   * `LOG_RESERVE_BYTES` is kept for clients that write little. The log is full when both are used
+   * up.
    */
   get isLogFull(): boolean {
     const growth = this.logGrowth;

@@ -79,8 +79,8 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * A no-op or a configuration was committed at `index`, so a command that was proposed there can
-   * never be.
+   * Fails the proposal at `index`, if there is one. A no-op or a configuration was committed at
+   * that index, so the proposed command can never be committed.
    */
   dropped(index: LogIndex, leaderId: NodeId | null): void {
     this.#fail(this.#take(index), "notApplied", leaderId);

@@ -38,7 +38,10 @@ export class PendingTransfers {
     this.#pending = this.#pending.map((transfer) => ({ ...transfer, deadlineTick }));
   }
 
-  /** Resolves the transfers whose outcome `view` shows. */
+  /**
+   * Completes each transfer that has succeeded, failed or timed out, judging by the Raft state in
+   * `view`.
+   */
   settle(view: RaftView, nowTick: number): void {
     if (this.#pending.length === 0) return;
     const waiting: PendingTransfer[] = [];

@@ -121,8 +121,8 @@ export class RaftDriver<Result> {
       },
       tick: () => this.#tick(),
       sleep: {
-        // An idle node skips ticks that would change nothing. It must not with `plainElections`
-        // (the teaching mode): the election timer is then displayed, and would appear frozen.
+        // An idle node skips ticks that would change nothing. The teaching mode, `plainElections`,
+        // never skips ticks, because it displays the election timer, which would appear frozen.
         quietTicks: () =>
           config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
         onSkipped: (count) => {
@@ -279,8 +279,8 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Proposes the cluster's origin (the record that identifies this cluster and its founding
-   * members) if this node is the leader and may do so now; otherwise does nothing.
+   * Proposes the origin record, which identifies this cluster and its initial members. Does nothing
+   * unless this node is the leader and may propose the record now.
    */
   mintOrigin(origin: Origin): void {
     if (this.#stopping) return;

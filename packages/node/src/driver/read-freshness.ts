@@ -45,9 +45,9 @@ export class ReadFreshness {
   }
 
   /**
-   * Call after each step of the core. A long gap between two steps is a stall. After a stall, this
-   * starts a linearizable read to prove the state fresh. So does a new leader that no quorum has
-   * confirmed yet (`confirmedRound` is 0).
+   * Call after each step of the core. A long gap between two steps is a stall. Starts a
+   * linearizable read to prove the state fresh in two cases: after a stall, and on a new leader
+   * that no quorum has confirmed yet.
    */
   stepped({ role, confirmedRound }: LiveView): void {
     const nowMs = this.#detectStall();

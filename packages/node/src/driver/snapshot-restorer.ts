@@ -18,7 +18,7 @@ export interface SnapshotRestorerOptions {
 }
 
 interface RestoreJob {
-  /** Double buffering: one is read from disk while the other is loaded. */
+  /** While one buffer is filled from disk, the other is loaded into the state machine. */
   readonly buffers: readonly [Uint8Array, Uint8Array];
   readonly reader: SnapshotReader;
   readonly restorer: StateRestorer;
@@ -101,6 +101,10 @@ export class SnapshotRestorer {
     if (isLast) this.#loadApplication(job);
   }
 
+  /**
+   * Loads the state of the user's custom state machine, if there is one, and then finishes the
+   * restore.
+   */
   #loadApplication(job: RestoreJob): void {
     const { clock } = this.#options;
     const { reader, restorer } = job;

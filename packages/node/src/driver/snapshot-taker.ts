@@ -67,19 +67,19 @@ const OVERDUE_FACTOR = 4;
 const STATE_SHARE = 1 / 4;
 
 /**
- * The limit on the log's size, as a multiple of the snapshot threshold, when it holds borrowed
- * values. These are large values whose buffers the state still shares with the log
- * (`borrowedBytes`). They do not count towards the threshold, because a snapshot would write them
- * again and free neither memory nor disk. The limit exists because a long log slows startup. For a
- * large state it is four times the snapshot's size, as in Diss. §5.1.3.
+ * The state can share the buffers of large values with the log; see `borrowedBytes`. These values
+ * do not count towards the snapshot threshold, because a snapshot would write them again and free
+ * neither memory nor disk. But a long log slows startup, so the log may grow only to this multiple
+ * of the threshold. For a large state, that is four times the snapshot's size, as in Diss. §5.1.3.
  */
 const BORROWED_LOG_FACTOR = 16;
 
 /**
- * The same limit for large values that made the state grow (`grownBytes`). They do not count
- * towards the threshold either, because a snapshot would free no disk space. This limit is lower,
- * because the log keeps its own copy of them in memory. For a large state it equals the snapshot's
- * size. A custom `logBytes` is treated as a memory limit, so these values then count in full.
+ * Large values that made the state grow do not count towards the threshold either, because a
+ * snapshot would free no disk space; see `grownBytes`. With such values, the log may grow to this
+ * multiple of the threshold. The multiple is lower than for shared values, because the log keeps
+ * its own copy in memory. For a large state, the log may thus reach the snapshot's size. A custom
+ * `logBytes` is treated as a memory limit, so these values then count in full.
  */
 const GROWN_LOG_FACTOR = 4;
 

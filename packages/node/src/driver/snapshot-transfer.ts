@@ -14,7 +14,7 @@ export interface SnapshotTransferOptions {
   readonly leaderId: NodeId;
   readonly term: Term;
   readonly point: SnapshotPoint;
-  /** Owned by the transfer. */
+  /** The transfer closes this reader when it is itself closed. */
   readonly reader: SnapshotReader;
   /** Maximum bytes per message. */
   readonly chunkMaxBytes: number;
@@ -75,8 +75,8 @@ export class SnapshotTransfer {
   }
 
   /**
-   * Whether the follower received the whole snapshot and then asked for it again. That suggests
-   * that it failed verification, so the leader's file may be corrupted.
+   * Whether the follower received the whole snapshot and then asked for it again. The snapshot has
+   * then probably failed verification, so the leader's file may be corrupted.
    */
   get wasRejected(): boolean {
     return !this.isFullyStored && this.#highestAckedOffset === this.#options.reader.totalBytes;
@@ -148,7 +148,11 @@ export class SnapshotTransfer {
     this.#resumeFrom(this.#storedBytes);
   }
 
-  /** `isDelivering`: the transport is still carrying chunks, so the follower cannot have replied. */
+  /**
+   * Counts a tick without a reply, and retransmits after every `resendTicks` of them. The count is
+   * reset if `isDelivering`: the transport is still carrying chunks, so the follower cannot have
+   * replied.
+   */
   tick(isDelivering: boolean): void {
     if (isDelivering) {
       this.#silentTicks = 0;

@@ -51,8 +51,8 @@ export class TickSource {
   /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
   #quietTicks = 0;
   /**
-   * False once the next tick is known not to be quiet. The `sleep` method then does nothing until
-   * that tick is delivered. This spares a busy node from calling `quietTicks` after every input.
+   * False once the next tick is known not to be quiet. Until that tick is delivered, the timer is
+   * left as it is. This spares a busy node from calling `quietTicks` after every input.
    */
   #maySleep = false;
 

@@ -9,9 +9,8 @@ const RUN_REMEDY = "run it with node to see where";
 const LINKED_SENTINEL = "linked";
 
 /**
- * Loads the module of the setting `app`. Its default export is an application, or a function that
- * creates one.
- *
+ * Loads the module whose path is given in the setting `app`. The module's default export is an
+ * application, or a function that creates one.
  * @throws ConfigError
  */
 export async function loadApplication(path: string): Promise<AnyApplication> {

@@ -30,9 +30,10 @@ export interface TestCluster extends AsyncDisposable {
   /** Addresses of the nodes, for creating your own clients. */
   readonly endpoints: readonly string[];
   /**
-   * URLs for etcd's clients. Empty without `etcd`. With `secure` they are `https://`, and the file
-   * `credentials` has the CA, the admin's certificate and its key in PEM. Go clients take their
-   * CA only from a file without a key, which `quorate auth ca` prints.
+   * URLs for etcd's clients. Empty without `etcd`. With `secure` they start with `https://`, and
+   * the file at `credentials` holds the CA, the admin's certificate and its key as PEM. Go clients
+   * do not accept a CA file that also contains a key. For them, `quorate auth ca` prints the CA
+   * alone.
    */
   readonly etcdEndpoints?: readonly string[];
   /**
@@ -50,9 +51,10 @@ export interface TestCluster extends AsyncDisposable {
 }
 
 /**
- * A cluster of daemons for a failover test. A `node` is an id such as `n1`, or `leader` or
- * `follower`, which first wait for a leader. Each fault resolves with the id of its node once it is
- * in effect. Faults run in the order of their calls.
+ * A cluster of daemons for a failover test. A `node` argument is an id such as `n1`, or one of the
+ * words `leader` and `follower`. With either word, the call first waits for a leader. A method that
+ * injects a fault resolves with the node's id once the fault is in effect. Faults run in the order
+ * of their calls.
  */
 export interface DaemonCluster extends Omit<TestCluster, "nodes"> {
   /** `client.status(address)` returns a node's status. */

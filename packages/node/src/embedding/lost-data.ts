@@ -12,8 +12,9 @@ const PROBE_TIMEOUT_MS = 1000;
 
 /**
  * Checks that a node with an empty data directory is on its first start, and has not lost its disk.
- * Only the other members can tell. A cluster records its origin (its unique identity) only after
- * all initial members have started. So if any member reports an origin, this node has run before.
+ * Only the other members can tell. A cluster has a unique id, called its origin, which it records
+ * only after all initial members have started. So if any member reports an origin, this node has
+ * run before.
  * @throws StorageError `notBootstrapped` if a reachable member shows that the cluster already
  * exists.
  */

@@ -16,10 +16,11 @@ export const FAULT_METHOD_STUBS: object = Object.fromEntries(
 );
 
 /**
- * Starts a test cluster of daemons, managed by a helper process (the keeper). Before Node.js 24,
- * daemons stand in for embedded nodes. So each element of `nodes` also has an embedded node's
- * properties, although its type does not declare them: `client` and `stop` work, while `status` and
- * `caughtUp` fail.
+ * Starts a test cluster of daemons, managed by a helper process called the keeper. Before Node.js
+ * 24, nodes cannot be embedded in this process, so a caller that asks for embedded nodes gets
+ * daemons too. Each element of `nodes` therefore has the properties of an embedded node, although
+ * its type does not declare them. Of these, `client` and `stop` work, while `status` and `caughtUp`
+ * fail.
  */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;

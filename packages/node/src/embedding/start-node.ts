@@ -147,7 +147,8 @@ function buildConfig(options: NodeOptions): NodeConfig {
   };
   const config = parseNodeConfig(rawSettings, {}, memoryLimitBytes());
   // A program passes the same options at every start, so ignore `bootstrap` and `join` once the
-  // directory has data. A seal (the record of an unfinished `quorate recover`) counts as data.
+  // directory has data. An unfinished `quorate recover` leaves a record called a seal, which also
+  // counts as data.
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }
     : config;
@@ -167,8 +168,8 @@ interface LaunchDependencies {
   readonly dialer: Dialer;
   readonly signal: AbortSignal | undefined;
   /**
-   * Called once `quorate recover` has stopped the server and frozen (sealed) its log. The handler
-   * must start the server again.
+   * Called once `quorate recover` has sealed this member, which means that its server is stopped
+   * and its log is frozen. The handler must start the server again.
    */
   readonly onSealed: () => void;
 }
@@ -218,8 +219,8 @@ function clientSecurityOptions(
 }
 
 function reportUnhandled(error: Error): void {
-  // Only warn about lost data: a host program that crashed on it would crash again at every
-  // restart.
+  // A storage error, such as lost data, only causes a warning. Throwing it would crash the host
+  // program again at every restart.
   if (error instanceof StorageError) process.emitWarning(error);
   else throw error;
 }

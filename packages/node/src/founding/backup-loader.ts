@@ -56,9 +56,9 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
-    // The user's state machine (the application) normally needs extra memory to load its part of
-    // the backup. Count none if it loads in chunks: it then frees each chunk after loading it, and
-    // may keep its state on disk.
+    // The application is the user's own state machine, and normally needs extra memory to load its
+    // part of the backup. An application that loads in chunks is not charged for any: it frees each
+    // chunk after loading it, and may keep its state on disk.
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not give the size of the application's state. That state comes last in the
     // file, so once it has begun, all remaining bytes belong to it.
@@ -118,8 +118,8 @@ export class BackupLoader {
 
   /**
    * Verifies that the application can load its state from the backup, and then puts its previous
-   * state back, because this restore may still be abandoned. Call this only after the chunks of
-   * {@link finish} were read: it consumes the only copy of the application's chunks.
+   * state back, because this restore may still be abandoned. This method consumes the only copy of
+   * the application's chunks, so first read all the chunks that {@link finish} returned.
    */
   async verifyApplicationState(
     withProgress: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,

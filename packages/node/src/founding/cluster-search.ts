@@ -9,7 +9,7 @@ import { ConnectionError, parseAddress } from "@quorate/wire/net";
  */
 const LEARNED_ADDRESSES_MAX = 32;
 
-/** What a node that is not a member yet has found out about its cluster. */
+/** What a joining node has learned about its cluster by asking other nodes for their status. */
 export interface SurveyResult {
   /** The nodes that have the cluster's data. */
   readonly members: readonly SurveyedNode[];
@@ -49,9 +49,9 @@ export class ClusterSearch {
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
     const reachableNodes = answers.filter((answer) => "status" in answer);
-    // Ignore members of an old cluster that a restore or recovery has superseded: they may still
-    // have a leader, and a higher term. A node's handshake (`hello`) gives the id of its cluster's
-    // history as `origin`, and the ids that this history superseded as `replaces`.
+    // A restore or recovery starts a new cluster history. Members of the old history may still have
+    // a leader and a higher term, so they must be ignored. In a node's handshake, `origin` is the
+    // id of its history, and `replaces` lists the ids of the superseded histories.
     const supersededOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
     const members = reachableNodes.filter(
       ({ hello, status }) =>

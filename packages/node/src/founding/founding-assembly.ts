@@ -43,8 +43,8 @@ export interface WaitingOptions extends AutoJoinOptions {
   /** The node's memory limit. Default: no limit. */
   readonly memoryLimitBytes?: number | undefined;
   /**
-   * Present if this node survived a lost quorum and takes part in `quorate recover`: its old data,
-   * and the plan for the new cluster.
+   * Present if `quorate recover` has sealed this node, which means that it has stopped the node and
+   * frozen its log. Holds the node's old data and the plan for the new cluster.
    */
   readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];

@@ -4,12 +4,12 @@ import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
 /**
- * How many reservations a node keeps.
+ * The most reservations that a node keeps.
  * A reservation is a node's promise to `quorate init` to create a cluster with a given set of
- * initial members (founders). A reservation with a higher `ballot` supersedes it. `originOf` gives
- * the id of the cluster that it would create.
- * A node has several only if the plan changed during an unfinished `init`: a founder's disk was
- * wiped, or another backup was chosen.
+ * initial members, called founders. `originOf` gives the id of that cluster. As in Paxos, a
+ * reservation with a higher `ballot` supersedes earlier ones.
+ * A node has several reservations only if the plan changed during an unfinished `init`: a founder's
+ * disk was wiped, or another backup was chosen.
  */
 const RESERVATIONS_MAX = 16;
 
@@ -62,10 +62,12 @@ export function withReservation(
 }
 
 /**
- * Finds a reservation whose cluster one of `members` has already created. Null if there is none.
- * Normally only the latest reservation counts. An older one counts if the member that created its
- * cluster is also a founder in the latest one. Founders must have no data, and that member now has
- * some. So the latest reservation can never complete, and it is safe to follow the older one.
+ * Finds a reservation whose cluster has already been created by one of `members`. Null if there is
+ * none.
+ * Normally only the latest reservation counts. But suppose that a founder of the latest reservation
+ * has already created the cluster of an older reservation. That node now has data, and a founder
+ * must have none. So the latest reservation can never complete, and it is safe to follow the older
+ * reservation.
  */
 export function findStartedReservation(
   accepted: readonly Reservation[],

@@ -38,8 +38,8 @@ export interface WaitingNodeOptions extends RestoreDependencies {
   /** Whether this node may replace a silent member that has the same name. */
   readonly mayReplace: boolean;
   /**
-   * Present if `quorate recover` has sealed this node (set its data aside after a lost quorum).
-   * Such a node creates a cluster only by the recovery's plan, and never joins one.
+   * Present if this node is sealed, which means that `quorate recover` has set its data aside after
+   * a lost quorum. Such a node creates a cluster only by the recovery's plan, and never joins one.
    */
   readonly sealed?: Pick<SealedNode, "text" | "allows" | "upgradeHoldRows"> | undefined;
   readonly directory: WaitingDirectory;
@@ -61,9 +61,10 @@ const WAITING_FOR_RESTORE =
   "is being restored from a backup: if that was interrupted, run quorate init --from FILE again";
 
 /**
- * A node without data. It never votes and never creates a cluster by itself: it becomes a member
- * when `quorate init` makes it a founder (an initial member) of a new cluster, or when a leader
- * admits it (docs/internals/decisions/0029-founding-is-an-act.md).
+ * A node without data. It never votes and never creates a cluster by itself. It becomes a member in
+ * one of two ways. A leader may admit it to an existing cluster. Or `quorate init` may make it a
+ * founder, which is an initial member of a new cluster
+ * (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
@@ -254,9 +255,10 @@ export class WaitingNode {
   }
 
   /**
-   * Makes this node a founder of the cluster in `plan`. The cluster's unique id (its origin) is
-   * derived from the plan. Returns false if the plan is a restore and this node lacks the restored
-   * state. Starting with an empty log instead is unsafe, because the node could win an election.
+   * Makes this node a founder of the cluster in `plan`. The plan determines the origin, which
+   * uniquely identifies the new cluster. Returns false if the plan is a restore and this node lacks
+   * the restored state. Starting with an empty log instead is unsafe, because the node could win an
+   * election.
    */
   #createCluster(plan: Reservation): boolean {
     const { name, log, directory } = this.#options;

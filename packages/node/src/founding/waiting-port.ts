@@ -49,8 +49,8 @@ export interface WaitingPortOptions {
 
 /**
  * Serves the port of a node that is waiting for a cluster, usually because it has no data yet. It
- * answers status requests and the requests of `quorate recover` and `quorate init`, such as
- * `Found`, which creates ("founds") the cluster. It refuses all others.
+ * answers status requests and the requests of `quorate recover` and `quorate init`, and refuses all
+ * others. `Found`, as in "to found", is the request that creates the cluster.
  */
 export class WaitingPort {
   readonly #options: WaitingPortOptions;
@@ -73,8 +73,8 @@ export class WaitingPort {
     if (hello.advertiseAddress !== null) node.notePeerAddress(hello.advertiseAddress);
     return {
       type: "HelloRefused",
-      // The node does not really have too many connections. But this is the only refusal code after
-      // which peers of every release redial soon, instead of pausing for seconds.
+      // The node does not really have too many connections. The code is chosen so that peers redial
+      // soon, whichever Quorate release they run. After any other code, they may pause for seconds.
       code: "tooManyConnections",
       message: `the node ${name} at this address has no data yet`,
       remedy: "it joins by itself; quorate status shows what it is waiting for",

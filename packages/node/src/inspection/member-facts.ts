@@ -71,8 +71,8 @@ function membersFact({ configuration }: StoredLog): Fact {
 }
 
 /**
- * Reports the security flags. They are stored in the `peers` table, so a read-only `DurableFlags`
- * is used to decode them.
+ * Reports whether TLS and authentication are required. `DurableFlags` stores these flags in the
+ * `peers` table, so an instance that writes nothing is created here to decode them.
  */
 function securityFact({ peers }: StoredLog): Fact {
   const rows = new Map(peers);

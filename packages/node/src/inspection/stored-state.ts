@@ -110,9 +110,8 @@ async function loadSnapshot(
 }
 
 /**
- * Checks the header and the size of the snapshot that the log follows, if there is one. With
- * `onContent`, also reads its content and checks the hash.
- *
+ * Checks the header and the size of the snapshot that precedes the log, if there is one. With
+ * `onContent`, also reads the snapshot's content and checks its hash.
  * @throws StorageError `damaged` or `io`.
  */
 export async function checkSnapshot(

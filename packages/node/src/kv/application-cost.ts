@@ -29,8 +29,8 @@ type HashUse = "check" | "status";
 export type Stopwatch = Pick<Clock, "nowMs">;
 
 /**
- * Measures the cost, on this node, of the methods of the application (the user's own state
- * machine). The measurements affect only when the methods run, never their results.
+ * Measures what the application's methods cost on this node. The application is the user's own
+ * state machine. The measurements affect only when the methods run, never their results.
  */
 export class ApplicationCost {
   /** The total work measured so far. One unit of work is about 50 ns (see ports/work.ts). */

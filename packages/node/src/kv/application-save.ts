@@ -24,8 +24,8 @@ interface SaveHost {
 }
 
 /**
- * Reads the snapshot chunks from one call of `save` on the application (the user's state machine).
- * It requests new chunks only after the earlier ones have been taken.
+ * Reads the snapshot chunks from one call of `save` on the user's state machine, called the
+ * application. It requests new chunks only after the earlier ones have been taken.
  */
 export class ApplicationSave implements SavedChunks {
   readonly #iterator: ChunkIterator;

@@ -6,8 +6,8 @@ const TOKEN =
   /\/\/.*|\/\*[^]*?\*\/|(["'`])(?:\\[^]|(?!\1)[^\\])*\1|\.?\d(?:e[+-]|[\w.])*|[\p{ID_Continue}$]+|=>|\S/giu;
 
 /**
- * Matches a parameter whose default is a literal. It allows `!`, because minifiers write `false` as
- * `!1`.
+ * Matches a parameter whose default is a literal. `readParameters` has already reduced every number
+ * to `0` and every string to `""`. The pattern allows `!`, because minifiers write `false` as `!1`.
  */
 const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
 

@@ -88,8 +88,8 @@ export class ChangeHistory {
 
   /**
    * When `revision` was written, or null if that is unknown. Times are stored with changes, so a
-   * revision without a change has none. That applies to the first revision after a restore, and to
-   * revision 1 if an empty store was moved there to match etcd.
+   * revision without a change has no time. One such revision is the first after a restore. Another
+   * is revision 1, if an empty store was advanced from 0 to 1 because etcd starts there.
    */
   #timeOf(revision: number): number | null {
     const { versions } = this.#state;

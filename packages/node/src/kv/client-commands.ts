@@ -86,9 +86,9 @@ export class ClientCommands {
   }
 
   /**
-   * Looks up a principal's rights. Always null while the store's data format is below level 5.
-   * Rights would make the user the owner of new sessions and leases, and snapshots in older formats
-   * cannot record owners.
+   * Looks up a principal's rights. Returns null while the store's data format is below level 5,
+   * because snapshots in those formats cannot record who owns a session or lease. With null rights,
+   * new sessions and leases get no owner.
    */
   #resolveRights(principal: Principal | null): Rights | null {
     return hasFeature(this.#state, "access") ? this.#state.access.rightsOf(principal) : null;

@@ -20,11 +20,11 @@ type Fail = (
 ) => ApplicationError;
 
 /**
- * Wraps the application (the user's state machine), and is the store's only access to it. The
- * wrapper shares no memory with the application and validates what it returns. After a failure the
- * application is never called again, unless the failure was in a save for a backup.
- *
- * Every method throws {@link ApplicationError}.
+ * Wraps the user's state machine, which is called the application. The store reaches the
+ * application only through this wrapper. The wrapper shares no memory with the application and
+ * validates what it returns. After a failure the application is never called again, unless the
+ * failure was in a save for a backup.
+ * Methods report a failure of the application by throwing {@link ApplicationError}.
  */
 export class HostedApplication {
   /** The size of the application's state when it was last saved or loaded. */
@@ -81,10 +81,9 @@ export class HostedApplication {
   }
 
   /**
-   * Validates a command before it is proposed, and returns the bytes to propose. Only typed
-   * applications (those that declare named commands, instead of taking raw bytes) have a validator.
-   * For others, `command` is returned unchanged. The state is not read, so this may be called
-   * during a load.
+   * Validates a command before it is proposed, and returns the bytes to propose. Only an
+   * application that declares named commands has a validator. If the application takes raw bytes,
+   * `command` is returned unchanged. The state is not read, so this may be called during a load.
    */
   screen(command: Uint8Array): Uint8Array {
     const application = this.#application as {
@@ -264,16 +263,16 @@ export class HostedApplication {
 }
 
 /**
- * Whether to load the state with `loadChunks` instead of `load`. An application can have both
- * methods for two reasons: it streams its state but inherits a `load`, or it does not stream and
- * its `loadChunks` is unrelated. In that case `save` decides: a generator means that it streams.
+ * Whether to load the state with `loadChunks` instead of `load`. Some applications have both
+ * methods: a streaming application may inherit a `load`, and any other may have an unrelated method
+ * named `loadChunks`. An application with both counts as streaming if its `save` is a generator.
  */
 export function loadsChunks(application: object): application is StreamingApplication {
   const { save, load, loadChunks } = application as Record<string, unknown>;
   return loadChunks !== undefined && (load === undefined || types.isGeneratorFunction(save));
 }
 
-/** 16 hexadecimal digits, the length of the store's own hash. */
+/** Hashes `value` to 16 hexadecimal digits, the length of the store's own hash. */
 export function shortHash(value: Uint8Array | string): string {
   return hash("sha256", value).slice(0, 16);
 }

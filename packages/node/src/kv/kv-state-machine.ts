@@ -53,8 +53,9 @@ const HASH_VERSION = 1;
  */
 const WITH_APPLICATION = 0x80;
 /**
- * How many compacted changes are freed for each applied entry, and how many more for each change
- * that the entry makes. Freeing must outpace the writes, because a snapshot may be waiting for it.
+ * Compacted history is freed gradually. Each applied entry frees a fixed number of old changes,
+ * plus a few for each change that it makes. Freeing must outpace the writes, because a snapshot may
+ * be waiting for it.
  */
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
@@ -92,7 +93,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #splitWork = new SplitWork(this.#state, this.#createClientCommands);
   #isSnapshotOpen = false;
   #isLoading = false;
-  /** The state hash at the last `maintain` command, or null if that computed none. */
+  /**
+   * The state hash at the last `maintain` command, or null if that command computed none. Leaders
+   * propose `maintain` to expire leases, compact history and compare the members' state hashes.
+   */
   #lastCheck: StateCheck | null = null;
   /** The cluster time of the last `maintain` command. */
   #maintainedAtMs = 0;
@@ -164,8 +168,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { end } = state.versions.changes;
     const result = this.#applyCommand(entry);
     assert(!state.isStaging, "an entry has not made the writes that were staged for it");
-    // At store level (data format version) 1, as in release 0.1, the store keeps only the newest
-    // values.
+    // The store level is the version of the data format. Level 1, that of release 0.1, keeps only
+    // the newest values.
     if (!hasFeature(state, "mvcc") && state.revision > revision) {
       state.versions.compact(state.revision);
     }
@@ -429,8 +433,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Whether compacted values still count as history, because they have not been freed yet: a
-   * snapshot or a watch can pin them.
+   * Whether some compacted values have not been freed yet, and so still count as history. An open
+   * snapshot or a watch can delay freeing them.
    */
   get isSweepBehind(): boolean {
     const { changes, compactRevision } = this.#state.versions;

@@ -47,6 +47,10 @@ const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
  */
 export class WorkEstimate {
   readonly #state: KvState;
+  /**
+   * The estimate stops scanning keys to measure their values when the store's running total of work
+   * reaches this number.
+   */
   readonly #measureUntilWork: number;
   /** The revision that the transaction starts from. */
   #revision = 0;
@@ -64,7 +68,10 @@ export class WorkEstimate {
   #writtenBytes = 0;
   readonly #allowsLargeDeletes: boolean;
   #deleteWork = 0;
-  /** The work of the scans for conditions and deletes, if no limit stops them. */
+  /**
+   * The total cost of the range scans for conditions and deletes. Counted only if they are exempt
+   * from the limit on scanned keys.
+   */
   #unlimitedScanWork = 0;
 
   /**
@@ -171,7 +178,10 @@ export class WorkEstimate {
     );
   }
 
-  /** A scan that stops at the limit on scanned keys. */
+  /**
+   * Estimates a scan that stops at the limit on scanned keys. Adds the per-key cost to `#keyWork`,
+   * and returns the rest of the cost.
+   */
   #ofScan(extent: Extent, revision: number): number {
     const { keys, work } = this.#costOfScan(extent, revision, this.#keysLeft);
     this.#keysLeft -= keys;

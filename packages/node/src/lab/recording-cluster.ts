@@ -23,7 +23,7 @@ interface Trace {
 /**
  * A simulated cluster that records a run for the CLI to play back. The recording is a list of cues,
  * each of which is an injected fault or the nodes' latest trace rows. Elections use no pre-vote
- * (`plainElections`).
+ * (`plainElections`). If `missingRule` is given, the nodes deliberately ignore that rule of Raft.
  */
 export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;
@@ -40,7 +40,7 @@ export class RecordingCluster extends Cluster {
     this.#traces = traces;
   }
 
-  /** Returns the playback events recorded since the last call. */
+  /** Returns the cues recorded since the last call. */
   takeCues(): SimulatedCue[] {
     this.#readTraces();
     return this.#cues.splice(0);
@@ -62,8 +62,9 @@ export class RecordingCluster extends Cluster {
   }
 
   /**
-   * Makes node `id` start elections, and returns whether it won. A node may lose only because its
-   * term is behind, so it retries until its term exceeds every term from before this call.
+   * Makes node `id` start elections, and returns whether it won. An election can fail merely
+   * because the node's term is behind. So the node retries until it wins, or its term exceeds every
+   * term from before this call.
    */
   override campaign(id: NodeId): boolean {
     const highestTerm = Math.max(...this.ids.map((one) => this.core(one).currentTerm));

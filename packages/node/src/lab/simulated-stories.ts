@@ -14,8 +14,8 @@ import type { MissingRule } from "./replay/flawed-core.ts";
 import type { SimulatedCue } from "./replay/simulated-cue.ts";
 
 /**
- * The state of all nodes at one point of a story (a scripted teaching scenario). The CLI describes
- * and checks this state.
+ * The state of all nodes at one point of a story. A story is a scripted teaching scenario. The CLI
+ * describes and checks this state.
  */
 type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"> & {
   readonly isUp: boolean;

@@ -29,7 +29,7 @@ interface Dependencies {
   readonly clusterClock: ClusterClock;
   readonly disk: Pick<Disk, "logState">;
   readonly roster: Pick<Roster, "supportedLevel" | "anyServesEtcd">;
-  /** An operator's request not to raise the store level (data format version) automatically. */
+  /** An operator's request not to upgrade the store's data format automatically. */
   readonly hold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
 }
 
@@ -41,16 +41,17 @@ const CHECK_INTERVAL_MS = 250;
  */
 const TIMESTAMP_INTERVAL_MS = 1000;
 /**
- * Reading the clock costs more than applying a small entry, so it is read once per this many
- * entries.
+ * History is kept for a set time, so the current revision is regularly sampled together with the
+ * clock. Reading the clock costs more than applying a small entry, so a sample is taken only once
+ * per this many entries.
  */
 const SAMPLE_ENTRIES = 64;
 
 /**
  * A leader's background work, proposed through the log so that every member does the same. It
- * raises the store level (data format version) to the highest that all members support, expires
- * leases, compacts history, and has the members compare their state hashes. An idle cluster without
- * leases writes nothing.
+ * expires leases, compacts history, and has the members compare their state hashes. It also raises
+ * the store's `level`, which is its data format version, to the highest that all members support.
+ * An idle cluster without leases writes nothing.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #node: Dependencies;
@@ -125,9 +126,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     this.#node.clusterClock.onApplied(term);
-    // Members normally compare state hashes after the store's revision changes. Commands of the
-    // application (the user's state machine) do not change it, so request two checks explicitly:
-    // one computes the hashes, and the next compares them.
+    // Members normally compare state hashes after the store's revision changes. Commands for the
+    // user's own state machine leave the revision unchanged, so request two checks explicitly: one
+    // computes the hashes, and the next compares them.
     if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
       this.#applicationChecksLeft = 2;
       this.#lastApplicationCommandMs = this.#node.store.clusterTimeMs;
@@ -165,11 +166,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #upgrade({ origin, currentTerm }: RaftView): void {
     const { store, roster, hold } = this.#node;
     if (origin === null || this.#isProposing || hold?.isHeld === true) return;
-    // If an operator has put upgrades on hold, wait until this leader has applied its log. Until
-    // then, its store may look like that of a new cluster.
+    // An operator's hold on upgrades does not apply to a new cluster. A store may look new until
+    // this leader has applied its log, so wait for that.
     if ((hold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
-    // If the cluster has an origin (the unique id of its history), every member runs a release that
-    // supports level 2.
+    // `origin` is the unique id of the cluster's history. A cluster has one only if every member
+    // supports level 2, so that level is always safe here.
     const level = Math.max(2, roster.supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }

@@ -49,7 +49,10 @@ export class UnfitLeaderHandOver {
     };
   }
 
-  /** Cheap enough to call after every step. */
+  /**
+   * Schedules a transfer attempt if this node leads but cannot serve clients. It is cheap enough to
+   * call after every step of the Raft core.
+   */
   check(): void {
     if (this.#timer !== null || !this.#shouldHandOver()) return;
     this.#timer = this.#node.clock.after(ATTEMPT_INTERVAL_MS, () => {

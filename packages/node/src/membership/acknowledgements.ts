@@ -55,7 +55,10 @@ export class Acknowledgements {
     }
   }
 
-  /** Returns null for a message of an earlier term. */
+  /**
+   * Raises the peer's recorded term and indexes, and returns its record. Returns null, and changes
+   * nothing, if `term` is older than the recorded term.
+   */
   #advance(id: NodeId, term: number, index: number, commit: number): Writable<Acknowledged> | null {
     const record = this.#getOrCreate(id);
     if (term < record.term) return null;
@@ -77,9 +80,9 @@ export class Acknowledgements {
 
 /**
  * Describes the durable state that a member has lost, or returns null. It compares the member's
- * current term, vote and log position (`now`) with what the member acknowledged earlier (`before`).
- * If the term is the same, every acknowledged entry must still be there. If the term is later, only
- * the committed entries must be, because a new leader may have removed the others (Raft §5.3).
+ * current term, vote and log position with what the member acknowledged earlier. If the term is the
+ * same, every acknowledged entry must still be there. If the term is later, only the committed
+ * entries must be, because a new leader may have removed the others (Raft §5.3).
  */
 export function describeLoss(before: Acknowledged, now: Standing): string | null {
   if (now.term < before.term) return `it had reached term ${before.term}, and is in ${now.term}`;

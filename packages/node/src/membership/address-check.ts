@@ -32,10 +32,10 @@ export interface AddressCheckInput {
 }
 
 /**
- * Validates an address before it is proposed. An address where nothing responds can be accepted for
- * a new member, which may be started later, and with `force` also for a member that is moving. An
- * address where another server responds is always refused: that server would receive messages meant
- * for this member.
+ * Validates an address before it is proposed. If nothing responds there, the address can still be
+ * accepted for a new member, which may be started later. For a member that is moving, that needs
+ * `force`. If another server responds there, the address is always refused: that server would
+ * receive messages meant for this member.
  */
 export function checkAddress(newAddress: NewAddress, input: AddressCheckInput): AddressCheckResult {
   const { answer, known, force, hasOrigin } = input;

@@ -42,8 +42,8 @@ export class CopyCheck {
   }
 
   /**
-   * Whether the sender of a hello has lost data. It has if its `standing` (its reported term, vote
-   * and log position) is behind what it acknowledged earlier.
+   * Whether the sender of a hello has lost data. The hello's `standing` reports the sender's term,
+   * vote and log position. Data was lost if these are behind what the sender acknowledged earlier.
    */
   showsDataLoss({ from, standing }: Hello): boolean {
     return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
@@ -57,8 +57,8 @@ export class CopyCheck {
   }
 
   /**
-   * Checks a hello that has a member's incarnation (data directory id), but not the recorded boot
-   * id. The sender has either restarted or runs on a copy.
+   * Checks a hello that comes from a member's known data directory, but has a new boot id. Each
+   * process has its own boot id, so the sender has either restarted or runs on a copy.
    */
   async check(hello: Hello): Promise<HelloRefused | null> {
     const { transport, clock } = this.#node;

@@ -48,8 +48,8 @@ export class ForkCheck {
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
     const revision = findForkRevision(store, peer);
-    // A peer with another origin (cluster identity) is left to `Admission`, which refuses it with a
-    // more accurate reason.
+    // A peer with a different `origin` belongs to another cluster, or to this one from before or
+    // after a restore. Leave it to `Admission`, which refuses it with a more accurate reason.
     if (revision === null || peer.origin !== driver.view().origin?.id) return null;
     const fork = `${peer.from} continues differently after revision ${revision}`;
     this.#stopIfSuperseded(peer, `${fork}, and this node has reached ${store.revision}`);

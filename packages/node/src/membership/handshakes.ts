@@ -18,15 +18,15 @@ import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /**
- * The most peers that a hello (handshake message) to a client lists. A client normally recognizes
- * its cluster by the origin, the unique id of the cluster's history. It needs the peers only while
- * it knows no origin.
+ * The most peers that a hello message lists in a handshake with a client. A client normally
+ * recognizes its cluster by the origin, which is the unique id of the cluster's history. The client
+ * needs the list of peers only while it knows no origin.
  */
 const PEERS_FOR_CLIENTS_MAX = 16;
 /**
- * A hello also lists epochs: one marker for each leader, by which two histories can be compared.
- * With this many epochs, it omits the peers, so that it fits in a frame. A cluster that has had so
- * many leaders has an origin.
+ * A hello also lists epochs. An epoch marks one leader's part of the history, so that two histories
+ * can be compared. With this many epochs, the hello omits the peers in order to fit in a frame.
+ * Clients do not need the peers then, because a cluster that has had so many leaders has an origin.
  */
 const OMIT_PEERS_AT_EPOCH_COUNT = 32;
 
@@ -37,8 +37,8 @@ interface HandshakeCallbacks {
    */
   readonly onReplaced: (replacement: Replacement) => void;
   /**
-   * Called if this node is on the losing side of a fork: a peer's committed history ("lineage")
-   * lacks changes that this node has applied, and the peer's side has a leader.
+   * Called if this node is on the losing side of a fork: a peer's committed history lacks changes
+   * that this node has applied, and the peer's side has a leader.
    */
   readonly onContradicted: (evidence: string) => void;
 }
@@ -87,9 +87,9 @@ export class Handshakes {
    */
   #isReportedRetired = false;
   /**
-   * A new node with an empty log adopts the lineage of the first leader that sends it entries. This
-   * turns false once the node is seen to have entries or a lineage, so that later messages skip the
-   * check.
+   * A lineage identifies the cluster history that a node belongs to. A new node with an empty log
+   * adopts the lineage of the first leader that sends it entries. This flag turns false once the
+   * node is seen to have entries or a lineage, so that later messages skip the check.
    */
   #mayAdoptLineage = true;
   #isClusterSuperseded = false;
@@ -132,8 +132,8 @@ export class Handshakes {
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;
     // An excluded node still dials its peers, so that it finds out when it has been removed from
-    // the cluster. But they must not admit it. So it omits its incarnation (the id of its data
-    // directory), which makes peers of every release refuse it.
+    // the cluster. But they must not admit it. So it omits `incarnation`, the id of its data
+    // directory. Peers of every release refuse such a hello.
     if (exclusion !== null) return { ...hello, incarnation: null };
     return trimToFit({
       ...hello,

@@ -67,14 +67,15 @@ export class JoinHandler {
   }
 
   /**
-   * Removes an abandoned replacement learner. This happens when a member's volume is mounted late:
-   * the node first joins as an empty replacement, and then returns as the original member.
+   * Removes a learner that was added to replace a member, but is no longer needed. Such a learner
+   * is left behind when a member's volume is mounted late: the node first joins as an empty
+   * replacement, and then returns as the original member.
    */
   #removeAbandoned(): void {
     const { configuration } = this.#node.driver.view();
-    // Whether the original `member` is back, so that `learner` is no longer needed. A provisional
-    // learner (one that no operator has confirmed) is then always removed. Any other is removed
-    // only if `member` has the same address.
+    // Whether the original `member` is back, so that `learner` is no longer needed. That is enough
+    // to remove a provisional learner, which no operator has confirmed. Any other learner must also
+    // have the same address as `member`.
     const makesRedundant = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||
@@ -126,7 +127,10 @@ export class JoinHandler {
     return this.#checkAutoPromotion(id, `promote ${id}`) ?? { kind: "promote", id };
   }
 
-  /** Null if `id` may get a vote automatically. `command` is how an operator gives it one. */
+  /**
+   * Returns why `id` may not become a voter automatically, or null if it may. `command` is the
+   * `quorate member` subcommand that the message suggests to the operator.
+   */
   #checkAutoPromotion(id: NodeId, command: string): Blocker | null {
     const risk = checkPromotionRisk(id, this.#node.driver.view().configuration, (one) =>
       this.#isSilent(one),

@@ -34,8 +34,8 @@ export type MembersOutcome =
 
 interface Precondition {
   /**
-   * For an automatic change: a function that returns why the change must stop, or null if it may
-   * proceed. For an operator's request, there is no function.
+   * Set only for an automatic change; null for an operator's request. The function returns why the
+   * change must stop, or null if the change may proceed.
    */
   readonly obstacle: (() => string | null) | null;
 }
@@ -64,9 +64,9 @@ export class Membership {
   /**
    * Changes the membership, and calls `done` once, now or later.
    * Pass `obstacle` only for a change that the cluster makes automatically. If it returns a reason
-   * before a replacement's second step, the replacement is abandoned. A member that automatically
-   * replaced another is provisional until an operator confirms it, so an automatic change leaves it
-   * provisional.
+   * before a replacement's second step, the replacement is abandoned.
+   * An automatic replacement can be an accident, as when a host boots without its data volume. The
+   * new member therefore stays "provisional" until an operator confirms it.
    */
   change(
     changeRequest: ChangeMembersRequest,

@@ -28,10 +28,10 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * Do not add to this list. Released versions refuse a hello (handshake message) with more than 16
- * capabilities, and two places are needed for `bulk` and `tls`, which a connection may append.
- * Instead, announce a new request by raising `REQUEST_LEVEL`, and a new log command by raising the
- * store level (data format version).
+ * The capabilities that a node announces in its handshake message, the hello. Do not add to this
+ * list. Released versions refuse a hello with more than 16 capabilities, and a connection may
+ * append two more, `bulk` and `tls`. Instead, announce a new request by raising `REQUEST_LEVEL`.
+ * Announce a new log command by raising `NEWEST_LEVEL`, the newest data format version.
  */
 const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   ORIGIN_CAPABILITY,
@@ -53,13 +53,13 @@ const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
 /** What the sender of a hello has learned from its handshakes. */
 export interface HelloSender {
   /**
-   * The origin (unique id of a cluster's history) that the sender adopted when it joined with an
-   * empty log, or null.
+   * The origin that the sender adopted when it joined with an empty log, or null. An origin is the
+   * unique id of a cluster's history.
    */
   readonly joinedOriginId: OriginId | null;
   /**
-   * Nodes whose incarnation (data directory id) the sender knows and announces in the hello. Null
-   * if it announces none.
+   * The nodes that the sender knows and announces in its hello, each with the id of its data
+   * directory. Null if it announces none.
    */
   readonly acquaintances: readonly Founder[] | null;
 }

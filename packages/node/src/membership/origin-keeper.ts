@@ -15,8 +15,8 @@ export interface OriginKeeperOptions {
   readonly incarnation: Incarnation;
   readonly random: Random;
   /**
-   * The handshake message that a member sent on this node's current connection to it, or null if
-   * there is none.
+   * The handshake message that member `id` sent over this node's current outbound connection. Null
+   * if there is no such message.
    */
   readonly outboundHelloOf: (
     id: NodeId,
@@ -28,8 +28,9 @@ export interface OriginKeeperOptions {
 }
 
 /**
- * Makes the leader propose an origin if the cluster has none. An origin is a random id for the
- * cluster's history, plus its `founders`: the members at that time, with their data directory ids.
+ * Makes the leader propose an origin if the cluster has none. An origin holds a random id for the
+ * cluster's history. It also lists the `founders`, who are the members when it is proposed, with
+ * their data directory ids.
  * Early builds of version 0.1 do not know origins. They would drop the origin when they take a
  * snapshot or lead a membership change. So the leader waits until every member is connected and has
  * declared support for origins.
@@ -64,8 +65,8 @@ export class OriginKeeper implements DriverObserver {
       founders.push({ id, incarnation: memberIncarnation });
       existingOriginId ??= hello?.origin ?? null;
     }
-    // Reuse the origin id if a member still has one. That member was down while all the others were
-    // downgraded to an early 0.1 build and lost the origin.
+    // A cluster loses its origin if its members are downgraded to an early 0.1 build. A member that
+    // was down during that time still has the old origin id, so reuse that id.
     return { id: existingOriginId ?? randomOriginId(this.#options.random), founders };
   }
 }

@@ -58,9 +58,10 @@ export class Participation {
 
   /**
    * Checks a peer's reply to our hello, which states what this node once acknowledged to that peer.
-   * If this node's term, vote or log is now behind that, it has lost data, and excludes itself. The
-   * peer cannot decide this. A virtual machine restored from a memory snapshot keeps its boot id,
-   * so the peer could not tell our outdated hello from a delayed one.
+   * If this node's term, vote or log is now behind that, it has lost data, and excludes itself.
+   * The peer cannot make this check. A hello with outdated values may just have been delayed. The
+   * boot id does not settle that, because a virtual machine keeps its boot id when it is restored
+   * from a memory snapshot.
    */
   checkReply({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);

@@ -12,7 +12,8 @@ import { majorityOf } from "../raft/index.ts";
 
 /**
  * Why `id` must not become a voter automatically, or null if it may. A quorum must remain even if
- * every provisional voter is lost and no unresponsive voter returns.
+ * every provisional voter is lost and no unresponsive voter returns. Provisional members in
+ * `staging` count as voters, because they are about to be promoted.
  */
 export function checkPromotionRisk(
   id: NodeId,

@@ -31,11 +31,11 @@ export interface NodeDirectory extends Storage {
   /** Durable when `done` is called. */
   rememberPeer(id: NodeId, peerBoot: PeerBoot, done: () => void): void;
   /**
-   * From now on, releases that do not support this store level (data format version) refuse to open
-   * the directory.
+   * Raises the directory's required store level, which is its data format version. From now on,
+   * releases that do not support `level` refuse to open the directory.
    */
   requireStoreLevel(level: number): void;
-  /** The highest level that was ever required. */
+  /** The highest level that was ever passed to `requireStoreLevel`. */
   readonly requiredLevel: number;
   state(): "ok" | "full";
   /** The exhausted resource that storage is waiting for, or null. */
@@ -68,7 +68,7 @@ export interface NodeEnvironment {
   readonly etcdUrl?: string | undefined;
   /** How long an idle client session lasts. Default: ten minutes. */
   readonly sessionTtlMs?: number | undefined;
-  /** Absent without `http-listen`. */
+  /** Collects metrics. Absent without `http-listen`. */
   readonly meter?: Meter | undefined;
 }
 

@@ -14,8 +14,8 @@ import type { LiveView } from "../raft/index.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * The highest store level (data format version) that each member supports. Null for a disconnected
- * member.
+ * The highest store level that each member supports, or null for a disconnected member. A store
+ * level is a version of the data format.
  */
 export type MemberLevels = ReadonlyMap<NodeId, number | null>;
 
@@ -36,7 +36,10 @@ export class Roster {
     return addressIn(configuration, id) ?? this.#startupAddressOf(id);
   }
 
-  /** Connects this node to every other member whose address is known. */
+  /**
+   * Connects this node to every other member whose address is known. In `told`, the transport also
+   * gets each peer's address from this node's startup options.
+   */
   connect(view: LiveView, retired: readonly NodeId[]): void {
     const { identity, security, transport } = this.#node;
     const peers = allMembers(view.configuration).flatMap((id) => {
@@ -47,6 +50,10 @@ export class Roster {
     transport.setPeers(peers, retired);
   }
 
+  /**
+   * The highest store level that each member supports. A peer reports its level in the Hello with
+   * which it answers when this node dials it.
+   */
   levels(): MemberLevels {
     const { identity, transport } = this.#node;
     return new Map(
@@ -68,7 +75,8 @@ export class Roster {
 
   /**
    * Whether any member serves etcd's API. Null if unknown: no connected member does, but some are
-   * disconnected.
+   * disconnected. A peer reports its etcd URL in the Hello that it sends when it dials this node.
+   * `callOf` returns that Hello.
    */
   anyServesEtcd(): boolean | null {
     const { etcdUrl, transport } = this.#node;

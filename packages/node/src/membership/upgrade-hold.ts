@@ -6,9 +6,9 @@ import type { NodeEnvironment } from "./replica.ts";
 import type { Roster } from "./roster.ts";
 
 /**
- * The id of the fake peer under which an {@link UpgradeHold} is persisted in the table of peers.
- * The row's `bootNumber` stores the held level. No real node can have this id, so earlier releases
- * ignore the row.
+ * An {@link UpgradeHold} is persisted in the table of peers, as a fake peer with this id. The row's
+ * `bootNumber` stores the data format version that the hold blocks. No real node can have this id,
+ * so earlier releases ignore the row.
  */
 const HOLD_ROW = "(hold)";
 
@@ -17,11 +17,11 @@ interface Dependencies extends NodeEnvironment {
 }
 
 /**
- * An upgrade hold keeps the store at its current level (data format version) until an operator
- * finishes the upgrade (decision 45).
+ * An upgrade hold keeps the store at its current data format version until an operator finishes the
+ * upgrade (decision 45). That version is called the store's level.
  * The hold cannot be a log entry, because the previous release must be able to apply the whole log.
- * Instead members tell each other about it in their handshakes (`Hello`), and each persists it. A
- * hold names the level that it blocks, and ends once the operator has raised the store to that
+ * Instead members tell each other about the hold in their `Hello` handshakes, and each persists it.
+ * A hold names the level that it blocks, and ends once the operator has raised the store to that
  * level.
  */
 export class UpgradeHold {
@@ -38,17 +38,18 @@ export class UpgradeHold {
 
   get isHeld(): boolean {
     const { store, config } = this.#node;
-    // A new cluster is never held, so it must be told apart from an upgraded one. A new store
-    // starts at level 1, and may stay at level 2 while an initial member is down. But a store from
-    // release 0.1 is also at level 2. That release has no `auto-join`, so level 2 counts as new
-    // only if `auto-join` is set.
+    // A hold applies only to an upgraded cluster, never to a new one. Level 1 means a new store.
+    // Level 2 is ambiguous: a new store may stay there while an initial member is down, but a store
+    // from release 0.1 is also at level 2. That release has no `auto-join`, so level 2 counts as
+    // new only if `auto-join` is set.
     const isNew = store.level <= (config.autoJoin ? 2 : 1);
     return !isNew && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
   }
 
   /**
-   * The level that the store will reach without an operator. A request that needs a higher level
-   * than the current one waits for the upgrade only if this level is enough.
+   * The level that the store will reach without an operator. A request may need a higher level than
+   * the store has now. Such a request waits for the automatic upgrade only if it needs no more than
+   * the level returned here.
    */
   get expectedLevel(): StoreLevel {
     return this.isHeld ? this.#node.store.level : this.#node.roster.supportedLevel();

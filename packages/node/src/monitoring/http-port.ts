@@ -30,7 +30,10 @@ export interface HttpPortOptions {
   readonly log: Log;
 }
 
-/** A read-only HTTP port that anyone may reach, so it bounds what a connection can cost. */
+/**
+ * A read-only HTTP server. Anyone may connect to it, so it limits the number of connections, their
+ * lifetime and the size of their headers.
+ */
 export class HttpPort implements Listener {
   host = "";
   port = 0;
@@ -101,8 +104,8 @@ export class HttpPort implements Listener {
   }
 
   /**
-   * Picks from the remote host with the most connections: its oldest socket that awaits no reply,
-   * or else its oldest socket.
+   * Picks a socket of the remote host that has the most connections. Prefers the oldest socket for
+   * which no reply is being built. If there is none, picks that host's oldest socket.
    */
   #pickSocketToEvict(): Socket | undefined {
     const byHost = Map.groupBy(this.#sockets, ([, { source }]) => source);

@@ -4,6 +4,7 @@ import type { StateMetric } from "./state-metrics.ts";
 
 type Member = NodeStatus & Pick<MonitoredNode, "proposals">;
 
+/** Builds the function that reads a metric with one value for each peer. */
 const perPeer =
   (read: (peer: PeerStatus, status: Member) => number | boolean | null): StateMetric<Member>[2] =>
   (status) =>

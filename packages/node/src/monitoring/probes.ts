@@ -78,8 +78,7 @@ export class Probes {
 
   /**
    * Runs a linearizable read. Concurrent probes share one read, so that reads cannot pile up on a
-   * node that does not catch up. If the cluster runs in slow motion (`slow`), the deadline is
-   * longer.
+   * node that does not catch up. The deadline is longer if the cluster runs in slow motion.
    */
   #read(node: MonitoredNode, slow: boolean): Promise<Failure> {
     const waitMs = pacedMs(READ_DEADLINE_MS, slow);

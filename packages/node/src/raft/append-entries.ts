@@ -54,7 +54,10 @@ function isWellFormed(state: RaftState, request: AppendEntries): boolean {
   return term <= request.term;
 }
 
-/** The consistency check. Compacted entries are committed, and therefore the same everywhere. */
+/**
+ * Raft's log consistency check. It always passes if the previous entry has been compacted away,
+ * because such an entry is committed, and so matches the leader's.
+ */
 function prevEntryMatches(state: RaftState, request: AppendEntries): boolean {
   if (request.prevLogIndex < state.log.firstIndex - 1) return true;
   return state.log.termAt(request.prevLogIndex) === request.prevLogTerm;
@@ -77,10 +80,10 @@ function storeNewEntries(state: RaftState, request: AppendEntries): void {
 /**
  * A heartbeat is acknowledged at once, up to what is already durable, so that it never waits for
  * the disk. An append is acknowledged once its entries are durable.
- *
- * Entries stay in memory at least until they are applied. So a follower that is far behind in
- * applying acknowledges fewer entries than it has, which is always safe. The leader's in-flight
- * window then fills, and the reply to a later heartbeat opens it again.
+ * Entries stay in memory at least until they are applied. To limit that memory, a follower that is
+ * far behind in applying acknowledges fewer entries than it has, which is always safe. The leader
+ * stops sending when too many entries are unacknowledged. It resumes when a later heartbeat reply
+ * acknowledges them.
  */
 function acknowledge(
   state: RaftState,

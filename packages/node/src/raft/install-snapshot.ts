@@ -89,9 +89,9 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
 }
 
 /**
- * The state at `index` is in a durable snapshot, so the log up to there is compacted. It keeps
- * trailing entries, so that slightly lagging followers need no snapshot, and entries that are not
- * yet durable on this server.
+ * Compacts the log after a snapshot at `index` has become durable. If `keepsTrailing`, the last
+ * entries that the snapshot covers stay, so that slightly lagging followers need no snapshot.
+ * Entries that are not yet durable on this server always stay.
  */
 export function compactLog(
   state: RaftState,

@@ -18,9 +18,9 @@ export function checkState(core: RaftCore, view: RaftView = core.view()): void {
 }
 
 /**
- * Checks the invariants that relate an earlier and a later state of one process. One of them
- * concerns the vote floor: the position where a server's log ended before it was damaged, which is
- * only ever set at startup.
+ * Checks the invariants that relate an earlier and a later state of one process.
+ * If a server finds its log damaged at startup, `voteFloor` records where the log used to end. It
+ * must never be set after startup.
  */
 export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.currentTerm >= before.currentTerm, "currentTerm decreased (Raft §5.1)");
@@ -57,9 +57,9 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
 }
 
 /**
- * Checks that committed membership is never undone. The configuration is not rolled back, removed
- * servers stay in `retired`, and the origin (the unique id of the cluster's history) does not
- * change.
+ * Checks that committed membership is never undone. The configuration is not rolled back, and
+ * removed servers stay in `retired`. Nor may `origin` change, which is the unique id of the
+ * cluster's history.
  */
 function checkMembersTransition(before: RaftView, after: RaftView): void {
   const keepsOrigin = before.origin === null || before.origin.id === after.origin?.id;
@@ -73,6 +73,7 @@ function checkMembersTransition(before: RaftView, after: RaftView): void {
   assert(!hasRejoined, "a removed server's id is no longer retired");
 }
 
+/** Checks that the member lists are consistent. `staging` lists the learners that await promotion. */
 function checkMembers(view: RaftView): void {
   const { voters, votersOutgoing, learners, staging, retired } = view.configuration;
   assert(view.configurationIndex <= view.lastLogIndex, "configurationIndex exceeds lastLogIndex");

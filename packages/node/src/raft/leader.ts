@@ -45,13 +45,12 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Whether this is a leader that has lost contact with a majority, but stays leader. That happens
- * only with `plainElections`, which turns off CheckQuorum to match the Raft paper. Its clients are
- * told that there is no leader.
- * There are two exceptions, in which the leader does step down:
- * - With lease reads, because its followers would otherwise refuse to vote for another server.
- * - When an old trace is replayed. Only then is `revision`, the version of the core's behavior,
- * below 3.
+ * Whether this is a leader that has lost contact with a majority, but stays leader. Such a leader
+ * tells its clients that there is no leader. This happens only with `plainElections`, which turns
+ * off CheckQuorum to match the Raft paper. Even then, the leader steps down in two cases:
+ * - Lease reads are on. Its followers would otherwise refuse to vote for another server.
+ * - `revision` is below 3. This number versions the core's behavior, and is that low only when a
+ * trace from an old release is replayed.
  */
 export function isLeaderWithoutQuorum(state: RaftState): boolean {
   const { leader, config, revision } = state;

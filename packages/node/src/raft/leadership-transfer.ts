@@ -75,8 +75,8 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
 /**
  * Picks a transfer target among the recently active voters. Prefers those that have every committed
  * entry, because they could win an election now. Of these, it takes the voter with the fewest
- * timed-out transfers, since a timeout suggests a stalled disk or a damaged log. Otherwise, and in
- * a tie, the longest matching log decides.
+ * timed-out transfers, since a timeout suggests a stalled disk or a damaged log. In a tie, or if no
+ * voter has every committed entry, it takes the voter with the highest `matchIndex`.
  */
 function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
   const active = [...leader.progress.values()]

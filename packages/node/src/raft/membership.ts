@@ -6,8 +6,8 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./raft-state.ts";
 
 /**
- * The most catch-up rounds that a staging learner (one that awaits automatic promotion) may take.
- * After that, the leader cancels its promotion (Diss. §4.2.1).
+ * A staging learner is one that awaits automatic promotion. The leader cancels that promotion after
+ * this many catch-up rounds (Diss. §4.2.1).
  */
 const CATCH_UP_ROUNDS_MAX = 10;
 
@@ -24,9 +24,10 @@ export interface ConfigurationTarget {
   readonly staging: readonly NodeId[];
   readonly addresses: readonly MemberAddress[];
   /**
-   * The members that joined automatically and are confirmed as permanent. Without confirmation, one
-   * that replaced another member is only provisional, because it may have booted without its data
-   * volume. Default: as in the current configuration.
+   * The members that joined automatically and are confirmed as permanent. A node that starts
+   * without data can automatically replace an earlier member. Its data volume may merely not be
+   * mounted, so the replacement is provisional until it is listed here. Default: as in the current
+   * configuration.
    */
   readonly confirmed?: readonly NodeId[];
 }
@@ -282,9 +283,9 @@ function appendConfiguration(
 
 /**
  * One tick of a learner's catch-up. A round ends when the learner has every entry that the leader
- * had when the round began. If the round took at most an election timeout, the learner is promoted.
- * The promotion is refused while another membership change runs, so such a round also resets the
- * round count. Otherwise the wait alone could use up `CATCH_UP_ROUNDS_MAX`.
+ * had when the round began. If the round took at most an election timeout, the leader tries to
+ * promote the learner, and resets the round count. The reset matters if another membership change
+ * blocks the promotion: the learner would otherwise reach `CATCH_UP_ROUNDS_MAX` just by waiting.
  */
 function tickStaging(state: RaftState, progress: Progress): void {
   const { catchUp } = progress;

@@ -16,7 +16,7 @@ export interface HardState {
   readonly votedFor: NodeId | null;
   /**
    * The commit index when this state was written. It never exceeds the last entry on disk. It may
-   * be stale, because a new commit index alone does not cause a write.
+   * be stale, because a new commit index alone does not cause an immediate write.
    */
   readonly commitIndex: LogIndex;
 }
@@ -39,9 +39,9 @@ export interface RecoveredState {
   readonly entries: readonly LogEntry[];
   /**
    * The id of the log's last entry before corruption truncated the log; null if the log is intact.
-   * This server may have acknowledged the entries that it lost. So until its log is at least that
-   * up to date again, it does not campaign, and votes only for candidates whose logs are. This
-   * keeps the election restriction of Raft §5.4.1.
+   * This server may have acknowledged the entries that it lost. So until its log has caught up with
+   * that entry, it does not campaign. Meanwhile it votes only for candidates whose logs are at
+   * least as up to date as that entry. This keeps the election restriction of Raft §5.4.1.
    */
   readonly voteFloor: EntryId | null;
 }
@@ -130,7 +130,10 @@ export interface Output {
   readonly readStates: readonly ReadState[];
   /** Reads to retry, because the leader has changed, is unknown or is stuck. */
   readonly abortedReads: readonly RequestId[];
-  /** Make the received snapshot the state machine's state before anything else is applied. */
+  /**
+   * A snapshot that was received from the leader. Load it into the state machine before applying
+   * anything else.
+   */
   readonly installed: SnapshotPoint | null;
   /** Chunks to store. Then call `snapshotChunkStored`, or `snapshotReceived` for the last one. */
   readonly snapshotChunks: readonly SnapshotChunk[];

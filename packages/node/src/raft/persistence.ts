@@ -30,7 +30,9 @@ export interface PersistenceImage {
   /** Ticks for which a newer commit index has been waiting to be written. */
   readonly commitPointLagTicks: number;
   readonly nextSequence: number;
+  /** The snapshot that the next batch will make the current one, if any. */
   readonly snapshot: SnapshotSwitch | null;
+  /** See {@link Persistence.clearVoteFloor}. */
   readonly clearsVoteFloor: boolean;
 }
 

@@ -44,8 +44,8 @@ export class Progress {
   nextIndex: LogIndex;
   state: "probe" | "replicate" | "snapshot" = "probe";
   /**
-   * In `probe`: entries are in flight. No more are sent until a reply, even to a heartbeat,
-   * arrives.
+   * In `probe`: entries are in flight. No more are sent until a reply arrives. A reply to a
+   * heartbeat counts too.
    */
   probeSent = false;
   /** Ticks since the follower last replied, or since replication to it began. */
@@ -189,8 +189,9 @@ export class Progress {
   }
 
   /**
-   * Raises `matchIndex`, and resets `doubtedFromRound`. A delayed rejection of the newly matched
-   * entries would not prove a lost log, because the follower may have sent it before storing them.
+   * Raises `matchIndex`, and resets `doubtedFromRound`. The follower may have rejected the newly
+   * matched entries before it stored them. If that rejection arrives late, it must not be taken as
+   * proof of a lost log.
    */
   #raiseMatch(index: LogIndex): void {
     if (index <= this.matchIndex) return;

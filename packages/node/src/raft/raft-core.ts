@@ -104,8 +104,8 @@ export interface RaftView {
   /** Index of the configuration's entry. */
   readonly configurationIndex: LogIndex;
   /**
-   * The cluster's origin (the unique id of its history), once it is known to be committed;
-   * otherwise null.
+   * The record that uniquely identifies this cluster's history. Null until it is known to be
+   * committed.
    */
   readonly origin: Origin | null;
   /** Last index of the newest snapshot; 0: there is none. */
@@ -227,8 +227,8 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Proposes the cluster's origin (the unique id of its history), which can be set only once. Every
-   * member must run a release that supports origins.
+   * Proposes the origin record, which uniquely identifies this cluster's history. It can be set
+   * only once, and every member must run a release that supports it.
    */
   mintOrigin(origin: Origin): ChangeResult {
     return mintOrigin(this.#state, origin);
@@ -260,7 +260,10 @@ export class RaftCore implements LiveView {
     return wouldCompact(this.#state, index);
   }
 
-  /** The bytes before `nextOffset` of `chunk`'s snapshot are stored. */
+  /**
+   * Reports that the snapshot to which `chunk` belongs is stored up to, but not including, byte
+   * `nextOffset`.
+   */
   snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {
     acknowledgeChunk(this.#state, { ...chunk, nextOffset });
   }
@@ -453,12 +456,15 @@ export class RaftCore implements LiveView {
     return captureImage(this.#state);
   }
 
-  /** For a replay: resumes from the image of a core that had the same entries. */
+  /**
+   * Restores the state that {@link image} captured, in order to replay a trace. This core must have
+   * the same log entries as the captured one.
+   */
   load(image: CoreImage): void {
     loadImage(this.#state, image);
   }
 
-  /** Reports the reasons for its decisions in elections to `observer`. */
+  /** Sets the observer that is told the reasons for this core's election decisions. */
   observe(observer: Observer): void {
     this.#state.observer = observer;
   }
@@ -468,7 +474,7 @@ export class RaftCore implements LiveView {
     return this.#state.log.entryAt(index);
   }
 
-  /** The size of the entries after the one at `index`; 0 if the log lacks that one. */
+  /** The total size of the entries after `index`. 0 if the log has no entry at `index`. */
   bytesAfter(index: LogIndex): number {
     return this.#state.log.bytesAfter(index, this.lastLogIndex);
   }
@@ -556,7 +562,8 @@ export class RaftCore implements LiveView {
 
   #takeCommitted(): LogEntry[] {
     const state = this.#state;
-    // A snapshot in this output comes first. The driver pauses applying while it loads it.
+    // If this output installs a snapshot, the driver must load it before any later entry. The
+    // driver pauses applying during the load.
     const isBlocked = state.applyingIsPaused || state.outbox.installed !== null;
     if (isBlocked || state.lastApplied === state.commitIndex) return [];
     const fromIndex = state.lastApplied + 1;

@@ -151,7 +151,7 @@ export class RaftLog {
     return from;
   }
 
-  /** Whether a log that ends at `last` is at least as complete as this one (Raft §5.4.1). */
+  /** Whether another log, which ends at `last`, is at least as up to date as this one (Raft §5.4.1). */
   isUpToDate(last: EntryId): boolean {
     return isAsUpToDate(last, { index: this.lastIndex, term: this.lastTerm });
   }

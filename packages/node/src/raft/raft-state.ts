@@ -38,7 +38,7 @@ export interface ReadRound {
 
 /** State that only a leader has, reinitialized after each election (Raft Figure 2). */
 export interface LeaderState {
-  /** Every server that is sent the log, sorted by id. */
+  /** The replication progress of each server that receives the log, sorted by id. */
   progress: Map<NodeId, Progress>;
   /**
    * The index of the no-op entry that begins this term. Reads and membership changes need it to be
@@ -137,8 +137,8 @@ export class RaftState {
   // Volatile state on candidates and pre-candidates: each voter's reply.
   votes: Map<NodeId, boolean> = new Map();
   /**
-   * The leader requested this election, so voters may vote even though they heard from it recently
-   * (Diss. §3.10).
+   * Whether the leader requested this election, to transfer leadership. Voters may then vote even
+   * though they have recently heard from that leader (Diss. §3.10).
    */
   campaignIsTransfer = false;
 
@@ -246,7 +246,10 @@ export class RaftState {
     return entry;
   }
 
-  /** Replaces what the log holds from `entries[0].index` on by the leader's entries. */
+  /**
+   * Writes the leader's `entries` into the log, replacing any existing entries at or after
+   * `entries[0].index`.
+   */
   replaceEntries(entries: readonly LogEntry[]): void {
     const first = entries[0];
     if (first === undefined) return;

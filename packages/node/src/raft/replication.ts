@@ -58,8 +58,8 @@ function chooseLogOrSnapshot(state: RaftState, progress: Progress): void {
     return;
   }
   progress.awaitSnapshot();
-  // A removed server is sent no snapshot, even though it then cannot learn of its removal from the
-  // log.
+  // `departedTicks` is null unless the server was removed from the cluster. A removed server is
+  // sent no snapshot, even though it then cannot learn of its removal from the log.
   if (progress.departedTicks === null) state.outbox.snapshotsToSend.push(progress.id);
 }
 

@@ -74,8 +74,9 @@ function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refu
 
 /**
  * Whether a leader's lease may rely on this voter withholding its vote (Diss. §6.4.1).
- * {@link ignoresCandidate} covers only requests from a later term. But the voter may already be in
- * the request's term, having learned of it from a reply that arrived before the request.
+ * {@link ignoresCandidate} is not enough, because it covers only requests from a later term.
+ * Another server's reply may have moved this voter to the candidate's term before the vote request
+ * arrived.
  */
 function isBoundByLease(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
   return state.config.leaseReads && !leadershipTransfer && hasRecentLeader(state);

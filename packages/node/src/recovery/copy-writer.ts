@@ -31,9 +31,9 @@ export interface CopyWriterOptions {
 }
 
 /**
- * Writes a surviving node's copy of its data for a recovery. The node is sealed: it has left its
- * old cluster and set its data aside. Its whole log is applied to a new store, which is saved as a
- * backup file. Entries not known to be committed are included, because the lost leader may have
+ * Writes a backup of a surviving node's data for a recovery. The node is sealed: it has left its
+ * old cluster and set its data aside. Its whole log is applied to a new store, which is saved as
+ * the backup file. Entries not known to be committed are included, because the lost leader may have
  * acknowledged them.
  */
 export class CopyWriter {
@@ -127,7 +127,10 @@ export class CopyWriter {
     throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${expectedLastIndex}`);
   }
 
-  /** Returns the leader's time at the last change of users or roles, or null if there is none. */
+  /**
+   * Applies the entries after the snapshot. Returns the leader's time at the last change of users
+   * or roles, or null if the log has no such change.
+   */
   async #applyAll(
     store: KvStateMachine,
     { snapshot, entries }: RecoveredState,

@@ -67,19 +67,19 @@ export class SealedNode {
   }
 
   /**
-   * The stored records of the `hold-upgrades` setting, which keeps the old data format until an
-   * operator finishes the upgrade. The new cluster must inherit them, even if the members that had
-   * the setting are lost.
+   * The stored records of the `hold-upgrades` setting. That setting keeps the old data format until
+   * an operator finishes the upgrade. The new cluster must inherit these records, even if the
+   * members that had the setting are lost.
    */
   get upgradeHoldRows(): PeerRows {
     return this.#options.sealedData.seal.hold ?? [];
   }
 
   /**
-   * Whether the node may accept this reservation (a promise to be an initial member of a new
-   * cluster). The new cluster must be restored from a backup, because an empty cluster must never
-   * replace the node's data. Its initial members (`founders`) must be exactly the survivors in the
-   * recovery plan.
+   * Whether the node may accept this reservation. A reservation is a promise to be one of the
+   * `founders`, the initial members of a new cluster. The new cluster must be restored from a
+   * backup, because an empty cluster must never replace the node's data. The `founders` must be
+   * exactly the survivors in the recovery plan.
    */
   allows({ founders, restore }: Reservation): boolean {
     const names = this.#options.sealedData.seal.plan.survivors.map(({ name }) => name);

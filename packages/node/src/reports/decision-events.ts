@@ -18,8 +18,8 @@ type Reason = Transition | FollowReason;
 /**
  * Emits an event for each decision of the Raft core, such as a vote or a role change. The core
  * announces its reason just before it acts, so the reason is saved until the new state is visible.
- * One step of the driver may contain many decisions. Each is therefore reported before the next
- * message or decision changes the state again.
+ * The core may make many decisions between two calls of `onStep`. Each decision is therefore
+ * reported before the next message or decision changes the state again.
  */
 export class DecisionEvents implements Observer {
   /**

@@ -15,7 +15,8 @@ const RETRY_GROWTH = 0.125;
 export interface LogFileOptions {
   readonly path: string;
   /**
-   * A file that reaches this size is rotated to `<path>.1` at a line boundary, replacing that file.
+   * When the log reaches this size, it is rotated to `<path>.1` at a line boundary. Any existing
+   * `<path>.1` is replaced.
    */
   readonly maxBytes: number | null;
 }

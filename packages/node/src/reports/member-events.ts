@@ -2,7 +2,10 @@ import type { Configuration, NodeId } from "@quorate/wire";
 import type { RaftView, LiveView } from "../raft/index.ts";
 import type { EventDraft } from "./event-text.ts";
 
-/** The membership events between two steps, as seen by `nodeId` (Raft §6). */
+/**
+ * The membership events that `nodeId` reports when its Raft state changes from `before` to `after`
+ * (Raft §6).
+ */
 export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView): EventDraft[] {
   const events: EventDraft[] = [];
   const hasChanged = before.configurationIndex !== after.configurationIndex;
@@ -16,8 +19,8 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
 }
 
 /**
- * Whether the new configuration only adds the cluster's origin (the unique id of its history), and
- * changes no member.
+ * Whether the new configuration only adds `origin`, and changes no member. The origin is the unique
+ * id of the cluster's history.
  */
 function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
   const getsOrigin = before.origin === undefined && after.origin !== undefined;
@@ -35,8 +38,9 @@ export function retiredEvent(index: number): EventDraft {
 }
 
 /**
- * A member is not reachable at `expected`, its configured address. `address` is where it was found;
- * null if it connects to this node but cannot be reached at any address.
+ * The warning that a member is not reachable at its configured address, `expected`.
+ * @param address Where the member was found instead. Null if the member connects to this node, but
+ * cannot be reached at any address.
  */
 export function addressMismatchEvent(
   peer: NodeId,
@@ -78,7 +82,8 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
 }
 
 /**
- * `n1 n2 n3`, or `n1 n2 n3 to n1 n2 n4, non-voting n5` for a joint configuration with a learner.
+ * Formats a configuration's members, such as `n1 n2 n3`. A joint configuration with a learner gives
+ * `n1 n2 n3 to n1 n2 n4, non-voting n5`.
  */
 export function memberText({ voters, votersOutgoing, learners }: Configuration): string {
   const from = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;

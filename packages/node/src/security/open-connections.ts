@@ -52,8 +52,8 @@ export class OpenConnections {
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   /**
    * The next time at which a CA certificate becomes valid or expires. All connections are rechecked
-   * then. A CA can have several certificates, so a chain may switch at that time to a certificate
-   * that is revoked.
+   * then, because a CA can have several certificates. From that time on, a connection's chain may
+   * depend on a different certificate of its CA, and that certificate may be revoked.
    */
   #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;

@@ -48,7 +48,7 @@ export async function readTlsFiles(source: TlsSource): Promise<[TlsFile, ...TlsF
   return [first, ...rest];
 }
 
-/** A text that changes whenever one of the files is written, replaced or removed. */
+/** Returns a string that changes whenever one of the files is written, replaced or removed. */
 export async function readFilesFingerprint(source: TlsSource): Promise<string> {
   const fingerprints = filesOf(source).map(({ path }) =>
     stat(path).then(

@@ -122,7 +122,10 @@ export class TlsMaterial {
     this.#timer = this.#pollAfter(POLL_MS);
   }
 
-  /** A new object after each change. It holds the private key: never log it. */
+  /**
+   * The credentials in use. Each change creates a new object. It holds the private key, so never
+   * log it.
+   */
   get current(): TlsCredentials {
     return this.#loaded.credentials;
   }

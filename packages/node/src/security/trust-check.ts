@@ -38,7 +38,10 @@ export class TrustCheck {
     ]);
   }
 
-  /** `chain` is DER, from the leaf upwards. The other side chose it, so every link is verified. */
+  /**
+   * Whether `chain` is trusted. It holds DER certificates, from the leaf upwards. The other side
+   * supplied them, so each signature on the way to a trusted CA is verified.
+   */
   accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
     const untilMs = this.nextChangeMs(nowMs);
     if (untilMs !== this.#cache.untilMs) this.#cache = { untilMs, isCaTrusted: new Map() };
@@ -89,9 +92,9 @@ export class TrustCheck {
   }
 
   /**
-   * A revocation list belongs to the issuer if it has both the issuer's name and its signature,
-   * because two CAs may share a name or a key. If no list has both, a list with either one counts,
-   * so that a revocation is never missed.
+   * Whether one of the issuer's revocation lists contains the certificate. Two CAs may share a name
+   * or a key, so a list must have both the issuer's name and its signature. If no list has both, a
+   * list with either one counts, so that a revocation is never missed.
    */
   #isRevoked(certificate: X509Certificate, issuer: X509Certificate): boolean {
     const hasSerial = (list: RevocationList): boolean => list.hasSerialOf(certificate);

@@ -40,8 +40,8 @@ export interface WaitingDependencies {
   readonly monitor?: OpenMonitor | null;
   readonly etcd?: OpenEtcd | null;
   /**
-   * Present if `quorate recover` has sealed this node (stopped it and frozen its log), and the node
-   * waits for the recovery to finish.
+   * Present while this node waits for a recovery to finish. `quorate recover` has then sealed the
+   * node: it has left its old cluster, and its log is frozen.
    */
   readonly sealed?: SealedNode;
   readonly signal?: AbortSignal | undefined;
@@ -128,9 +128,9 @@ function createPortSecurity(
 }
 
 /**
- * Waits for a recovery to end, if `quorate recover` has sealed (frozen) this node's data.
- * Afterwards the node is a member of the recovered cluster, or of the old cluster if the recovery
- * was cancelled. Returns the configuration to continue with.
+ * If `quorate recover` has sealed this node, waits for that recovery to end. Afterwards the node is
+ * a member of the recovered cluster, or of the old cluster if the recovery was cancelled. Returns
+ * the configuration to continue with.
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitRecovery(

@@ -51,7 +51,7 @@ export interface ListenByNameOptions {
 }
 
 /**
- * Creates a listener on the real (not simulated) network for one of a node's ports.
+ * Creates a listener for one of a node's ports. It uses the real network, never the simulator's.
  * @param setting `host:port`, or only a port, in which case the host of `listenAddress` is used.
  * @param members returns the members that are known besides those in `initialCluster`.
  */

@@ -60,8 +60,8 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
     storageBytes: directory.sizeBytes(),
-    // `hold.isHeld` means that a format upgrade waits for an operator to finish it. An interrupted
-    // attempt to finish it can leave the data directory requiring a newer format than the store
+    // `hold.isHeld` means that a data format upgrade waits for `quorate finish-upgrade`. If that
+    // command was interrupted, the data directory may already require a newer format than the store
     // uses. The node then cannot be downgraded, so report the directory's format.
     format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
     newestFormat: formatOf(NEWEST_LEVEL),

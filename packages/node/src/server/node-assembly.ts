@@ -532,8 +532,8 @@ export class NodeAssembly implements ServiceDependencies {
   }
 
   /**
-   * Keeps releases that do not support the store level (data format version) from opening the
-   * directory or receiving the log.
+   * The store level is the version of the data format. This keeps releases that do not support the
+   * current level from opening the directory or receiving the log.
    */
   #enforceStoreLevel(): void {
     this.directory.requireStoreLevel(this.store.level);
@@ -560,8 +560,8 @@ export class NodeAssembly implements ServiceDependencies {
   }
 
   /**
-   * Creates the observer that gives the cluster its origin (a unique id, plus the initial members)
-   * if it has none yet.
+   * Creates the observer that proposes the cluster's origin if there is none yet. The origin is a
+   * record of a unique id and the initial members.
    */
   #createOriginKeeper(): OriginKeeper {
     const { nodeId, incarnation } = this.identity;

@@ -29,8 +29,10 @@ export class NoNameYetError extends ConfigError {}
 
 /**
  * Fills in the node's name and addresses, which the settings may omit with `auto-join`. The name
- * comes from the data directory: from its data, or from the seal, which is the record left by an
- * unfinished `quorate recover`. Failing that, this machine is looked up in `initial-cluster`.
+ * comes from the first of these sources that is available:
+ * 1. The node's data in the data directory.
+ * 2. The seal, a record that an unfinished `quorate recover` leaves in that directory.
+ * 3. The entry of `initial-cluster` that matches this machine.
  * @throws ConfigError if no member is this machine, or several are.
  * @throws StorageError if the directory has data that cannot be read.
  */

@@ -10,8 +10,10 @@ export const EXIT = {
   stopped: 0,
   configuration: 2,
   /**
-   * The directory or the port is in use, or the directory belongs to another node, or to a cluster
-   * that a restore or recovery has superseded.
+   * One of these conflicts:
+   * - The data directory or the port is in use.
+   * - The directory belongs to another node.
+   * - The directory belongs to a cluster that a restore or recovery has replaced.
    */
   conflict: 9,
   /** A broken invariant, a failed application, or an unexpected exception. */
@@ -94,7 +96,10 @@ export class SignalHandler {
   readonly #terminals: readonly number[] = STANDARD_STREAMS.filter((stream) => isatty(stream));
   #server: Pick<QuorateServer, "stop"> | null = null;
   #isStopping = false;
-  /** A signal that PID 1 of a container received before the server had started. */
+  /**
+   * A stop signal that arrived before the server had started. It is handled later only if this
+   * process is PID 1 of a container.
+   */
   #pendingSignal: NodeJS.Signals | null = null;
 
   /**
@@ -155,8 +160,8 @@ export class SignalHandler {
   }
 
   #reload(signal: (typeof RELOAD_SIGNALS)[number]): void {
-    // SIGHUP means "stop" if the terminal was closed, which shows as a stream that is no longer a
-    // TTY.
+    // SIGHUP is also sent when the terminal is closed, and then it means "stop". In that case, a
+    // stream that was a TTY at startup no longer is one.
     if (signal === "SIGHUP" && this.#terminals.some((stream) => !isatty(stream))) {
       this.#stop(signal);
       return;

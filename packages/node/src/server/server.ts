@@ -82,9 +82,9 @@ export interface ServerDependencies {
    */
   readonly onReplaced?: (error: Error) => void;
   /**
-   * Called once the server has stopped because `quorate recover` has sealed it (frozen its log for
-   * a recovery). The handler must call {@link startServer} again, and that call resolves after the
-   * recovery. Without this handler, the server refuses to be sealed.
+   * Called once the server has stopped because `quorate recover` has sealed it. Sealing freezes the
+   * server's log for the recovery. The handler must call {@link startServer} again, and that call
+   * resolves after the recovery. Without this handler, the server refuses to be sealed.
    */
   readonly onSealed?: () => void;
   /** Called when a peer refuses a connection from this server. */
@@ -146,8 +146,8 @@ export async function startServer(
 
 /**
  * Waits for any recovery to end and, with `autoJoin`, for the node to become a member. Then loads
- * the data directory and starts serving. The wait ends with `covered` if a volume is mounted over
- * the data directory, and the function then starts over.
+ * the data directory and starts serving. If a volume is mounted over the data directory during the
+ * wait, `awaitMembership` returns "covered", and this function starts over.
  */
 async function openAndServe(
   given: NodeConfig,
@@ -426,8 +426,8 @@ export class QuorateServer {
   }
 
   /**
-   * The Raft core's most recent inputs and outputs as lines of a recording, and the data
-   * directory's unique id (`incarnation`).
+   * Returns the Raft core's most recent inputs and outputs, as the `lines` of a recording.
+   * `incarnation` is the data directory's unique id.
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
     return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };

@@ -76,8 +76,9 @@ function isEligible(node: ServiceDependencies, target: MoveLeaderRequest["target
 }
 
 /**
- * Enables the newest store level (data format version), if every member is connected and supports
- * it.
+ * Enables the newest store level, if every member is connected and supports it. A store level is
+ * the internal version of the cluster's data format. The reply converts levels to the format
+ * numbers that operators see.
  */
 export function finishUpgrade(
   node: ServiceDependencies,

@@ -34,8 +34,8 @@ const PAGE_BYTES: number = 4 * 1024 * 1024;
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
   /**
-   * Lets a keep-alive be answered once it is committed, if a slow entry ahead of it delays its
-   * application.
+   * A slow entry can delay the applying of the keep-alives behind it. This answers such keep-alives
+   * as soon as they are committed.
    */
   readonly earlyRenewals: EarlyRenewals;
   readonly #node: ServiceDependencies;

@@ -57,8 +57,8 @@ type Reply = (reply: ClientReply) => void;
 export class NodeService {
   readonly access: AccessControl;
   /**
-   * Reports whether this member is stuck (not applying committed entries). Front ends must end
-   * their watches while it is.
+   * Reports whether this member has stopped applying committed entries. While that lasts, front
+   * ends must end their watches.
    */
   readonly progress: ProgressMonitor;
   /**

@@ -16,9 +16,9 @@ import type { Seal, SealStore } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 
 /**
- * A member reports the end of its log as term runs (stretches of entries with the same term), at
- * most this many. A recovery needs only the terms of uncommitted entries, and those entries rarely
- * span more than two terms.
+ * The most term runs that a member reports for the end of its log. A term run is a stretch of
+ * entries with the same term. A recovery needs only the terms of uncommitted entries, and those
+ * entries rarely span more than two terms.
  */
 const TERM_RUNS_MAX = 64;
 

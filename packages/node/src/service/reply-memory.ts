@@ -14,9 +14,9 @@ import { isEssential, traitsOf } from "./request-traits.ts";
  */
 const SMALL_BYTES = 2048;
 /**
- * Throttles application commands (commands for a user-defined state machine) whose replies exceed
- * the memory reserved for them: applying pauses for 1 ms per this many excess bytes. The throttle
- * is active only while unread replies fill at least a quarter of the memory budget.
+ * A command for a user-defined state machine may get a reply that exceeds the memory reserved for
+ * it. The leader then pauses applying entries, for 1 ms per this many excess bytes. It does so only
+ * while unread replies fill at least a quarter of the memory budget.
  */
 const PACED_BYTES_PER_MS = 32 * 1024;
 
@@ -35,8 +35,8 @@ interface Allocation {
   readonly isEssential: boolean;
   readonly isReadOnly: boolean;
   /**
-   * A temporary account in the memory budget. It is opened on demand if the front end (the API
-   * server that received the request) supplied no `memory`.
+   * A temporary account in the memory budget. It is opened on demand if the API server that
+   * received the request supplied no `memory`.
    */
   account: Account | null;
   reservation: Reservation | null;
@@ -104,10 +104,10 @@ export class ReplyMemory {
     return (result) => {
       const refusal = "type" in result ? this.#chargeExcess(allocation, result) : null;
       const { account } = allocation;
-      // The front end takes over charging for the reply. If it supplied `memory`, it does so at
-      // once. Otherwise it does so in a promise callback, so keep the temporary account open until
-      // then. If it closed now, all the replies of this event loop iteration would pile up
-      // uncounted.
+      // From here on, the API server charges for the reply. If that server supplied `memory`, it
+      // charges at once. Otherwise it charges in a promise callback, so keep the temporary account
+      // open until then. If the account closed now, all the replies of this event loop iteration
+      // would pile up uncounted.
       if (account === null) allocation.reservation?.release();
       else void Promise.resolve().then(() => close(account));
       done(refusal ?? result);

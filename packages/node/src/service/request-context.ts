@@ -36,16 +36,17 @@ export interface RequestContext {
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
   /**
-   * The caller's account in the node's memory budget. The service reserves memory there for the
-   * reply to a write. As soon as the front end gets that reply, it must charge the reply's memory
-   * to the account. Default: a temporary account of the caller's user, which is closed in a
+   * The caller's account in the node's memory budget. While a write is in progress, the service
+   * reserves memory there for its reply. As soon as the front end gets the reply, it must charge
+   * the reply's memory to the account.
+   * If absent, the service opens a temporary account for the caller's user, and closes it in a
    * microtask after the reply.
    */
   readonly memory?: CallerMemory;
   /**
    * Receives the leader's list of epochs when a request is forwarded. An epoch is one leader's time
-   * in office, and clients compare epochs to detect a restored cluster. This node's own list may
-   * not yet have the epoch of the leader's reply.
+   * in office, and clients compare epochs to detect a restored cluster. The leader's list is needed
+   * because its reply may come from an epoch that this node does not know yet.
    */
   onLineage(update: HistoryUpdate): void;
   /**

@@ -84,9 +84,9 @@ export class RequestRouter {
     Upload: (_request, done) => done(this.#alreadyInitialized()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
-    // Only a sealed node, one that `quorate recover` has stopped, serves ReadCopy. This node is a
-    // running member, perhaps because a concurrent recovery has just finished. The code `stopping`
-    // makes the caller check the node's state again.
+    // A node serves ReadCopy only while it is sealed, which means that `quorate recover` has
+    // stopped it. This node is a running member, perhaps because a concurrent recovery has just
+    // finished. The code `stopping` makes the caller check the node's state again.
     ReadCopy: (_request, done) =>
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),

@@ -62,9 +62,9 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       return await openOnce(directory, options);
     } catch (error) {
       if (!(error instanceof StorageError && error.code === "locked")) throw error;
-      // A process that has the directory open listens on its lock socket. If none does, two
-      // concurrent opens may have blocked each other with SQLite read locks, and both failed. So
-      // retry.
+      // The database is locked. A process that has the directory open also listens on the
+      // directory's lock socket. If nobody listens there, two concurrent opens may have blocked
+      // each other with SQLite read locks, so that both failed. Retry in that case.
       const isLast = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
       if (isLast) throw await lockedError(directory);
       await sleep(randomInt(LOCK_RETRY_MAX_MS));

@@ -185,8 +185,9 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * The store level (version of the command set) that a release must support to open this
-   * directory, including an increase that is not durable yet.
+   * The store level that a release must support to open this directory. A store level is a version
+   * of the set of log commands. If the level was just raised, this returns the new level even
+   * before it is durable.
    */
   get requiredLevel(): number {
     return this.#requiredLevel;

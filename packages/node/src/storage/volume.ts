@@ -123,7 +123,8 @@ export class DataVolume implements Volume {
       measureFileSystem(this.#disk.folder),
     ]);
     if (log === null) return null;
-    // A missing folder will be created in the data directory.
+    // If the snapshot folder is missing, it will be created in the data directory, on the log's
+    // file system.
     const { id, ...space } = folder ?? log;
     if (id !== log.id && log.freeBytes < Infinity) return { ...space, logFreeBytes: log.freeBytes };
     return space.freeBytes < Infinity ? space : null;

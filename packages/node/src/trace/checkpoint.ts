@@ -8,12 +8,14 @@ import { assert } from "../raft/index.ts";
 export interface SavedCheckpoint {
   /** The Raft core's entire state, except its log entries. */
   readonly image: CoreImage;
+  /** The terms of the entries, run-length encoded. */
   readonly terms: readonly TermRun[];
   /**
    * One little-endian 32-bit integer per entry, which encodes its kind and length (see
    * `contentOf`). The array is deflated and base64-encoded.
    */
   readonly contents: string;
+  /** The index and the encoded content of each configuration entry. */
   readonly configurations: readonly (readonly [LogIndex, string])[];
 }
 
@@ -30,8 +32,8 @@ export class Checkpoint {
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
   /**
-   * Committed entries never change, so what the `previous` checkpoint recorded about them is
-   * copied. Reading them all again would be slow, because a log may have millions of entries.
+   * Copies the records of committed entries from the `previous` checkpoint, because those entries
+   * never change. Reading them from the log again would be slow: it may have millions of entries.
    */
   constructor(core: RaftCore, previous: Checkpoint | null) {
     const { firstLogIndex: firstIndex, lastLogIndex, commitIndex } = core.view();

@@ -30,10 +30,10 @@ export interface TraceLine {
 
 /**
  * A stretch of the trace. It starts with a checkpoint of the Raft core's state, so it can be
- * replayed on its own.
+ * replayed on its own. Its rows are stored in one flat array of values, called cells.
  */
 interface Segment {
-  /** Number of cells (the values that make up trace rows) in all earlier segments. */
+  /** The number of cells in all earlier segments. */
   readonly start: number;
   readonly checkpoint: Checkpoint;
   readonly cells: Cells;

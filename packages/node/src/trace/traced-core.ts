@@ -17,7 +17,8 @@ import { RaftCore } from "../raft/index.ts";
 
 /**
  * Receives the trace of a Raft core. A trace is a sequence of rows, such as `"peerDown", "n2"`.
- * Their values (cells) are appended to one flat array, with `END` after each row.
+ * Each value in a row is called a cell. The cells are appended to one flat array, with `END` after
+ * each row.
  */
 export interface TraceSink {
   readonly cells: Cells;
@@ -32,13 +33,16 @@ export interface TraceSink {
   /** Called when the core has entered a new term, or has become the leader. */
   electionSeen?(): void;
   /**
-   * Called after a batch of quiet ticks was recorded. An idle node does not wake for every tick,
-   * and passes the skipped ("quiet") ticks to the core later.
+   * Called after a batch of quiet ticks was recorded. Quiet ticks are those that an idle node
+   * sleeps through, and passes to the core later.
    */
   afterQuietTicks?(): void;
 }
 
-/** A Raft core that records every input, output and random number (as a `dice` row), in order. */
+/**
+ * A Raft core that records every input, output and random number, in order. The rows for random
+ * numbers have the kind `dice`.
+ */
 export class TracedCore extends RaftCore {
   readonly #sink: TraceSink;
   #recordedRole: Role = "follower";
@@ -132,6 +136,7 @@ export class TracedCore extends RaftCore {
     return this.#recordResult(super.changeMembers(target, options));
   }
 
+  /** Proposes the origin, which is the log's record of the cluster's unique id and initial members. */
   override mintOrigin(origin: Origin): ChangeResult {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("mintOrigin", JSON.stringify(origin), END);

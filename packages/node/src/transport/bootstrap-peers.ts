@@ -1,8 +1,8 @@
 import type { Founder, Hello, HelloRefused, Incarnation, NodeId } from "@quorate/wire";
 
 /**
- * The maximum number of nodes tracked. The list is sent in the `acquaintances` field of the Hello
- * handshake message, where this many fit even with ids of the maximum length.
+ * The maximum number of nodes tracked. Their list is sent in the `acquaintances` field of the Hello
+ * handshake message. This many nodes fit in a Hello, even if every id has the maximum length.
  */
 const KNOWN_PEERS_MAX = 24;
 
@@ -11,9 +11,9 @@ const KNOWN_PEERS_MAX = 24;
  * At first, members know each other only by id and address. If an address is wrong, "n2" may be one
  * node to n1 and a different node to n3. Each connection looks correct, but n1 and n3 could then
  * both win a majority (Raft §5.2).
- * So members exchange the incarnation (the unique id of the data directory) that they know for each
- * node id. Two nodes that disagree reject each other. This is needed only until the cluster has
- * committed a unique id for itself.
+ * Every data directory has a unique id, called its incarnation. Members tell each other which
+ * incarnation they know for each node id, and two nodes that disagree reject each other. This is
+ * needed only until the cluster has committed a unique id for itself.
  */
 export class BootstrapPeers {
   readonly #self: NodeId;

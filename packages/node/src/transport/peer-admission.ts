@@ -7,7 +7,10 @@ import { describeCopy } from "./copy-refusal.ts";
 import type { OwnLineage } from "./succession.ts";
 import { checkSuccession } from "./succession.ts";
 
-/** Identifies the data directory and process start with which a peer was last admitted. */
+/**
+ * Identifies one run of a peer: the data directory that it uses, and which start of its process
+ * this is.
+ */
 export interface PeerBoot {
   /** The unique id of the peer's data directory. */
   readonly incarnation: string;
@@ -65,10 +68,10 @@ export class Admission {
   }
 
   /**
-   * The origin of the cluster that this node joined; null for an initial member. It is stored
-   * outside the log, because a joining node receives the log from the beginning, and the origin is
-   * recorded only in a later entry. Until that entry arrives, its log would look like that of a
-   * separately bootstrapped cluster.
+   * The origin of the cluster that this node joined; null for an initial member. A joining node
+   * receives the log from the beginning, but only a later entry records the origin. Until that
+   * entry arrives, the node's log looks like that of a separately bootstrapped cluster. So this
+   * value is stored outside the log.
    */
   get joinedOriginId(): OriginId | null {
     return this.lastBootOf(this.#rules.nodeId)?.incarnation ?? null;
@@ -225,9 +228,9 @@ export class Admission {
     }
     const boot: PeerBoot = { incarnation, bootNumber: bootNumber ?? 0, bootId };
     const lastAdmitted = this.lastBootOf(from);
-    // The origin also lists the data directory of each initial member, so check that too. If this
-    // node joined while an initial member was down, it has never admitted that member, and has no
-    // other record of its directory.
+    // The cluster's origin record lists the data directory of each initial member, in `founders`.
+    // Check that list too: an initial member may have been down ever since this node joined, and
+    // this node then has no other record of its directory.
     const initialMember = this.#rules.members().origin?.founders.find(({ id }) => id === from);
     if (initialMember !== undefined && initialMember.incarnation !== incarnation) {
       return this.#wrongDirectoryRefusal(hello);

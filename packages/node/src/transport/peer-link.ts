@@ -65,7 +65,10 @@ export interface PeerLinkOptions {
  */
 const QUICK_REDIALS = 3;
 
-/** Messages held until the connection is up: as many as a snapshot transfer has in flight. */
+/**
+ * The most messages that are held until the connection is up. This equals the number that a
+ * snapshot transfer has in flight.
+ */
 const HELD_MAX = 2;
 
 /** Maximum number of dial errors that are remembered in order not to report them twice. */
@@ -172,8 +175,9 @@ export class PeerLink {
   }
 
   /**
-   * Called when an inbound connection from the peer was admitted. `isNewAddress`: it advertised an
-   * address that has not been tried. A connection to an earlier process of the peer is closed.
+   * Called when an inbound connection from the peer was admitted. `isNewAddress` says whether the
+   * peer advertised an address that has not been tried. If this link is still connected to an
+   * earlier process of the peer, that connection is closed.
    */
   onAdmitted(isNewAddress: boolean): void {
     const connection = this.#connection;
@@ -277,9 +281,9 @@ export class PeerLink {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && excludesDialer(error.refusal)) {
           // The peer has banned this node for running on a copied data directory. The ban does not
-          // apply if the two nodes' histories have diverged, which the peer judges by the epochs
-          // (leadership history) in our Hello. So if our epochs changed during the dial, redial
-          // with the new ones.
+          // apply if the two nodes' histories have diverged. The peer judges that by the `epochs`
+          // in our Hello, which are random ids that successive leaders committed. So if our epochs
+          // changed during the dial, redial with the new ones.
           if (sentHello.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#attempt === attempt) this.dialNow();
             return;

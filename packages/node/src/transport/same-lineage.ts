@@ -41,7 +41,10 @@ export interface OwnLog {
   readonly isEmpty: boolean;
   /** False while entries that were lost to corruption have not been replicated again. */
   readonly isWhole: boolean;
-  /** The store's feature level (data format version). Absent if it is below 3. */
+  /**
+   * The store's feature level, which determines the commands that its log may contain. Absent if it
+   * is below 3.
+   */
   readonly level?: number;
 }
 
@@ -128,7 +131,7 @@ export function checkNewMember(localLog: Omit<OwnLog, "joined">, hello: Hello): 
   const { clusterId, configuration, origin } = localLog;
   const { from, softwareVersion } = hello;
   // The server is already a member, and is only changing its address. Its identity is checked
-  // elsewhere, by the id of its data directory (its incarnation).
+  // elsewhere, by its incarnation, which is the id of its data directory.
   if (membersIn(configuration).includes(from)) return null;
   const isSameLineage = origin !== null && hello.origin === origin.id;
   if (!isSameLineage && (hello.isEmpty !== true || hello.origin !== undefined)) {

@@ -27,7 +27,7 @@ import type { PeerAddresses } from "./address-candidates.ts";
 export interface PeerAddress {
   readonly id: NodeId;
   readonly address: string;
-  /** The address that this node was told for the peer in its startup options, if any. */
+  /** The peer's address according to this node's startup options, if they give one. */
   readonly told?: string | null;
 }
 
@@ -298,10 +298,7 @@ export class TcpTransport implements Transport {
     return this.#peers.get(id)?.link.remoteHello ?? null;
   }
 
-  /**
-   * The Hello that `id` sent when it called (dialed) this node. Null if there is no inbound
-   * connection.
-   */
+  /** The Hello that `id` sent when it dialed this node. Null if there is no inbound connection. */
   callOf(id: NodeId): Hello | null {
     return this.#inbound.helloOf(id);
   }
@@ -320,9 +317,10 @@ export class TcpTransport implements Transport {
 
   /**
    * The state of the link to `id`. A node that runs on a copied or outdated data directory is
-   * banned from Raft. If this node is banned, pass the refusal that said so as `exclusion`: it is
-   * reported in place of the link's own refusal. If the peer refuses only because it is banned
-   * itself, no refusal is reported here, since the peer's status shows that.
+   * banned from Raft. If the peer refuses only because it is banned itself, no refusal is reported
+   * here, since the peer's status shows that.
+   * @param exclusion The refusal that banned this node, if any. It is reported in place of the
+   * link's own refusal.
    */
   contact(id: NodeId, exclusion: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.link;

@@ -24,8 +24,8 @@ const ROLLBACK_MS = 2500;
 export interface FaultTargets {
   readonly cluster: Deployment;
   /**
-   * Every simulated cluster. When a fault starts an unrelated ("foreign") cluster at a member's
-   * address, that cluster is appended.
+   * Every simulated cluster. A fault may start a foreign cluster, which is an unrelated cluster at
+   * a member's address. Foreign clusters are appended to this list.
    */
   readonly deployments: Deployment[];
   readonly programs: readonly SimProgram[];
@@ -192,8 +192,8 @@ export class ApplicationFaults {
       this.#testbed.coverage.add("clustersRestored");
       onReplaced();
     } else if (cluster.lineage.firstEpochRevision < Infinity) {
-      // Back up only once a leader has logged an epoch (a random id for its leadership). Before
-      // that, a client cannot always detect a restore (decision 0017).
+      // Each leader writes a random id to the log, called an epoch. Back up only after the first
+      // epoch: before it, a client cannot always detect a restore (decision 0017).
       this.#backups.push(cluster.backUp());
     }
     this.#startAll();

@@ -114,7 +114,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   await checkSpecialCluster(testbed);
 }
 
-/** Some runs end with a situation that needs a cluster of its own. */
+/** Ends the run with one randomly chosen scenario that needs a cluster of its own. */
 async function checkSpecialCluster(testbed: Testbed): Promise<void> {
   if (testbed.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
     await checkTightBudget(testbed);
@@ -154,9 +154,9 @@ async function checkForeignNode(testbed: Testbed): Promise<void> {
 
 /**
  * Checks that a client tells two clusters with the same cluster id apart by their member lists.
- * Normally it compares their origins: a unique id that a cluster gets once all its initial members
- * have been up. Here one initial member never starts, so there is no origin. Other runs get an
- * origin too quickly to test this.
+ * Normally the client compares their origin ids. A cluster gets that unique id once all its initial
+ * members have been up, which in other runs happens too quickly for this test. Here one initial
+ * member never starts, so the cluster never gets an origin id.
  */
 async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
   const incompleteCluster = new Deployment(testbed, {

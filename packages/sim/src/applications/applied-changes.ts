@@ -1,7 +1,7 @@
 import type { WatchEvent } from "@quorate/wire";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 
-/** One line for a change, to compare what a client saw with what was applied. */
+/** Formats a change as one line, so that what a client saw can be compared with what was applied. */
 export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): string {
   const key = Buffer.from(kv.key).toString();
   return type === "put" ? `put ${key} ${Buffer.from(kv.value).toString()}` : `delete ${key}`;
@@ -26,8 +26,8 @@ export class AppliedChanges {
   readonly #outdatedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
   /**
-   * The lineage that this one was restored from. Changes that are already in the backup's snapshots
-   * are not applied again after the restore, so {@link changesAt} looks them up there.
+   * The lineage that this one was restored from. A restore does not apply the changes in the
+   * backup's snapshots again, so {@link changesAt} looks them up in the earlier lineage.
    */
   readonly #restoredFrom: AppliedChanges | null;
 

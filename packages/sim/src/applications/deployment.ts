@@ -108,7 +108,10 @@ export class Deployment {
     this.#install(copies);
   }
 
-  /** New, empty data directories, with the same names, addresses and cluster id. */
+  /**
+   * Stops all nodes and gives them new, empty data directories. The names, addresses and cluster id
+   * stay the same.
+   */
   rebuild(): void {
     this.stop();
     this.#testbed.trace.record("rebuild", this.#options.name, 0);

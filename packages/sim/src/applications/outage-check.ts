@@ -95,7 +95,10 @@ export async function checkOutages(
   holders.stop();
 }
 
-/** A registered service, a lease that nobody renews, and leases that are renewed as etcd's clients do. */
+/**
+ * Holds three kinds of lease: that of a registered service, one that is never renewed, and several
+ * that are renewed the way etcd's clients renew theirs.
+ */
 class LeaseHolders {
   readonly program: SimProgram;
   isReady = false;

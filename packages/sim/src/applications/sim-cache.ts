@@ -35,7 +35,7 @@ export class SimCache {
     });
   }
 
-  /** Whether it has received every change to the writers' keys so far. */
+  /** Whether this cache has received every change to the writers' keys so far. */
   get isCaughtUp(): boolean {
     const { lineage } = this.#deployment;
     return this.#matches(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));

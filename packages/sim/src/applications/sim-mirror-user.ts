@@ -24,8 +24,8 @@ export class SimMirrorUser {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
   /**
-   * For each lineage (the cluster's history until a rebuild or restore), the mirrored keys at each
-   * revision.
+   * The mirrored keys at each revision, for each lineage. A lineage is one history of the cluster:
+   * a rebuild or restore starts a new one.
    */
   readonly #contents = new Map<AppliedChanges, Content[]>();
   readonly #copyFromChanges = new Map<string, string>();

@@ -18,8 +18,8 @@ const CHECK_INTERVAL_MS = 100;
  * Checks the clients of a follower whose link is too slow for the write rate. The follower keeps
  * sending watch events, but falls ever further behind.
  * - A watch on that follower must move to another node, exactly once.
- * - A mirror (a client's local copy of keys) that can reach only that follower must report how
- * outdated it is.
+ * - A mirror that can reach only that follower must report how outdated it is. A mirror is a
+ * client's local copy of keys.
  */
 export async function checkSlowMember(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("slow member");
@@ -44,6 +44,7 @@ export async function checkSlowMember(testbed: Testbed): Promise<void> {
   testbed.streams.links.limit(host, { down: { bytesPerMs: LINK_BYTES_PER_MS, delayUs: 0 } });
   const writer = program("bulk", otherHosts);
   const success = [op.put("time", "now"), op.put("bulk", new Uint8Array(WRITE_BYTES))];
+  /** The cluster's true history, which the clients' views are checked against. */
   const { lineage } = cluster;
   for (let atMs = 0; atMs < LAG_TIME_MS; atMs += CHECK_INTERVAL_MS) {
     if (atMs % WRITE_INTERVAL_MS === 0) {

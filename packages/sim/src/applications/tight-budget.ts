@@ -10,8 +10,8 @@ const WRITES_AT_ONCE = 8;
 const LIVENESS_LIMIT_MS = 60_000;
 
 /**
- * Each write also puts a unique marker key. Maps that key to true if the write was acknowledged,
- * and to false if it was refused. A write with an unknown outcome has no entry.
+ * The outcome of each write, by the unique marker key that the write also puts. True means
+ * acknowledged, and false means refused. A write with an unknown outcome has no entry.
  */
 type Outcomes = Map<string, boolean>;
 

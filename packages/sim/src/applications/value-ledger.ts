@@ -12,8 +12,8 @@ export const COUNTER = "counter";
 export const RECEIPT = "receipt";
 
 /**
- * The value that each writing transaction also puts under {@link RECEIPT}, so that the checker can
- * tell what it read.
+ * A record of what a transaction read, for the checker. Each transaction that writes also puts this
+ * record under {@link RECEIPT}.
  */
 export interface Receipt {
   readonly id: string;

@@ -33,8 +33,8 @@ const SCRATCH = "a/";
 
 /**
  * A workload of simulated client programs that use transactions, TTLs and JSON values, all inside a
- * namespace. Their results are checked against the cluster's lineages. A lineage is its history of
- * changes since it was created, rebuilt or restored.
+ * namespace. Their results are checked against the history of changes that the cluster applied.
+ * Each rebuild or restore starts a new such history, called a lineage.
  */
 export class ValueWorkload {
   readonly programs: readonly SimProgram[];

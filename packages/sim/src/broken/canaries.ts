@@ -217,10 +217,10 @@ async function findFirstFailure(
 }
 
 /**
- * The coverage marks that a campaign complains about if no run reaches them. They are found by
- * building fake campaigns. In the first, nothing happened. Rare marks are required only when a
- * prerequisite mark was reached often, so there is also one campaign for each prerequisite, in
- * which only that happened.
+ * The coverage marks that a campaign complains about if no run reaches them. To find them, this
+ * builds fake campaigns and collects their complaints. In the first campaign, no mark was reached.
+ * A rare mark is required only if its prerequisite mark was reached often. So each further campaign
+ * reaches one prerequisite often, and nothing else.
  */
 function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   const thresholds = Object.values(RARE_MARKS);

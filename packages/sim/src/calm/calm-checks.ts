@@ -94,10 +94,11 @@ export async function checkStalledLeader(cluster: SimCluster): Promise<void> {
 }
 
 /**
- * No Disruption (Diss. §4.2.3, §9.6): in a calm (fault-free) cluster, one server after another is
- * cut off and rejoins, including removed ones. The leader keeps its quorum throughout, so it must
- * keep its term. Skipped with clock drift, which makes timeouts unreliable. With plain elections
- * (no pre-vote), a rejoining voter may disrupt the leader, so only non-voters are cut off.
+ * Checks that a rejoining server does not disrupt the leader (Diss. §4.2.3, §9.6). In a fault-free
+ * cluster, one server after another is cut off and rejoins, including removed ones. The leader
+ * keeps its quorum throughout, so it must keep its term. The check is skipped with clock drift,
+ * which makes timeouts unreliable. With `plainElections` there is no pre-vote, so a rejoining voter
+ * may disrupt the leader. In that mode, only non-voters are cut off.
  */
 export async function checkNoDisruption(
   cluster: SimCluster,
@@ -188,8 +189,8 @@ export function checkRemovedPeersDropped(cluster: SimCluster): void {
 }
 
 /**
- * In a calm cluster, a leadership transfer goes immediately to the named server, in the next term
- * (Diss. §3.10), without an election timeout or a pre-vote.
+ * In a fault-free cluster, a leadership transfer goes immediately to the named server, in the next
+ * term (Diss. §3.10), without an election timeout or a pre-vote.
  */
 export async function checkLeadershipTransfer(
   cluster: SimCluster,

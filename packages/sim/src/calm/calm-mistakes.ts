@@ -19,10 +19,11 @@ const STEP_LIMIT_US = 30_000_000;
 const UNREACHABLE_ADDRESS = "nowhere.calm:7001";
 
 /**
- * Checks operator mistakes in a fault-free cluster with only a bare majority responding. A change
- * that would lose the quorum must be refused, and so must giving a member another member's address.
- * A wrong address that was forced must not stop the cluster, even after the affected nodes restart,
- * and must be correctable.
+ * Checks how a fault-free cluster handles operator mistakes while only a bare majority responds.
+ * - A change that would lose the quorum must be refused.
+ * - Giving a member another member's address must be refused.
+ * - If the operator forces a wrong address, the cluster must keep working, even after the affected
+ * nodes restart. The operator must also be able to correct the address.
  */
 export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNode): Promise<void> {
   // During a joint configuration, a majority of the new voters is not a quorum.

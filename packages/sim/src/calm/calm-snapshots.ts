@@ -8,8 +8,8 @@ import { memberAddresses, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /**
- * The isolated leader appends `trailingEntries` plus this many entries. (`trailingEntries` is how
- * many entries a log keeps after a snapshot.)
+ * A log keeps `trailingEntries` entries after a snapshot. The isolated leader appends that many
+ * entries, plus this number.
  */
 const EXTRA_UNREPLICATED_ENTRIES = 12;
 /** The largest value written here, which keeps entries within the size that simulations allow. */

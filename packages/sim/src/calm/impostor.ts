@@ -31,10 +31,10 @@ const DIAL_LIMIT_US = 30_000_000;
 const OBSERVATION_US = 300_000;
 
 /**
- * Checks that the logs of separately bootstrapped clusters never mix. An impostor, a server with
- * another cluster's data, is added as a learner to a fault-free cluster, without being checked
- * first. The impostor accepts every peer, as Quorate 0.1 does. So the members that dial it must
- * detect the mismatch themselves, and send it nothing after the handshake.
+ * Checks that the logs of separately bootstrapped clusters never mix. The impostor is a server on
+ * `ROGUE_HOST` that has another cluster's data. It is added as a learner to a fault-free cluster,
+ * without being checked first. The impostor accepts every peer, as Quorate 0.1 does. So the members
+ * that dial it must detect the mismatch themselves, and send it nothing after the handshake.
  */
 export async function checkImpostorRejected(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;

@@ -61,7 +61,8 @@ interface ProbeTarget {
  * Checks that every member refuses every kind of invalid caller with the right code
  * (docs/internals/raft-rules.md, rules 35 to 38). It runs once faults have ended and the cluster
  * has converged. A caller that does not speak the protocol must be refused immediately, and so must
- * a value that is too large for the log.
+ * a value that is too large for the log. Traces and failure messages call these callers
+ * "strangers".
  */
 export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;

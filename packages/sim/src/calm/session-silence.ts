@@ -6,8 +6,8 @@ import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /**
- * Mean delay between a write and the start of the client's silence (a pause, or a partition from
- * all nodes).
+ * To silence a client is to pause it, or to cut it off from all nodes. This is the mean delay
+ * between a write and the start of the silence.
  */
 const SILENT_AFTER_MEAN_US = 3_000;
 /**
@@ -16,7 +16,7 @@ const SILENT_AFTER_MEAN_US = 3_000;
  */
 const SILENCE_MAX_TTLS = 4;
 
-/** How long to wait for the clients to be served before they fall silent. */
+/** How long to wait for each client to get a write acknowledged, before any client is silenced. */
 const SERVED_WITHIN_US = 2_000_000;
 const SILENT_WITHIN_US = 20_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;

@@ -13,8 +13,8 @@ import type { SimulationFailure, SimulationResult } from "./simulation.ts";
 import { simulate } from "./simulation.ts";
 
 /**
- * The number of seeds that a campaign (a batch of simulation runs) needs before missing coverage is
- * reported. With fewer, a rare event may be missed by chance.
+ * The number of seeds that must run before missing coverage is reported. With fewer, a rare event
+ * may be missed by chance.
  */
 export const EFFECTIVE_SEEDS_MIN = 250;
 
@@ -68,8 +68,8 @@ export class Campaign {
   }
 
   /**
-   * The coverage marks (counters of noteworthy situations) that this kind of run is expected to
-   * reach.
+   * The coverage marks that this kind of run is expected to reach. A mark counts one noteworthy
+   * situation, such as an expired session.
    */
   get marks(): readonly CoverageMark[] {
     if (this.coverage.count("etcdRuns") > 0) return ETCD_MARKS;

@@ -56,7 +56,10 @@ const STORE_SHARE = 2 / 3;
  */
 const STREAMS_SHARE = 1 / 12;
 
-/** Share of the remaining plans that use thin (low-bandwidth) links, and transfer megabytes. */
+/**
+ * Share of the remaining plans that transfer megabytes over thin links, meaning links with low
+ * bandwidth.
+ */
 const THIN_SHARE = 1 / 100;
 
 /** Share of plans that draw from {@link ELECTION_FAULTS}. */
@@ -73,8 +76,8 @@ function drawFabric(random: SeededRandom): Fabric {
 }
 
 /**
- * Generates a random plan. Omitting the faults in `without` changes nothing else in it. The fabric
- * (network model) is random unless given.
+ * Generates a random plan. Omitting the faults in `without` changes nothing else in it. The network
+ * model is random unless given.
  */
 export function drawPlan(
   random: SeededRandom,

@@ -129,7 +129,10 @@ class Shrinker {
     return this.#try({ ...otherOverrides, sizes: { ...sizes, [name]: size } });
   }
 
-  /** Whether the run still fails in the same way. If so, it becomes the best so far. */
+  /**
+   * Reruns the seed with `overrides`, and returns whether it still fails in the same way. If so,
+   * that run becomes the smallest so far.
+   */
   async #try(overrides: PlanOverrides): Promise<boolean> {
     this.#runs++;
     const { failure, eventCount, simulatedMs } = await this.#options.rerun(overrides);

@@ -7,7 +7,10 @@ import type { DiskSpeed } from "../disk/sim-storage.ts";
 import type { SnapshotSettings } from "../machine/node-settings.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 
-/** Faults that can occur in any run. Each seed enables about half of them (swarm testing). */
+/**
+ * Faults that can occur in any run. Each seed enables about half of them (swarm testing). `bridge`
+ * splits the cluster into two sides, and leaves one node that can reach both.
+ */
 export const COMMON_FAULTS = [
   "crash",
   "crashDuringSync",
@@ -58,8 +61,8 @@ export const STREAM_FAULTS = [
 ] as const;
 
 /**
- * Faults that only a few runs enable. Plain elections (without pre-vote) count as a fault, since
- * they disrupt leaders.
+ * Election faults, which only a few runs enable. `plainElections` turns pre-vote off. It counts as
+ * a fault because such elections disrupt leaders.
  */
 export const ELECTION_FAULTS = ["plainElections", "earlyTimeout"] as const;
 
@@ -86,8 +89,11 @@ export interface StoreSettings {
 }
 
 /**
- * Which links are thin (bandwidth-limited): every node's in both directions, every node's in one
- * direction, or only those of one node or of the client.
+ * Which links have limited bandwidth:
+ * - `all`: every node's, in both directions.
+ * - `uplinks` or `downlinks`: every node's, in that direction only.
+ * - `oneNode`: only those of one node.
+ * - `client`: only the client's.
  */
 export const THIN_LINK_SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
 
@@ -121,7 +127,7 @@ export interface SimulationPlan {
   /** Mean interval between the operator's membership changes; null: no changes. */
   readonly membershipChangeGapMeanUs: number | null;
   readonly clientCount: number;
-  /** Clients with sessions. */
+  /** The number of clients that use sessions. */
   readonly sessionCount: number;
   /** TTL of the client library's sessions. */
   readonly sessionTtlMs: number;

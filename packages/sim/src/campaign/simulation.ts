@@ -312,8 +312,8 @@ function startUsers(
 }
 
 /**
- * In half of the byte-stream runs, starts two clients that contend for locks and in
- * application-level elections.
+ * In half of the byte-stream runs, starts two clients that compete for locks. They also campaign
+ * against each other in application-level elections.
  */
 function startLockUsers(
   cluster: SimCluster,

@@ -18,8 +18,8 @@ const CUT_MEAN_US = 400_000;
 const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
 /**
- * The mean time for which a client runs undisturbed before it is silenced (paused or partitioned)
- * again. Used only in simulations with a short session TTL.
+ * Simulations with a short session TTL repeatedly silence a client, by pausing or partitioning it.
+ * This is the mean time for which the client runs undisturbed in between.
  */
 const ACTIVE_MEAN_US = 400_000;
 
@@ -76,7 +76,10 @@ export class StreamInjector {
     });
   }
 
-  /** Resumes the clients and closes the idle connections. Half-open connections remain. */
+  /**
+   * Resumes the clients and closes the connections that floods have opened. Half-open connections
+   * remain.
+   */
   stop(): void {
     this.#isActive = false;
     for (const stream of this.#idleStreams) stream.destroy();

@@ -21,8 +21,8 @@ export class PermitLedger {
   /** Everyone who holds or awaits a permit, by store key, oldest first. */
   readonly #contenders = new Map<string, Contender>();
   /**
-   * The contenders that were entitled to a permit at some revision (fewer than `limit` were ahead
-   * of them), by fencing token.
+   * The contenders that were entitled to a permit at some revision, by fencing token. A contender
+   * is entitled when fewer than `limit` others are ahead of it in the queue.
    */
   readonly #eligible = new Map<number, Contender>();
   readonly #holders = new Map<string, Contender & { readonly held: HeldLock }>();
@@ -67,7 +67,7 @@ export class PermitLedger {
   /**
    * Advances to `revision`, or returns false if it is older than the current one. Revisions can
    * repeat or be skipped after a restore, because the nodes replay the backup's logs from different
-   * snapshots. After a skip, all known contenders count as eligible, since any of them may have
+   * snapshots. After a skip, all known contenders count as entitled, since any of them may have
    * held a permit meanwhile.
    */
   #advanceTo(revision: number): boolean {

@@ -51,8 +51,9 @@ export class WatchedChanges {
   }
 
   /**
-   * Checks a watch message against the model. `compactRevision` is the oldest revision that the
-   * node could read when it sent the message.
+   * Checks a watch message against the reference model of the store. `isPart` means that more
+   * events of the same revision follow in another message. `compactRevision` is the oldest revision
+   * that the node could read when it sent the message.
    */
   received({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
     this.#require(

@@ -252,8 +252,9 @@ export class SimLibraryClient {
   }
 
   /**
-   * Traces the start of an operation, and describes it for the history checker. `floor` is the
-   * highest log index that any client has seen so far: only a stale read may return an older state.
+   * Traces the start of an operation, and describes it for the history checker. The description
+   * includes the highest log index that any client has seen so far. Only a stale read may return an
+   * older state.
    */
   #beginOperation(key: Uint8Array, command: Uint8Array | null): Operation {
     const { checker, trace } = this.#cluster;

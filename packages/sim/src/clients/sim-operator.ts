@@ -221,6 +221,10 @@ export function memberAddresses(configuration: Configuration): MemberAddress[] {
   });
 }
 
+/**
+ * Adds `member` as a learner, or returns null if `member` is null. With `isStaging`, the leader
+ * promotes the learner to voter once it has caught up.
+ */
 export function withLearner(
   current: ConfigurationTarget,
   member: MemberAddress | null,

@@ -61,8 +61,8 @@ export class SimProgram {
   }
 
   /**
-   * Pauses the process until the returned function is called. `isSuspended`: the machine and its
-   * clock stop too.
+   * Pauses the process until the returned function is called. If `isSuspended` is true, the machine
+   * and its clock stop too.
    */
   pause(isSuspended = false): () => void {
     this.world.trace.record("pause", this.name, isSuspended ? 1 : 0);

@@ -9,7 +9,10 @@ import type { CopySite } from "./copy-site.ts";
 import { installImage } from "./copy-site.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
-/** Long enough for every peer to record a restarted node's boot number (its count of starts). */
+/**
+ * Long enough for every peer to record a restarted node's boot number, which counts how often the
+ * node has started.
+ */
 export const SETTLE_MS = 2500;
 
 /**

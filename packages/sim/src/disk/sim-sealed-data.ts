@@ -24,8 +24,9 @@ export function snapshotChunks({ disk, snapshots }: Contents): readonly Uint8Arr
 }
 
 /**
- * A member's old data on a simulated volume, after `quorate recover` has "sealed" it: set it aside,
- * so that a new cluster can be built from it. `seal` is the stored record of that recovery.
+ * A member's old data on a simulated volume, after `quorate recover` has sealed it. Sealing sets
+ * the data aside, so that a new cluster can be built from it. `seal` is the stored record of that
+ * recovery.
  */
 export class SimSealedData<Data extends Contents> implements SealedData {
   readonly data: Data;

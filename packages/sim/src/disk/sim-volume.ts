@@ -24,7 +24,10 @@ export class MemberData {
   readonly disk: SimDisk;
   readonly identity: SimIdentity;
   readonly snapshots: SimSnapshotFiles;
-  /** The invariant checker of this member's lineage: the members that share one log history. */
+  /**
+   * The invariant checker of this member's lineage. A lineage is a set of members that share one
+   * log history.
+   */
   checker: ClusterChecker;
   /**
    * True for a copied directory that still shares the original's `checker`, until

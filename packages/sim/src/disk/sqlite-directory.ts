@@ -17,9 +17,9 @@ const PAGE_HEADER_BYTES = 12;
 const WAL_HEADER_BYTES = 32;
 const WAL_FRAME_HEADER_BYTES = 24;
 /**
- * Offset of the salts in a WAL frame header. SQLite changes these two numbers whenever it resets
- * the WAL, to tell current frames from old ones. They follow the commit field, which is non-zero in
- * a transaction's last frame.
+ * Offset of the salts in a WAL frame header. The salts are two numbers that SQLite changes whenever
+ * it resets the WAL, to tell current frames from old ones. Just before the salts is the commit
+ * field, which is non-zero in a transaction's last frame.
  */
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
@@ -151,7 +151,10 @@ export class SqliteDirectory {
     });
   }
 
-  /** Corrupts a page header, which records the page's type and the number and offsets of cells. */
+  /**
+   * Corrupts a database page's header, which records the page's type and the layout of its
+   * contents.
+   */
   #corruptPageHeader(random: SeededRandom): boolean {
     this.#withCheckpoint((database) => database.pragma("schema_version"));
     const { database } = this.read();
@@ -270,7 +273,7 @@ function detectableEnd(wal: Buffer): number {
     : secondLast;
 }
 
-/** A random offset in the log's header or in a frame header, within the first `bytes`. */
+/** A random offset before `bytes` that lies in the WAL's header or in a frame header. */
 function offsetInHeader(bytes: number, random: SeededRandom): number {
   const frames = Math.floor((bytes - WAL_HEADER_BYTES) / WAL_FRAME_BYTES);
   const header = random.chance(LAST_HEADER_CHANCE) ? frames : random.below(frames + 1);

@@ -23,9 +23,11 @@ import { syncDurationUs } from "./sim-storage.ts";
 import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";
 import { tearDatabase, tearWal } from "./sqlite-directory.ts";
 
+/** The chance, at each start, of checking that a second process cannot open the same data directory. */
 const SECOND_PROCESS_CHANCE = 0.2;
 
 interface WaitingBatch {
+  /** The sequence number by which the storage loop reports that this batch is durable. */
   readonly ticket: number;
   readonly batch: PersistBatch;
   readonly request: StorageRequest;
@@ -97,7 +99,10 @@ export class SqliteSimStorage implements CrashableStorage {
   #imageBeforeFailure: DirectoryImage | null = null;
   /** Which of the upcoming syncs fails. */
   #syncToFail: "none" | "first" | "second" = "none";
-  /** The failing sync is a background one, which no write waits for. */
+  /**
+   * Whether none of the pending writes survives the failing sync. That is so for a background sync,
+   * which no write waits for, and for the sync of a rollback.
+   */
   #failsInBackground = false;
   #hasSyncFailed = false;
   #lastTicket = 0;
@@ -183,8 +188,8 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /**
-   * Simulates a power cut. The oldest `survivors` unsynced batches survive, and the next one may be
-   * torn.
+   * Simulates a power cut. The oldest unsynced batches survive, as many as the argument says, and
+   * the next one may be torn.
    */
   cut(survivors: number): void {
     if (this.#hasCrashed) return;
@@ -311,8 +316,7 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
     // A rollback erases a write that ran out of space. If the rollback's sync fails, none of the
-    // pending writes can survive. The same holds when a background sync fails, so both cases use
-    // this flag.
+    // pending writes can survive.
     this.#failsInBackground ||= isRollingBack;
     return true;
   }
@@ -406,7 +410,11 @@ export class SqliteSimStorage implements CrashableStorage {
     }
   }
 
-  /** The directory must match the model, and any damage to it must have been detected. */
+  /**
+   * Checks that the directory matches the model, and that any damage to it was detected. If a
+   * repair truncated the log, `voteFloor` must record where the log used to end, so that the node
+   * does not vote for a candidate that lacks the lost entries.
+   */
   #requireMatchesModel({ warning }: DirectoryContents, recovered: RecoveredState): void {
     const { disk, coverage } = this.#context;
     if (warning !== null) {

@@ -20,6 +20,7 @@ const TIMED_OUT = "etcdserver: request timed out";
 /** State shared by the simulated clients of the etcd API and of the native API. */
 export interface EtcdContext {
   readonly testbed: Testbed;
+  /** Records each client write and its outcome, and checks them against the committed log. */
   readonly ledger: WriteLedger;
   /** The newest revision that any client has seen. A linearizable read must not return an older one. */
   maxSeenRevision: number;
@@ -32,6 +33,10 @@ export interface EtcdContext {
 
 interface Reply {
   readonly header: etcd.ResponseHeader | null;
+  /**
+   * The result in the form that the reference model of the store uses. Null for a compaction or a
+   * lease change.
+   */
   readonly answer: object | null;
 }
 

@@ -24,10 +24,11 @@ const SHORT_SESSION_MS = 1000;
 const PROBE_WRITES = 4;
 
 /**
- * Runs one simulation of the etcd API. Simulated clients call every node's front end (its etcd API
- * server), alongside a native client, while nodes and connections fail. After the faults end, every
- * front end must serve again. When the clients have disconnected, each node must free the memory
- * reserved for their calls, and close the connections over which it forwarded writes to the leader.
+ * Runs one simulation of the etcd API. Each node's etcd API server is called its front end.
+ * Simulated clients call every front end, alongside a native client, while nodes and connections
+ * fail. After the faults end, every front end must serve again. When the clients have disconnected,
+ * each node must free the memory reserved for their calls, and close the connections over which it
+ * forwarded writes to the leader.
  */
 export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("etcdRuns");

@@ -49,8 +49,9 @@ export class SimEtcdClient {
   }
 
   /**
-   * Starts sending requests. `frontEnds` returns the front end (etcd API server) that each node
-   * started last, even if that node has crashed since.
+   * Starts sending requests.
+   * @param frontEnds Returns the etcd API server that each node started last, even if that node has
+   * crashed since.
    */
   start(frontEnds: () => readonly FrontEnd[]): void {
     const random = this.#random;

@@ -17,7 +17,10 @@ export class CompetingRestores {
   readonly #site: SimSite;
   readonly #backups: readonly SimBackup[] = BACKUP_NAMES.map((name) => simBackup({ saved: name }));
 
-  /** `survivor` never loses its disk, and so never forgets that a restore has begun. */
+  /**
+   * @param survivor A node that never loses its disk. A restore begins by storing a reservation on
+   * the nodes, so this node's disk always shows whether one has begun.
+   */
   constructor(site: SimSite, survivor: SimNode) {
     this.#site = site;
     const random = site.testbed.random.fork("backups");
@@ -57,8 +60,9 @@ export class CompetingRestores {
   }
 
   /**
-   * The index in `#backups` of the backup that was restored, or -1. It is recognized by the
-   * cluster's origin (unique id), which contains part of the backup's id.
+   * The index in `#backups` of the backup that was restored, or -1. A cluster's origin id
+   * identifies it uniquely. In a restored cluster, that id ends with the first digits of the
+   * backup's id.
    */
   #restoredIndex(): number {
     const origins = this.#site.hosts.flatMap(({ volume: { member } }) => [

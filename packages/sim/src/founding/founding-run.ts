@@ -14,8 +14,8 @@ import { FaultPhase } from "../machine/testbed.ts";
 const FAULTS_MS = 30_000;
 
 /**
- * Statistics of one simulated founding (creation) of a cluster, so that a test can check that the
- * intended faults occurred.
+ * Statistics of one simulated creation of a cluster, so that a test can check that the intended
+ * faults occurred.
  */
 export interface FoundingReport {
   readonly digest: string;
@@ -116,9 +116,9 @@ class FoundingFaults {
       this.#phase.after(random.pick([0, 0, random.below(50)]), () => this.#injectFault(target));
     };
     site.onWritten = (host) => {
-      // Skip the first write to a blank disk, made before the node is a member or has a reservation
-      // (a promise to join a planned cluster). If that write triggered a wipe, the node would
-      // repeat the write, which could trigger another wipe, and so on.
+      // Skip the first write to a blank disk. At that point the node is not a member, and has not
+      // yet promised `init` to join, so `reservations` is empty. If that write triggered a wipe,
+      // the node would repeat the write, which could trigger another wipe, and so on.
       if (host.volume.member !== null || host.volume.record?.reservations.length !== 0) {
         maybeScheduleFault(host);
       }
@@ -172,6 +172,10 @@ class FoundingFaults {
     testbed.after(random.pick([1, 50, 1000, 12_000]) * random.unit(), () => host.start());
   }
 
+  /**
+   * Whether the host's disk may be wiped now. If it allows a wipe that leaves no majority of intact
+   * disks, it also clears `hasKeptMajority`.
+   */
   #mayWipe(host: SimNode): boolean {
     const site = this.#site;
     for (const wiped of this.#wiped) if (site.isVoter(wiped)) this.#wiped.delete(wiped);

@@ -66,9 +66,9 @@ export abstract class HostGroup {
   onWritten: (host: SimNode) => void = () => undefined;
   readonly #initialCluster: readonly MemberAddress[];
   /**
-   * One invariant checker per cluster, by origin id (the id assigned when a cluster is created,
-   * restored or recovered). The key is undefined for a cluster created with --bootstrap, which
-   * starts without one.
+   * One invariant checker per cluster, by origin id. A cluster gets its origin id when it is
+   * created, restored or recovered. A cluster created with --bootstrap starts without an origin id,
+   * so its key is undefined.
    */
   readonly #checkers = new Map<string | undefined, ClusterChecker>();
 

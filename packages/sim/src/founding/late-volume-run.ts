@@ -130,8 +130,8 @@ class VolumeFaults {
   #bootWithoutVolume(host: SimNode): void {
     const site = this.#site;
     const random = this.#random;
-    // Usually wait until all hosts are voters. If several lack their data at once, no quorum may be
-    // left to replace them.
+    // Usually do nothing unless all hosts are voters. If several hosts lack their data at once, no
+    // quorum may be left to replace them.
     const mayBoot = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
     if (!mayBoot || this.#unmounted.has(host)) return;
     this.counts.lateBoots += 1;
@@ -171,8 +171,8 @@ class VolumeFaults {
 
   /**
    * Simulates an operator who looks after a host whose volume is mounted. A member that
-   * automatically replaced another is `provisional` until an operator confirms it, so this confirms
-   * it with `promote`.
+   * automatically replaced another is `provisional` until an operator confirms the replacement. The
+   * operator does so with `promote`.
    */
   #actAsOperator(host: SimNode): void {
     if (this.#unmounted.has(host)) return;

@@ -30,8 +30,8 @@ export class SimSite extends HostGroup {
   chooseBackup: () => UploadSource | null = () => null;
   protected readonly acknowledgedKeys: string[] = [];
   /**
-   * The origin id (unique to each init, restore or recovery) of the cluster that has elected a
-   * leader.
+   * The origin id of the cluster that has elected a leader. Each init, restore or recovery gives
+   * the cluster a new origin id.
    */
   #originId: string | null = null;
   #initCount = 0;

@@ -20,9 +20,10 @@ type Scenario = (harness: DiskFaultHarness, random: SeededRandom) => Promise<voi
 /** The longest that a bulk load may delay another client's small write. */
 const SMALL_WRITE_MS = 2500;
 /**
- * Upper bound on a log's size. It allows for the entries that are kept although the last snapshot
- * covers them, the entries written until the next snapshot is finished, and those that are
- * unapplied or in flight.
+ * Upper bound on a log's size. It allows for:
+ * - entries that are kept although the last snapshot covers them,
+ * - entries written before the next snapshot is finished, and
+ * - entries that are unapplied or in flight.
  */
 const LOG_MAX_BYTES = 4.5 * SNAPSHOT_LOG_DEFAULT_BYTES;
 

@@ -42,8 +42,8 @@ export class AutoJoin {
   }
 
   /**
-   * Runs the real `WaitingNode` (a server that is not yet a member) until the volume holds a
-   * member's data, or the process dies.
+   * Runs the production `WaitingNode` until the volume holds a member's data, or the process dies.
+   * A waiting node is a server that is not yet a member of a cluster.
    */
   async wait(): Promise<void> {
     const { settings, process, isAlive } = this.#boot;
@@ -90,9 +90,10 @@ export class AutoJoin {
   }
 
   /**
-   * Creates the component that answers `quorate recover` about this node's sealed data: the log and
-   * snapshot that were frozen for a recovery. Undefined if there is no sealed data. `stage` is the
-   * volume's staging area for restores.
+   * Creates the component that answers the requests of `quorate recover`, or returns undefined if
+   * the volume has no sealed data. Sealed data is a log and snapshot that were frozen for a
+   * recovery. It gets the same simulated sync delay as `stage`, the volume's staging area for
+   * restores.
    */
   #sealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
     if (sealedData === null) return undefined;

@@ -90,9 +90,9 @@ export class RunningMember {
     const { id, disk, checker } = this.data;
     checker.turnEnded(id);
     this.#checkLease();
-    // Check that a leader with a full disk rejects writes. The server's request router does the
-    // rejecting, and it runs only in simulations with byte streams. In other simulations `serving`
-    // is null, so skip the check.
+    // Check that a leader with a full disk rejects writes. That is the job of the server's request
+    // router, which runs only if the network is simulated as byte streams. If the simulation passes
+    // whole messages instead, `fabric.serving` is null, and the check is skipped.
     if (this.#core === null || this.fabric.serving === null) return;
     this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
   }

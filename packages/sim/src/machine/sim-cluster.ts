@@ -247,8 +247,8 @@ export class SimCluster implements SimWorld {
       const node = this.node(id);
       return node !== null && node.hasAllAckedEntries && isUp(node);
     };
-    // Staging members (learners awaiting automatic promotion) must be available too: one may become
-    // a voter at any moment, even just after it went down.
+    // A staging member is a learner that awaits automatic promotion. It must be available too,
+    // because it may become a voter at any moment, even just after it went down.
     return this.checker
       .possibleConfigurations()
       .every((members) => hasQuorum(members, isAvailable) && members.staging.every(isAvailable));

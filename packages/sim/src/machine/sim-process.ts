@@ -106,7 +106,10 @@ export class SimProcess implements Clock {
     this.#dispatch("io", fn);
   }
 
-  /** `stopsClock`: the whole machine is suspended, and its clock does not count that time. */
+  /**
+   * Pauses the process. With `stopsClock`, the whole machine is suspended, so the monotonic clock
+   * stops too.
+   */
   pause(stopsClock = false): void {
     if (this.#state !== "running") return;
     this.#state = "paused";

@@ -78,8 +78,8 @@ export interface NodeFabric {
 }
 
 /**
- * Creates the component through which a leader proposes the cluster's origin (its unique id). A
- * real leader first checks in the members' handshakes that they all support this.
+ * Creates the component through which a leader proposes the cluster's unique id, called its origin.
+ * A real leader first checks the members' handshakes, to see that they all support origins.
  * {@link messageFabric} has no handshakes, so they are faked here.
  */
 function createOriginKeeper(
@@ -189,7 +189,10 @@ function coverageLog(coverage: Coverage): Log {
   return { debug: () => undefined, info: () => undefined, warn };
 }
 
-/** The identity, network stack and clock of a process, whether or not it has data. */
+/**
+ * Creates the identity, network stack and clock of a process. A node needs these even before it has
+ * any data.
+ */
 export function createProcessContext({
   world,
   settings,

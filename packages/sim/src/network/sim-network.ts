@@ -98,7 +98,7 @@ export class SimNetwork {
     this.#blocked.clear();
   }
 
-  /** `subject` is the decoded frame, for the trace. */
+  /** `subject` is used only for the trace. */
   send(from: NodeId, to: NodeId, frame: Uint8Array, subject: unknown): void {
     this.#trace.record("send", from, frame, subject);
     const link = this.#link(from, to);

@@ -21,7 +21,7 @@ export interface SocketNetwork {
   onBytesRead(reader: SimSocket, count: number): void;
   /** Reports that a sender is blocked until its peer reads. */
   onBackPressure(): void;
-  /** `socket` was closed locally. `isAbrupt`: the peer receives a reset. */
+  /** Reports that `socket` was closed locally. If `isAbrupt` is true, the peer receives a reset. */
   onClosed(socket: SimSocket, isAbrupt: boolean): void;
   /** The delay before the socket's next read. */
   readDelayUs(socket: SimSocket): number;

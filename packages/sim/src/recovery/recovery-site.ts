@@ -74,7 +74,10 @@ export class RecoverySite extends HostGroup {
     );
   }
 
-  /** An operator who applies whatever plan is printed, after thinking for `thinkMs`. */
+  /**
+   * Simulates an operator who runs `quorate recover`: plans the recovery, waits for `thinkMs`, and
+   * then applies the plan without checking it.
+   */
   recover(thinkMs = 0, onApply: () => void = () => undefined): RecoveryCommand {
     return this.launchCommand(async (target) => {
       const { plan } = await planRecovery(target);

@@ -4,6 +4,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { drawList, pickWeighted } from "./complete.ts";
 import type { FieldGenerator } from "./request-parts.ts";
 
+/** Repeating a name makes it more likely to be picked. */
 const USERS = ["ann", "ann", "ann", "bob", "root", "u".repeat(64)];
 const ROLES = ["app", "app", "app", "r".repeat(64)];
 const SERIALS = ["0", "1f", "f".repeat(64)];

@@ -1,8 +1,8 @@
 /*
  * Random generators for the requests that do not concern the key-value store: those about a
- * connection, a node, the membership or a custom state machine. (`Found` is the request that
- * bootstraps a cluster.) These requests can disrupt a cluster, so a workload must opt in to them.
- * Generated addresses are in the reserved domain `.invalid`, so a node cannot connect to them.
+ * connection, a node, the membership or a custom state machine. These requests can disrupt a
+ * cluster, so a workload must opt in to them. Generated addresses are in the reserved domain
+ * `.invalid`, so a node cannot connect to them.
  */
 import type { AimedFault, DiskFault, Gate, LinkFault, MembersChange } from "@quorate/wire";
 import type { FoundRequest, RecoverRequest, RecoveryPlan, RestorePlan } from "@quorate/wire";
@@ -86,7 +86,9 @@ export const CONTROL_REQUESTS: {
     ttlMs: drawCount(random),
   }),
   ExpireTimer: () => ({}),
+  /** Injects a fault into a link, the disk, or the handling of selected messages. */
   AimFault: (random) => ({ fault: orNull(random, drawFault(random)), ttlMs: drawCount(random) }),
+  /** Founds, that is bootstraps, a new cluster. `founders` are its initial members. */
   Found: (random) => ({
     step: pickWeighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
     ballot: 1 + drawCount(random),

@@ -56,9 +56,9 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
 }
 
 /**
- * Generates a guarded write: a compare-and-swap on one key that has a compact encoding in the log.
- * The encoding's flag bits are chosen at random. Returns null if they are inconsistent with the
- * other fields.
+ * Generates a guarded write, which is a compare-and-swap on one key. The log has a compact encoding
+ * for such writes. This picks that encoding's flag bits at random, and expands the result into a
+ * transaction. Returns null if the flags are inconsistent with the other fields.
  */
 function drawGuardedWrite(fields: FieldGenerator): Transaction | null {
   const { random } = fields;

@@ -21,8 +21,8 @@ export interface ArchiveJob {
 }
 
 /**
- * The helper's request to read from the archive. `next` continues the stream that the last `stream`
- * call began.
+ * The helper's request to read from the archive. The method `stream` starts reading an object in
+ * chunks, and the method `next` continues the latest such stream.
  */
 export interface ArchiveCall {
   readonly id: number;
@@ -63,8 +63,7 @@ export interface ArchiveProblem {
 
 /**
  * How far the cluster got after the backup being restored, according to the archive. The restored
- * cluster must start above `revision`, and supersede the later lineages (cluster histories) listed
- * in `origins`.
+ * cluster must start above `revision`, and supersede the lineages listed in `origins`.
  */
 export interface LaterLineage extends ArchivePoint {
   /** The ids of the lineages that came after the backup's own, newest first. */
@@ -87,6 +86,7 @@ export interface RestoredArchive {
    * state.
    */
   readonly bypassed: readonly ArchiveProblem[];
+  /** How far the archived cluster got after the restored point. */
   readonly later: LaterLineage;
 }
 

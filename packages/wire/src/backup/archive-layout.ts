@@ -44,7 +44,7 @@ export interface ArchiveLister {
 }
 
 /**
- * The folder name of a lineage (one unbroken history of a cluster).
+ * The folder name of a lineage, which is one unbroken history of a cluster.
  * @param origin the id that the cluster got when it was created, restored or recovered.
  * @param fork normally 0. It increases each time the cluster loses entries that were already
  * archived, because its log then no longer continues the archived one.

@@ -20,9 +20,9 @@ const VERSION = 1;
 const HASH_BYTES = 32;
 
 /**
- * The header of a segment, or of a head (the object that records how far archiving has got). In a
- * head, `index` is the last archived entry, and `timeMs` is the last time at which the cluster was
- * known to have no later change.
+ * The header of a segment or of the archive's `head` object. The head records how far archiving has
+ * got. Its `index` is the last archived entry, and its `timeMs` is the last time at which the
+ * cluster was known to have no later change.
  */
 export interface SegmentHeader extends t.Of<typeof HEADER> {}
 const HEADER = t.map("segment header", {

@@ -57,7 +57,10 @@ export async function readBackupFile(
 /** A snapshot of the store, and its description. */
 export interface BackupSource {
   readonly header: BackupHeader;
-  /** Must throw if it ends early. Each chunk is written before the next is asked for. */
+  /**
+   * The snapshot's bytes. If the iterator cannot deliver all of them, it must throw instead of just
+   * ending. Each chunk is written before the next is requested.
+   */
   readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 

@@ -45,8 +45,9 @@ export async function syncFolderAsync(
 }
 
 /**
- * Creates a folder and its missing parents. Returns the topmost one that was missing, even if
- * another process created it meanwhile: nodes that share a parent may start at the same time.
+ * Creates a folder and its missing parents. Returns the topmost folder that was missing, or null if
+ * `path` already existed. A parent counts as missing even if another process creates it during this
+ * call. That happens when nodes that share a parent start at the same time.
  * Node's own recursive mkdir is not used, because it loops forever inside a folder such as /proc,
  * where nothing can be created.
  */

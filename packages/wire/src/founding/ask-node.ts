@@ -40,6 +40,7 @@ export interface NodeCaller {
 }
 
 export interface NodeReply<Reply> {
+  /** The handshake message of the node that replied. */
   readonly hello: Hello;
   readonly reply: Reply | ErrorReply;
 }

@@ -21,10 +21,10 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /**
-   * For a backup built from an archive (a continuous backup): how far the cluster got after the
-   * backed-up state. It holds the last archived revision, and the ids of later lineages (histories
-   * begun by an init, restore or recovery). This is not stored in the backup file, because the
-   * file's hash is its id and must not change as the archive grows.
+   * How far the cluster got after the backed-up state: the last archived revision, and the ids of
+   * later lineages. A lineage is a cluster history begun by an init, restore or recovery. Only a
+   * backup built from a continuous backup archive has this field. It is not stored in the backup
+   * file, because the file's hash is its id and must not change as the archive grows.
    */
   readonly later?: LaterLineage;
   /**
@@ -58,10 +58,9 @@ export interface UploadOptions {
 }
 
 /**
- * Sends the backup to every founder (initial member), and waits until all have written their
- * initial state. Returns the hash of that state, or the failure that interrupted the upload. A
- * later call resumes at each node's offset.
- *
+ * Sends the backup to every initial member, and waits until all have written their initial state.
+ * Returns the hash of that state, or the failure that interrupted the upload. A later call resumes
+ * at each node's offset.
  * @throws InitError if a node cannot use the backup, or the nodes derive different states.
  */
 export async function uploadToAll(

@@ -28,16 +28,16 @@ export interface InitResult {
   /** False if the cluster already existed when the call began. */
   readonly isNew: boolean;
   readonly leader: NodeStatus;
-  /** The names of blank nodes (those without data) that are still waiting to join. */
+  /** The names of the nodes that have no data yet, and are still waiting to join. */
   readonly waiting: readonly NodeId[];
 }
 
 /**
- * Creates ("founds") a cluster from nodes that have no data, unless a cluster exists, and waits
- * until it can serve (docs/internals/decisions/0029-founding-is-an-act.md). Founding takes two
- * steps: the nodes are first reserved for the new cluster, and then told to create it. All progress
- * is stored on the nodes, so a call may be interrupted at any point, and several calls may run at
- * once.
+ * Creates a cluster from nodes that have no data, unless a cluster exists, and waits until it can
+ * serve. Creating a cluster is called founding, so a step of kind "found" means "create the cluster
+ * now" (docs/internals/decisions/0029-founding-is-an-act.md). The nodes are first reserved for the
+ * new cluster, and then told to create it. All progress is stored on the nodes, so a call may be
+ * interrupted at any point, and several calls may run at once.
  * @throws InitError
  */
 export async function initCluster(options: InitOptions): Promise<InitResult> {

@@ -6,8 +6,8 @@ import { originOf } from "./planned-origin.ts";
 /** The statuses that `init` collected by polling every node once. */
 export interface Survey {
   /**
-   * The founders: the initial members of the new cluster. Null until a blank node (one without
-   * data) has reported its `initial-cluster` setting.
+   * The initial members of the new cluster, which are called its founders. Null until a node
+   * without data has reported its `initial-cluster` setting.
    */
   readonly members: readonly MemberAddress[] | null;
   readonly nodes: readonly SurveyedNode[];
@@ -43,9 +43,9 @@ export interface InitFailure {
 }
 
 /**
- * The next action of `init`. The kind `found` is the verb "to found": create the cluster. Creation
- * has two phases. First every initial member accepts the `reservation`, a promise to join exactly
- * this cluster. Only then are the nodes told to create it.
+ * The next action of `init`. A `found` step founds the cluster, that is, creates it. First every
+ * initial member accepts the `reservation`, a promise to join exactly this cluster. Only then are
+ * the nodes told to create it.
  */
 export type InitStep =
   | { readonly kind: "done"; readonly leader: SurveyedNode }
@@ -55,7 +55,7 @@ export type InitStep =
 
 /**
  * Decides what `init` does next. It creates the cluster only if every listed node is reachable and
- * blank.
+ * has no data.
  */
 export function nextStep(survey: Survey): InitStep {
   const { nodes } = survey;
@@ -136,10 +136,11 @@ export function toFounders(nodes: readonly SurveyedNode[]): Founder[] {
 }
 
 /**
- * Builds the reservation to send to the nodes. As in Paxos, a higher ballot replaces a lower one,
- * so the ballot is set above that of any different plan that a node has accepted. Plans are
- * compared by their hash, `originOf`. Concurrent calls with the same plan choose the same ballot,
- * so they do not preempt each other.
+ * Builds the reservation to send to the nodes. It holds a ballot and a plan, which names the
+ * founders and any backup to restore. `originOf` hashes a plan, so that plans can be compared.
+ * As in Paxos, a higher ballot replaces a lower one. If a node has accepted a different plan, the
+ * new ballot must therefore exceed that plan's. Concurrent calls with the same plan choose the same
+ * ballot, so they do not preempt each other.
  */
 export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
   const plan = { founders: toFounders(nodes), ...(restore === undefined ? {} : { restore }) };

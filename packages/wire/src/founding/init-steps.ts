@@ -22,7 +22,7 @@ const REQUEST_TIMEOUT_MAX_MS = 5000;
 export interface NodeAddresses {
   readonly endpoints: readonly string[];
   /**
-   * The founders (initial members). Default: the `initial-cluster` setting of an endpoint that has
+   * The cluster's initial members. Default: the `initial-cluster` setting of an endpoint that has
    * no data yet.
    */
   readonly members?: readonly MemberAddress[] | undefined;
@@ -76,7 +76,10 @@ export async function checkAuthentication(
   return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [why] };
 }
 
-/** Gets the status of the endpoints, and then of the founders and leaders that those report. */
+/**
+ * Gets the status of the endpoints, and then of the initial members and leaders that the endpoints
+ * report.
+ */
 export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Promise<Survey> {
   const nodes: SurveyedNode[] = [];
   const unreachable = new Map<string, string>();
@@ -109,8 +112,9 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
 }
 
 /**
- * Sends one step of `quorate init` to every founder. With `reserve`, a node promises to create the
- * cluster only with these founders. With `create`, it does so. Returns null if all accept.
+ * Sends one step of `quorate init` to every initial member, in a `Found` request, as in "found a
+ * cluster". With `reserve`, a node promises to create the cluster only with these members. With
+ * `create`, it does so. Returns null if all accept.
  */
 export async function sendStep(
   caller: NodeCaller,

@@ -24,9 +24,9 @@ export interface RestoreOptions extends InitOptions {
   /** The current time in ms since 1970. The restored cluster's first revision is derived from it. */
   readonly wallMs: number;
   /**
-   * If true, the nodes at the addresses in `members` become the founders (initial members),
-   * regardless of their `initial-cluster` settings. The ids in `members` are ignored: each node
-   * keeps its configured name. Default: false.
+   * If true, the nodes at the addresses in `members` become the initial members, regardless of
+   * their `initial-cluster` settings. The ids in `members` are ignored: each node keeps its
+   * configured name. Default: false.
    */
   readonly ignoresInitialCluster?: boolean;
   /** The call fails after this long without progress. */
@@ -66,6 +66,10 @@ class Restore {
    */
   readonly #maxProgressBytes = new Map<NodeId, number>();
   #deadlineMs = 0;
+  /**
+   * Whether this call has reserved the blank nodes for the new cluster, which is the step before
+   * the upload.
+   */
   #hasReserved = false;
   #createdCluster: (NonNullable<RestoreResult["first"]> & { readonly origin: OriginId }) | null =
     null;
@@ -107,6 +111,11 @@ class Restore {
     }
   }
 
+  /**
+   * Creates the cluster in three steps: reserves the blank nodes, uploads the backup to each, and
+   * tells them to create their data directories. The reservation's `ballot` identifies this
+   * attempt.
+   */
   async #createCluster(survey: Survey, reservation: Reservation): Promise<InitFailure | null> {
     const { backup, stack, signal } = this.#options;
     const { ballot, restore } = reservation;
@@ -119,8 +128,9 @@ class Restore {
     const stateHash = await uploadToAll(restore.addresses, { caller, backup, ballot, onReply });
     signal?.throwIfAborted();
     if (typeof stateHash !== "string") return stateHash;
-    // Failures are ignored: if one node creates its data directory, the others do the same when
-    // they see the new cluster's origin id on that node.
+    // Failures are ignored, because it is enough that one node creates its data directory. That
+    // node then reports the new cluster's unique id, its `origin`. The other nodes see the id, and
+    // create their directories too.
     await sendStep(caller, survey, "create", reservation);
     // Nodes report no progress while they load the restored state. Allow as much extra time as
     // preparing it took, since loading is quicker.

@@ -27,7 +27,7 @@ export interface RestoreGoal {
   readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
   /** The restored store's first revision, unless an interrupted restore is resumed. */
   readonly revision: number;
-  /** Whether the founders (initial members) must match each node's `initial-cluster` setting. */
+  /** Whether the new cluster's initial members must match each node's `initial-cluster` setting. */
   readonly mustMatchConfig: boolean;
   /** Whether this restore attempt has already reserved every node as a member of the new cluster. */
   readonly hasReserved: boolean;
@@ -44,8 +44,8 @@ export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number
 }
 
 /**
- * Decides what a restore does next. The step `found` means "create the cluster", and is returned
- * only if every founder is reachable and has no data.
+ * Decides what a restore does next. The step `found` means "create the cluster". It is returned
+ * only if all initial members, called founders, are reachable and have no data.
  */
 export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   const { id, header, isNewest } = goal.backup;

@@ -39,7 +39,10 @@ export class ConnectionError extends QuorateError {
   readonly refusal: HelloRefused | null;
   /** For kind `timeout`: whether the TCP connection was accepted, which suggests a hung process. */
   readonly accepted: boolean;
-  /** For kind `helloRefused`: why TLS could not be established. Retrying does not help. Otherwise null. */
+  /**
+   * For kind `helloRefused`: why TLS could not be established. Null for any other failure. Retrying
+   * does not fix a TLS failure.
+   */
   readonly tlsFailure?: TlsFailure | null;
 
   constructor(

@@ -87,10 +87,7 @@ export class Connection {
   /** Runs while the owner has paused reading. */
   #pongTimer: StackTimer | null = null;
   #dropping = { sending: false, receiving: false };
-  /**
-   * Nonce of the latest Ping left unanswered because fault injection (`lose`) dropped it or its
-   * Pong.
-   */
+  /** Nonce of the latest Ping left unanswered because fault injection dropped the Ping or its Pong. */
   #unansweredNonce: number | null = null;
   /** Bodies received before `start`. */
   #earlyBodies: Uint8Array[] = [];
@@ -253,8 +250,8 @@ export class Connection {
   }
 
   /**
-   * Pauses or resumes reading from the socket. A pause also suspends the pacer: it waits for Pongs
-   * before sending more, and those would never be read.
+   * Pauses or resumes reading from the socket. A pause also turns pacing off. The pacer waits for
+   * Pongs before it sends more, and no Pong can be read during the pause.
    */
   #applyPause(): void {
     const isPaused = this.#isPausedByOwner || this.#isPausedByQueue;

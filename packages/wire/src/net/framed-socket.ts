@@ -12,8 +12,8 @@ export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 
 /**
  * A large backlog is written in chunks of this size, so that even a slow reader causes drain
- * events. The connection's keep-alive takes these as signs of progress: a reader that consumes less
- * than one chunk within its timeout (`silenceMs`) counts as stalled.
+ * events. The connection's keep-alive check takes those events as signs of progress. A reader
+ * counts as stalled if it consumes less than one chunk within the keep-alive timeout, `silenceMs`.
  */
 const CHUNK_BYTES: number = 256 * 1024;
 
@@ -134,8 +134,9 @@ export class FramedSocket {
 
   /**
    * Whether the socket applies backpressure; if so, `onDrain` will follow. If this is false after a
-   * {@link flush}, do not wait for `onDrain`. Up to 72 KiB may still be queued then (the socket's
-   * own buffer plus {@link COALESCED_BYTES}), but they are sent without a further call.
+   * {@link flush}, do not wait for `onDrain`, because any bytes that are still queued are sent
+   * without a further call. They can be up to 72 KiB: the socket's own buffer plus
+   * {@link COALESCED_BYTES}.
    */
   get isFull(): boolean {
     return this.#isFull;
@@ -237,8 +238,8 @@ export class FramedSocket {
 
   /**
    * Writes to a socket that still has unsent data. If the other side has stopped reading, `chunk`
-   * stays queued for long. So `ownedFrame` copies it if it may be a view that keeps a much larger
-   * buffer alive.
+   * stays queued for a long time. A view would keep its much larger buffer alive all that time, so
+   * `ownedFrame` copies a chunk that may be such a view.
    */
   #writeAfterUnsent(chunk: Uint8Array): unknown {
     this.#waitingWrites += 1;
@@ -315,8 +316,9 @@ export class FramedSocket {
   #split(chunk: Uint8Array): void {
     const { admitted } = this;
     if (admitted === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
-    // Handling the hello (the connection's first frame) may just have set `this.admitted`. If the
-    // same read ended in a partial frame, move those bytes from the decoder to that new reader.
+    // The connection's first frame is the hello, and its handler may just have set `this.admitted`.
+    // If the same read ended in a partial frame, move those bytes from the decoder to that new
+    // reader.
     this.admitted?.push(this.#decoder.takeUnfinished());
     admitted?.push(chunk);
   }

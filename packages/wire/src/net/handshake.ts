@@ -19,7 +19,10 @@ export interface HandshakeOptions {
   /** Whether the port accepts TLS. If so, the hello reply lists the TLS capability. */
   readonly hasTls: boolean;
   accept(hello: Hello, remoteAddress: string): Hello | HelloRefused | Promise<Hello | HelloRefused>;
-  /** The reply has been queued, and the callee now owns the socket. */
+  /**
+   * Called once the reply to the hello has been queued. This callback takes ownership of the
+   * socket.
+   */
   onAccepted(socket: FramedSocket, remoteHello: Hello): void;
   onRejected(error: ConnectionError): void;
 }

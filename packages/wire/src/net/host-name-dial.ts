@@ -106,8 +106,8 @@ export class HostNameDial {
     }
     const attempt = this.#options.dialAt(ip, () => {
       this.#wasAccepted = true;
-      // Cancel the other attempts. If a second one reached the same node and sent its handshake
-      // (hello), that node would drop this connection in favour of the newer one.
+      // Cancel the other attempts. A second attempt might reach the same node and send its hello
+      // message. That node would then drop this connection in favour of the newer one.
       this.#cancelAttempts(ip);
     });
     this.#attempts.set(ip, attempt);

@@ -7,7 +7,7 @@ import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls/tls-setup.t
 
 export type { StackTimer };
 
-/** A stream's events. Its methods never emit one synchronously. */
+/** A stream's events. Calling a method of the stream never emits an event synchronously. */
 export interface StreamEvents {
   /** An outgoing stream has connected. */
   connect: () => void;
@@ -63,7 +63,7 @@ export interface ServerOptions {
   readonly tls: TlsOptions | undefined;
   /**
    * An alternative to `tls` that serves TLS and plaintext on the same port. The first byte that a
-   * socket receives tells them apart.
+   * socket receives shows which of the two the client uses.
    */
   readonly security?: TlsSetup | undefined;
 }

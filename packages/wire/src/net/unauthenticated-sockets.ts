@@ -114,8 +114,8 @@ export class UnauthenticatedSockets {
   }
 
   /**
-   * The socket's hello was accepted. It counts against the limits until `isAuthenticated` returns
-   * true. While `isLoggingIn`, its login is being checked, and it is not idle.
+   * Call when the socket's hello was accepted. The socket counts against the limits until
+   * `isAuthenticated` returns true. It does not count as idle while `isLoggingIn` returns true.
    */
   established(
     socket: ByteStream,
@@ -151,6 +151,10 @@ export class UnauthenticatedSockets {
     }
   }
 
+  /**
+   * Whether `group` has more than `max` sockets, after removing those that have since
+   * authenticated.
+   */
   #exceeds(group: Set<PendingSocket>, max: number): boolean {
     if (group.size <= max) return false;
     for (const pending of group) if (pending.isAuthenticated?.() === true) this.#remove(pending);

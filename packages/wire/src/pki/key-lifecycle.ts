@@ -75,8 +75,9 @@ export function retireClusterKey(key: ClusterKey): ClusterKey {
 }
 
 /**
- * The text of the file. The admin's chain comes first, where other TLS programs expect it. The
- * private key comes last, so that a file that is cut short anywhere is invalid.
+ * Returns the text of the cluster key file. The admin's certificate chain comes first, where other
+ * TLS programs expect it. The private key comes last, so that any truncation makes the file
+ * invalid.
  */
 export function serializeClusterKey(key: ClusterKey): string {
   const { clusterId, signer, previous } = key;

@@ -61,8 +61,8 @@ export type Credential =
    */
   | { readonly kind: "externalCertificate"; readonly serial: string }
   /**
-   * `version` is the value of `accessRevision`, the counter of access changes, when the password
-   * was set.
+   * `version` tells one password of the user from the next. It is the value that the change counter
+   * `accessRevision` had when the password was set.
    */
   | { readonly kind: "password"; readonly version: number };
 

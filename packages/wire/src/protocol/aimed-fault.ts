@@ -2,9 +2,9 @@ import type { Check } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
 /**
- * The client messages that a {@link Gate}, an injected fault that intercepts messages, can match.
- * The gate can delay such a message or crash the node. It cannot drop the message, because a
- * client's TCP connection never loses a single message.
+ * The client messages that a {@link Gate} can match. A gate is an injected fault that intercepts
+ * messages. It can delay a client message or crash the node. It cannot drop the message, because
+ * TCP never loses one message from the middle of a connection.
  */
 export const GATED_CLIENT_MESSAGES = ["Put", "PutReply", "ChangeMembers"] as const;
 

@@ -27,8 +27,8 @@ export function distinctClusters<Node extends StatusAt>(nodes: readonly Node[]):
 function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
   if (a.clusterId !== b.clusterId) return true;
   if (typeof a.origin === "string" && typeof b.origin === "string") return a.origin !== b.origin;
-  // A cluster gets its origin (unique id) only once all initial members have started. Until then,
-  // compare the members.
+  // `origin` is the cluster's unique id. It is assigned only once all initial members have started.
+  // Until then, compare the members.
   if (hasNameConflict(a, b) || hasNameConflict(b, a) || isRebuilt(a, b) || isRebuilt(b, a)) {
     return true;
   }
@@ -52,9 +52,9 @@ function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
 }
 
 /**
- * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `old`. The sign
- * is that one of the two refuses the other. A single wiped node is refused too, but it has no
- * leader, so `node` is required to have one.
+ * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `old`. This
+ * shows when either node refuses the other's connection. A single wiped node is refused too, but
+ * never has a leader. To rule that case out, `node` must have a leader.
  */
 function isRebuilt(node: NodeStatus, old: NodeStatus): boolean {
   if (typeof old.origin !== "string" || !isWorkingMember(node)) return false;

@@ -3,15 +3,18 @@ import * as t from "./codec/schema.ts";
 import { ADDRESS_MAPS, type Founder, FOUNDER_MAPS, REPLACES_MAX } from "./log-entry.ts";
 import { needsOperatorField } from "./older-texts.ts";
 
-/** Capability of a node that supports the requests Found (create a cluster) and Join. */
+/**
+ * Capability of a node that supports the requests Found and Join. Found creates a cluster, whose
+ * initial members are called founders.
+ */
 export const FOUNDING_CAPABILITY = "founding";
 
 /** Capability of a node that can create a cluster from a backup: it supports Upload. */
 export const RESTORE_CAPABILITY = "restore";
 
 /**
- * Everything besides the founders (initial members) that determines the initial state of a restored
- * cluster.
+ * Everything that determines the initial state of a restored cluster, except for its initial
+ * members.
  */
 export interface RestorePlan extends t.Of<typeof RESTORE> {}
 const RESTORE = t.map("restore", {
@@ -40,8 +43,8 @@ const RESTORE = t.map("restore", {
 });
 
 /**
- * The first phase of creating a cluster. A blank node (one without data) promises to create it only
- * with these founders, each identified by its node id and the id of its data directory.
+ * The first phase of creating a cluster. A node without data promises to create the cluster only
+ * with these founders. Each founder is identified by its node id and the id of its data directory.
  */
 export interface Reservation extends t.ObjectOf<typeof RESERVATION> {}
 export const RESERVATION = {
@@ -57,8 +60,7 @@ export const RESERVATION = {
 };
 
 /**
- * What a blank node waits for.
- *
+ * What a node without data waits for.
  * - `init`: it knows of no cluster.
  * - `quorum`: the cluster exists, but has no leader that this node can reach.
  * - `admission`: the leader has not added it yet.
@@ -81,8 +83,8 @@ export const WAITING_STATUS = t.map("waiting status", {
   /** Why the node waits, and the next step. Completes a sentence that starts with the node's name. */
   text: t.text,
   /**
-   * The node's configured name, without the suffix that is appended to form its member id when it
-   * joins.
+   * The node's configured name. When the node joins, a suffix is appended to this name to form its
+   * member id.
    */
   name: t.identifier,
   /** Its `initial-cluster`, sorted by id. */

@@ -19,10 +19,10 @@ const GROWTH_FACTOR = 4;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * Splits a byte stream into frame bodies. A body within one chunk is a view of that chunk; only a
- * body that spans chunks is copied. The buffer is at most 4 KiB or four times the received part of
- * the body, whichever is larger (32 times, once 32 KiB have arrived), and never exceeds the body's
- * declared length.
+ * Splits a byte stream into frame bodies. A body within one chunk is a view of that chunk. Only a
+ * body that spans chunks is copied into a buffer. That buffer is at most 4 KiB or four times the
+ * received part of the body, whichever is larger. Once 32 KiB have arrived, the factor is 32
+ * instead of four. The buffer never exceeds the body's declared length.
  */
 export class FrameDecoder {
   /**

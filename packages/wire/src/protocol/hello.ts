@@ -7,9 +7,9 @@ import { NEEDS_TLS } from "./older-texts.ts";
 export const PROTOCOL_VERSION = 1;
 
 /**
- * Capability of a node that understands origins in configurations, and reports its own in its
- * hello. A lineage is a cluster's history since it was bootstrapped, restored or recovered, and an
- * origin is a lineage's id.
+ * Capability of a node that understands origins in configurations, and reports its own origin in
+ * its hello. Every bootstrap, restore or recovery starts a new cluster history, called a lineage.
+ * An origin is the id of a lineage.
  */
 export const ORIGIN_CAPABILITY = "origin";
 
@@ -77,8 +77,8 @@ export interface Standing extends t.ObjectOf<typeof STANDING> {}
 const STANDING = { term: t.integer, votedFor: t.nullable(t.identifier), lastIndex: t.integer };
 
 /**
- * What a node has told a peer that it has stored durably, as that peer remembers it. `votedFor` is
- * null if the peer does not know the node's vote.
+ * The state that a node has reported to a peer as durably stored, according to that peer's memory.
+ * `votedFor` is null if the peer does not know the node's vote.
  */
 export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED> {}
 const ACKNOWLEDGED = {

@@ -55,8 +55,8 @@ const ADDRESSES = sorted<MemberAddress>(
 );
 
 /**
- * One of the original members of a cluster: its node id, and the incarnation (random id) of its
- * data directory.
+ * One of the original members of a cluster. `id` is its node id, and `incarnation` is the random id
+ * of its data directory.
  */
 export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
 const FOUNDER = { id: t.identifier, incarnation: t.identifier };

@@ -125,9 +125,10 @@ const STATUS = t.map("status", {
   bootId: t.identifier,
   softwareVersion: t.shortName,
   /**
-   * The data format version of the node's store. While `isUpgradeHeld`, it is the version that the
-   * data directory requires, which is newer if an attempt to finish the upgrade was interrupted.
-   * Null or absent if the node has no data, or runs 0.2.0 or earlier.
+   * The data format version of the node's store. While `isUpgradeHeld` is true, this field instead
+   * reports the version that the data directory requires. That version is newer than the store's if
+   * an attempt to finish the upgrade was interrupted. Null or absent if the node has no data, or
+   * runs 0.2.0 or earlier.
    */
   format: t.defaulted(t.nullable(t.integer), null),
   /** The newest data format that the node's software supports. Null or absent whenever `format` is. */
@@ -178,9 +179,9 @@ const STATUS = t.map("status", {
   writesApplied: t.integer,
   readsServed: t.integer,
   requestsFailed: t.integer,
-  /** The memory that it uses. */
+  /** The resident memory of the node's process. */
   residentBytes: t.integer,
-  /** The disk space that it uses. */
+  /** The disk space that the node uses. */
   storageBytes: t.integer,
   /** Median and 99th percentile latency of the last 1,000 persists. Null before the first. */
   persistP50Ms: t.nullable(t.number),
@@ -261,8 +262,8 @@ const STATUS = t.map("status", {
   /** The faults injected by `AimFault` requests. Those that affect links also appear in `faults`. */
   aimedFaults: t.defaulted(t.list(AIMED_FAULT), []),
   /**
-   * Hash of the application (the user's own state machine) at `lastApplied`. Null or absent if
-   * there is no application, or it has no `hash` method. If the application declares `hashVersion`
+   * Hash of the user's own state machine at `lastApplied`. Null or absent if the node runs no such
+   * application, or the application has no `hash` method. If the application declares `hashVersion`
    * N, the hash begins with `N:`. Only hashes of the same version are comparable.
    */
   applicationHash: t.defaulted(t.nullable(HASH), null),
@@ -278,14 +279,17 @@ const STATUS = t.map("status", {
    * the reason and the remedy.
    */
   exclusion: t.defaulted(t.nullable(t.text), null),
-  /** Which file was deleted or replaced under the node. Its storage is then `stalled` until it is repaired. */
+  /**
+   * Names a file that was deleted or replaced while the node was using it. `storageState` is then
+   * `stalled` until the storage is repaired.
+   */
   storageLoss: t.defaulted(t.nullable(t.text), null),
   /** With the setting `slow`: how long each Raft message takes to reach this node. */
   messageDelayMs: t.optional(t.integer, 0),
   /**
-   * The application's `hashVersion`, set only if the node skipped computing `applicationHash`. It
-   * tells that case apart from an application without a hash, since `applicationHash` is null in
-   * both.
+   * The application's `hashVersion`, set only if the node skipped computing `applicationHash` for
+   * this status. A null `applicationHash` can mean that the hash was skipped, or that the
+   * application has none. This field tells the two apart.
    */
   skippedHashVersion: t.defaulted(t.nullable(t.integer), null),
 });

@@ -194,8 +194,8 @@ export const RAFT_CODECS = t.byType(
   }),
 
   /**
-   * Raft Figure 13, InstallSnapshot RPC: one chunk of a snapshot, starting at offset 0. It also
-   * serves as a heartbeat.
+   * Raft Figure 13, InstallSnapshot RPC: one chunk of a snapshot. The first chunk has offset 0.
+   * Each chunk also serves as a heartbeat.
    */
   t.message("InstallSnapshot", 0x19, {
     term: t.integer,

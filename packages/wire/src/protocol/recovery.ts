@@ -29,8 +29,8 @@ const SURVIVOR = {
 };
 
 /**
- * A summary of a surviving node's log and configuration. It no longer changes once the node is
- * sealed (taken out of the old cluster for the recovery).
+ * A summary of a surviving node's log and configuration. A recovery seals each surviving node,
+ * which takes the node out of the old cluster. From then on the summary does not change.
  */
 export interface SurvivorLog extends t.Of<typeof LOG> {}
 const LOG = t.map("survivor log", {

@@ -45,7 +45,10 @@ export interface RangeSelection extends KeyRange {
   readonly keysOnly: boolean;
   /** Return only the count. */
   readonly countOnly: boolean;
-  /** Inclusive bounds; 0 means none. They apply before the limit, and do not change the count. */
+  /**
+   * This field and the next three filter the records by revision. The bounds are inclusive, and 0
+   * means no bound. They apply before the limit, and do not change the count.
+   */
   readonly minModRevision: number;
   readonly maxModRevision: number;
   readonly minCreateRevision: number;

@@ -8,6 +8,7 @@ import { RunningHash } from "./running-hash.ts";
  */
 export class SeededRandom {
   readonly #seed: string;
+  /** `#a` to `#d` are the four 32-bit words of the generator's state. */
   #a: number;
   #b: number;
   #c: number;
@@ -28,7 +29,10 @@ export class SeededRandom {
     for (let round = 0; round < 8; round++) this.#next();
   }
 
-  /** A source for `purpose`, independent of how many numbers this one has produced. */
+  /**
+   * A new generator for `purpose`. Its sequence does not depend on how many numbers this generator
+   * has produced.
+   */
   fork(purpose: string): SeededRandom {
     return new SeededRandom(`${this.#seed}/${purpose}`);
   }

@@ -38,7 +38,7 @@ export interface ApplyOptions extends RecoveryTarget {
   readonly planId: string;
   /** The members that the operator declares lost. They must be exactly those of the plan. */
   readonly lost: readonly NodeId[];
-  /** The time of day in ms since 1970, from which the first revision is derived. */
+  /** The wall clock in ms since 1970. The recovered cluster's first revision is derived from it. */
   readonly wallMs: () => number;
   /**
    * Called with a backup of the surviving log that the recovery has chosen. At that point the
@@ -60,9 +60,10 @@ export interface RecoveryResult {
 }
 
 /**
- * Seals the surviving nodes (takes them out of the old cluster), and bootstraps a new cluster on
- * them from the best surviving log (docs/internals/decisions/0032-recovery-is-a-restore.md). All
- * state is on the nodes, so the call may be interrupted at any point and repeated from any machine.
+ * Bootstraps a new cluster on the surviving nodes, from the best surviving log
+ * (docs/internals/decisions/0032-recovery-is-a-restore.md). First it seals those nodes, which takes
+ * them out of the old cluster. All state is on the nodes, so the call may be interrupted at any
+ * point and repeated from any machine.
  *
  * @throws RecoveryError, or the error of `save`.
  */
@@ -74,8 +75,8 @@ class Recovery {
   readonly #options: ApplyOptions;
   readonly #caller: NodeCaller;
   /**
-   * The furthest position reached in each step, so that repeating a step does not count as
-   * progress.
+   * The furthest position reached in each step. Only getting further extends the deadline, so a
+   * step that keeps starting over still times out.
    */
   readonly #maxProgress = new Map<string, number>();
   #deadlineMs = 0;
@@ -169,7 +170,7 @@ class Recovery {
     return assessment;
   }
 
-  /** Resolves once the survivor has set its data aside, and listens again. */
+  /** Resolves once the survivor has set its old data aside and accepts connections again. */
   async #seal({ name, address }: PlannedSurvivor, plan: RecoveryPlan): Promise<void> {
     for (;;) {
       const node = await sendRecoverStep(this.#caller, address, "seal", plan);

@@ -12,8 +12,8 @@ import { surveyNodes, sendRecoverStep } from "./survey.ts";
  * How long to retry each of these errors, which can be transient just after a failure.
  * - `quorum`: the cluster seems to need no recovery, but its leader may be about to step down.
  * - `unfinished`: a recovered cluster exists, but cannot serve yet.
- * - `hidden`: an unreachable member still looks connected to a survivor. A machine that has lost
- * power does so until its peers miss its pings.
+ * - `hidden`: a member is unreachable from here, but a surviving node still reports a connection to
+ * it. After a power loss, that lasts until the survivor notices the missing pings.
  */
 const RETRY_MS_BY_CODE: Partial<Record<RecoveryErrorCode, number>> = {
   quorum: 2000,
@@ -55,10 +55,11 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
 }
 
 /**
- * Cancels an unfinished recovery. Each reachable sealed node (one that the recovery took out of
- * service) rejoins its old cluster. Waits until they are members again, and returns their ids.
- * @throws RecoveryError `reserved` once a node has promised to bootstrap the new cluster, or
- * `mismatch`.
+ * Cancels an unfinished recovery. A recovery first takes the surviving nodes out of service, which
+ * is called sealing them. This function returns each reachable sealed node to its old cluster,
+ * waits until all are members again, and returns their ids.
+ * @throws RecoveryError `reserved` if a node has already promised to bootstrap the new cluster, or
+ * `mismatch` if the nodes do not belong to the same cluster.
  */
 export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
   const { stack, endpoints, timeoutMs } = target;

@@ -32,9 +32,10 @@ export interface Assessment {
 }
 
 /**
- * Derives the plan from what the nodes report. Sealed nodes (those that a recovery has already
- * taken out of the old cluster) report their state from before sealing, so an interrupted recovery
- * yields the same plan again. Returns an error if something prevents a recovery.
+ * Derives the plan from what the nodes report, or returns an error if something prevents a
+ * recovery. A recovery starts by sealing the survivors, which takes them out of the old cluster. A
+ * sealed node still reports its earlier state, so an interrupted recovery yields the same plan
+ * again.
  */
 export function assess(survey: Survey): Assessment | RecoveryError {
   const unfinished = checkNotBootstrapping(survey.nodes);
@@ -115,6 +116,10 @@ function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
   );
 }
 
+/**
+ * Returns an error if the members differ in cluster id or origin. The origin identifies the
+ * bootstrap, restore or recovery that a node's data stems from.
+ */
 export function checkSameCluster(reached: readonly ReachedNode[]): RecoveryError | null {
   const nodes = currentNodes(reached);
   const clusters = new Set(nodes.map(({ clusterId }) => clusterId));

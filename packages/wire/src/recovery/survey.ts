@@ -7,7 +7,7 @@ import type { ClusterId } from "../protocol/ids.ts";
 import type { RecoveryPlan, SurvivorState } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
 
-/** A node that has data. It is either running, or sealed (taken out of its cluster by a recovery). */
+/** A node that has data. It is either running, or a recovery has taken it out of its cluster. */
 export interface ReachedNode extends SurvivorState {
   readonly clusterId: ClusterId;
   /** The address at which it replied. */
@@ -41,8 +41,8 @@ export async function surveyNodes(
       failures.set(address, node);
       return;
     }
-    // A node may reply at several addresses, and is recognized by its `incarnation` (the id of its
-    // data directory). Prefer the reply from its own address: an endpoint may be a load balancer,
+    // A node may reply at several addresses. Its `incarnation` is the id of its data directory, and
+    // so identifies it. Prefer the reply from its own address: an endpoint may be a load balancer,
     // which could route the next connection to another node.
     const { incarnation, members } = node.log;
     if (!nodes.has(incarnation) || address === node.log.address) nodes.set(incarnation, node);

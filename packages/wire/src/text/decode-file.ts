@@ -54,7 +54,8 @@ export async function* decodeLines(
     // The second half of a CR LF that was split across chunks.
     if (endsInCarriageReturn && text.startsWith("\n")) text = text.slice(1);
     endsInCarriageReturn = text.endsWith("\r");
-    // Split only when a line ends, or a line that spans many chunks would be copied once per chunk.
+    // Split only if this chunk contains a line end. Otherwise a line that spans many chunks would
+    // be copied once per chunk.
     if (!/[\r\n]/u.test(text)) {
       partialLine += text;
       if (partialLine.length > lineMax) throw decoder.tooLongError(lineMax);

@@ -47,9 +47,9 @@ export function rowsOf(cells: Cells): Row[] {
 }
 
 /**
- * Reduces an entry's content to what the core can observe. A command becomes its length, a no-op
- * becomes `-1 - length` (negative, to distinguish it), and a configuration becomes base64. The core
- * never reads a command, so a trace contains no keys or values.
+ * Reduces an entry's content to what the core can observe. A command becomes its length. A no-op
+ * becomes `-1 - length`, which is negative and so cannot be mistaken for a command. A configuration
+ * becomes base64. The core never reads a command, so a trace contains no keys or values.
  */
 export function contentOf({ kind, data }: LogEntry): number | string {
   if (kind === "configuration") return Buffer.from(data).toString("base64");

@@ -28,8 +28,9 @@ const SMALL_REPLY_BYTES = 65_536;
 const LEADER_SEARCH_PAUSE_MS = 5000;
 
 /**
- * Reads log entries and full backups from a live cluster, for the archiver. A second node's reply
- * is used only if it has the same `origin` (the cluster's unique id) as the first reply.
+ * Reads log entries and full backups from a live cluster, for the archiver. If the first node's
+ * reply lacks the entries or the leader's time, a read asks another node. That node's reply is used
+ * only if both replies have the same `origin`, which is the cluster's unique id.
  */
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraMs = 0;

@@ -24,8 +24,8 @@ const CHECK_EVERY_MS = 100;
 const RECHECK_PAUSE_MS = 500;
 
 /**
- * Decides when to take a full backup of a lineage (a cluster's data between restores or
- * recoveries), and takes it.
+ * Decides when to take a full backup of one lineage, and takes it. A lineage is one unbroken
+ * history of a cluster's data: each restore or recovery starts a new lineage.
  */
 export class FullBackups {
   readonly #ports: ArchiverPorts;

@@ -15,8 +15,8 @@ import { type ArchiveTarget, getIfExists, TargetError } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 
 /**
- * A summary of the archived backups and latest log segments of one lineage (a cluster's data
- * between restores or recoveries).
+ * A summary of the archived backups and latest log segments of one lineage. A lineage is a
+ * cluster's history from one restore or recovery to the next.
  */
 export interface LineageListing {
   /** The full backups, oldest first. */

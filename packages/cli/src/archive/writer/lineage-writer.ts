@@ -60,8 +60,8 @@ export async function writeLineage(
     WriterClaim.acquire(ports, folder, freeSpace, signal),
   );
   try {
-    // Start renewing the claim (this archiver's lock on the archive) right away. Otherwise a second
-    // archiver could take over while this one waits for the cluster.
+    // The claim is this archiver's lock on the archive. Start renewing it right away. Otherwise a
+    // second archiver could take over while this one waits for the cluster.
     return await withBackgroundTasks(
       signal,
       [(ended) => runHeartbeat(ports, claim, ended)],

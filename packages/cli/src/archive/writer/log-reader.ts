@@ -22,7 +22,7 @@ export interface Batch {
   readonly followsGap: boolean;
   /**
    * How far the log has been read. `index` and `term` are those of the last entry read. The other
-   * fields, such as the revision, are copied from `applied`.
+   * fields, such as the revision, are copied from the batch's `applied` position.
    */
   readonly position: LineagePosition;
   /** How far the replying node has applied its log. */

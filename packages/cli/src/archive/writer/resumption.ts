@@ -14,12 +14,14 @@ import { isSameLineage } from "./log-reader.ts";
 
 /** Where an archiver continues an archive that earlier archivers have written. */
 export interface Resumption {
+  /** The cluster's reply to the last log read made during the search. */
   readonly reply: ReadEntriesReply;
   /**
-   * The archived backups and log segments of this lineage: the cluster's history since it was last
-   * created, restored or recovered.
+   * The archived backups and log segments of this lineage. A lineage is the cluster's history since
+   * it was last created, restored or recovered.
    */
   readonly listing: LineageListing;
+  /** The contents of the archive's `head` object, which records how far this lineage is archived. */
   readonly head: SegmentHeader | null;
   /**
    * The position to continue from. Null if the cluster's log does not connect to anything in the

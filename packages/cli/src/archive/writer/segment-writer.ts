@@ -52,15 +52,16 @@ export interface SegmentWriterContext {
 }
 
 /**
- * Writes the entries that the `LogReader` has read into segment files, and keeps the head object
- * up to date.
+ * Writes the entries that the `LogReader` has read into segment files, and keeps the head file up
+ * to date.
  */
 export class SegmentWriter {
   readonly #ports: ArchiverPorts;
   readonly #context: SegmentWriterContext;
   /**
-   * The folder that segments are currently written to: its name, its segment count, and the range
-   * of its entries' timestamps.
+   * Segments are stored in groups, with one subfolder for each group. This is the group that is
+   * being written: its subfolder's name, its segment count, and the range of its entries'
+   * timestamps.
    */
   #currentFolder = {
     name: 0 as LogIndex,
@@ -72,6 +73,7 @@ export class SegmentWriter {
   #previousIndex: LogIndex;
   /** Where the pending batches begin. */
   #position: LineagePosition | null = null;
+  /** The cluster's time when the log reader last reached the end of the log. */
   #caughtUpClusterTime: { readonly timeMs: number; readonly isLeaderTime: boolean };
   #lastCaughtUpAtMs: number | null = null;
 
@@ -138,16 +140,16 @@ export class SegmentWriter {
       );
     }
     this.#position = last.position;
-    // The head must name a position that can be restored. After a gap (entries that were never
-    // archived), it therefore moves only once a new segment is written, or a full backup exists at
-    // exactly this index.
+    // The head must name a position that can be restored. A gap is a run of entries that were never
+    // archived. After a gap, the head moves only once a new segment is written, or a full backup
+    // exists at exactly this index.
     const isArchived = !first.followsGap || fullBackups.verifiedBaseBackup?.index === header.index;
     if (lastNonEmptyBatch !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
       await this.#writeHead(batches, signal);
     }
   }
 
-  /** Writes the head object. Each batch must already be archived, or be deferrable. */
+  /** Writes the head file. Each batch must already be archived, or be deferrable. */
   async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
     const {
       fullBackups: { verifiedBaseBackup },
@@ -220,8 +222,8 @@ export class SegmentWriter {
     const { progress, retentionMs } = this.#ports;
     assert(caughtUpAtMs !== null, "the batch does not reach the end of the log");
     const elapsedMs = caughtUpAtMs - (this.#lastCaughtUpAtMs ?? caughtUpAtMs);
-    // Backups age towards deletion only while the archive is up to date. A long interval means an
-    // outage, so cap it.
+    // Only time during which the archive is up to date counts towards a backup's retention period.
+    // A long interval between two catch-ups means an outage, so cap the interval.
     const upToDateMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
     // `recordAge` starts the retention period of the backups whose index is below `index`. An idle
     // cluster stays at the index of its last full backup, so add one, or that backup would never

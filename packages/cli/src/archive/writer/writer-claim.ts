@@ -20,10 +20,10 @@ const POLL_MS = 1000;
 /** The state that an archiver saves in its claim, for the next archiver to continue from. */
 export interface WriterState {
   /**
-   * The cluster's last recorded log position. It includes an epoch (one leader's time in office,
-   * with a random id) that is at least as new as any archived data. The next archiver sends the
-   * position to the cluster. If the cluster's history lacks that epoch, it has diverged from the
-   * archive.
+   * The cluster's last recorded log position, including its epoch. An epoch is one leader's time in
+   * office, and has a random id. This epoch is at least as new as any archived data. The next
+   * archiver sends the position to the cluster. A cluster whose history lacks the epoch has
+   * diverged from the archive.
    */
   seen: LineagePosition | null;
   /**

@@ -36,8 +36,8 @@ export const OBSERVED_FACTS = {
 } as const;
 
 /**
- * The causal links of an event on `node`. If the event lacks a detail, as one from an older release
- * may, the resulting fact matches no other event.
+ * The causal links of an event on `node`. An event from an older release may lack a detail. A fact
+ * that is built from a missing detail matches no other event.
  */
 export function causalLinks(node: NodeId, event: NodeEvent): CausalLinks {
   return electionLinks(node, event) ?? replicationLinks(node, event) ?? processLinks(node, event);

@@ -313,7 +313,10 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport
   ];
 }
 
-/** Reports missing members at whose address some node answers, but refuses the leader's connection. */
+/**
+ * Reports missing members whose address may be wrong: some node answers there, but it refuses the
+ * leader's connection.
+ */
 function wrongAddresses(
   nodes: readonly NodeReport[],
   { leader, mixedClusters }: UnassessedReport,
@@ -401,8 +404,9 @@ function degradedLinks(nodes: readonly NodeReport[]): Finding {
 }
 
 /**
- * Reports a node's injected faults. One that has led to a partition or to a full or stalled disk
- * gets no `cause`, because that effect is already reported as a cause.
+ * Reports a node's injected faults, which its status lists as `aimedFaults`. A fault gets no
+ * `cause` if it has led to a partition, or to a full or stalled disk. That effect is already
+ * reported as a cause.
  */
 function injectedFaults(node: NodeReport): Finding[] {
   const { aimedFaults = [], storageState } = statusOf(node) ?? {};

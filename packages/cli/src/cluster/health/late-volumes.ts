@@ -19,9 +19,10 @@ function successorOf(node: NodeReport, members: readonly MemberStatus[]): NodeId
 }
 
 /**
- * Adds a note to the node's report in two cases: it runs on the data of a member that has since
- * been replaced, or it is a provisional voter (an automatic replacement that no operator has
- * confirmed).
+ * Adds a note to the node's report if it may be running on the wrong disk. There are two cases:
+ * - It runs on the data of a member that has since been replaced.
+ * - It is a provisional voter: it replaced a member automatically, and no operator has confirmed
+ * that.
  */
 export function withVolumeNote(
   node: NodeReport,
@@ -35,8 +36,9 @@ export function withVolumeNote(
     const remedy = hasLeader
       ? "if it is the right one, stop the node, empty its data directory, and start it again"
       : `start the node on the disk that has the data of ${successor}, so that it votes again`;
-    // The note cannot say which disk is the right one. The old data may be on the volume. But if
-    // the volume is not mounted, the old data is on the root disk, under the mount point.
+    // The note cannot say whether the node runs on the right disk. Its outdated data may be on the
+    // mounted volume. Or the volume may be unmounted, and the outdated data be on the root disk,
+    // under the mount point.
     const note = `runs on old data of ${node.id}, which ${successor} replaced. Check which disk is mounted: ${remedy}`;
     return { ...node, note };
   }

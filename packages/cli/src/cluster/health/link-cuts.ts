@@ -116,7 +116,11 @@ export function partitionSides(ids: readonly NodeId[], cuts: readonly LinkCut[])
   return sides.toSorted((a, b) => b.length - a.length);
 }
 
-/** `{n1 n4} | {n2 n3 n5}` for a clean partition, otherwise the cut links: `n1-n2, n3→n4`. */
+/**
+ * Describes the cuts for the user. If they split the nodes into separate groups and cut nothing
+ * else, it lists the groups: `{n1 n4} | {n2 n3 n5}`. Otherwise it lists the cut links: `n1-n2,
+ * n3→n4`.
+ */
 export function describeCuts(ids: readonly NodeId[], cuts: readonly LinkCut[]): string {
   const sides = partitionSides(ids, cuts);
   const cleanCuts = cutsBetween(sides);

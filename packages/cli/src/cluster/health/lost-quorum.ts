@@ -20,8 +20,9 @@ function isRecoverable(node: NodeReport): boolean {
 }
 
 /**
- * Whether the node is refused because its data directory is a copy (`exclusion`), or is not the
- * directory that its peers know for this member (`wrongIncarnation`).
+ * Whether the node is refused because it runs on the wrong data directory. `exclusion` is set if
+ * the directory is a copy. Peers answer `wrongIncarnation` if they know this member by a different
+ * directory.
  */
 function hasWrongData(node: NodeReport): boolean {
   const { exclusion = null, peers = [] } = statusOf(node) ?? {};
@@ -61,8 +62,9 @@ export function withoutRemedy(refusal: string): string {
 }
 
 /**
- * Marks a local node that a recovery has dropped from the membership. It is still in the local
- * cluster's node list, but can be neither started nor replaced, only removed.
+ * Marks a local node that `quorate recover` has dropped from the membership. The node is still in
+ * the local cluster's node list, but can be neither started nor replaced, only removed. The
+ * leader's `replaces` list is empty unless the cluster has been recovered or restored.
  */
 export function markIfDroppedByRecovery(node: NodeReport, leader: NodeStatus | null): NodeReport {
   const isDown = node.localState === "down" && node.health !== "replaced";

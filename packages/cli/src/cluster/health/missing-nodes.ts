@@ -70,8 +70,8 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
 }
 
 /**
- * Whether a recovery is in progress: `quorate recover` has sealed a node (taken it out of the old
- * cluster), but has not finished.
+ * Whether a `quorate recover` has started but not finished. Such a recovery has taken a node out of
+ * the old cluster, and that node reports `isSealed`.
  */
 export function isRecovering(nodes: readonly NodeReport[]): boolean {
   return nodes.some(({ waiting }) => waiting?.isSealed === true);

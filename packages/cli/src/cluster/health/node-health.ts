@@ -56,10 +56,7 @@ export interface NodeObservation {
    * running. It is then not a member, so `answer` has no status.
    */
   readonly replaced?: "running" | "stopped";
-  /**
-   * Present if this is a local node whose last start failed: the data directory that it failed to
-   * start on.
-   */
+  /** The path of the node's data directory. Present only for a local node whose last start failed. */
   readonly failedOn?: string;
 }
 
@@ -136,10 +133,7 @@ export function relayEndpoint({ answer }: NodeObservation): string | null {
   return answer.kind === "answered" ? (answer.via ?? null) : null;
 }
 
-/**
- * Whether the node reports an injected link fault, disk fault or gate (a rule that holds or drops
- * matching messages, or crashes on one).
- */
+/** Whether the node reports an injected fault on its links, on its disk, or on selected messages. */
 export function hasInjectedFaults(node: NodeObservation): boolean {
   return (statusOf(node)?.aimedFaults ?? []).length > 0;
 }
@@ -179,8 +173,8 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
 }
 
 /**
- * Whether a leader has lost contact with the majority. In a slow-motion cluster (one with stretched
- * timeouts), such a leader does not step down, but reports a null `leaderId`.
+ * Whether a leader has lost contact with the majority. In a cluster with the `slow` setting, such a
+ * leader does not step down, but reports a null `leaderId`.
  */
 export function isCutOffLeader(status: NodeStatus): boolean {
   return status.role === "leader" && status.leaderId === null && !isRedacted(status);

@@ -12,9 +12,9 @@ import type { ClusterReport } from "./report-types.ts";
  */
 export class RestartCheck {
   /**
-   * The index that every member must reach to count as caught up: the leader's commit index in the
-   * first report without faults. A fault resets it. It does not follow the commit index, because
-   * under load the members would never all reach that moving target.
+   * The index that every member must reach to count as caught up. It is set to the leader's commit
+   * index when a report first shows no faults, and is cleared by any fault. In between it stays
+   * fixed, because under load the members would never all reach a moving target.
    */
   #targetIndex: LogIndex | null = null;
 

@@ -24,9 +24,9 @@ export function votingGroups(members: readonly MemberStatus[]): NodeId[][] {
 }
 
 /**
- * How many of the `available` nodes can be lost, in the worst case, while some remaining node still
- * has links to a majority of each voting group. A negative result means that the quorum is already
- * lost, and by how many nodes.
+ * How many of the `available` nodes can fail, in the worst case, without losing the quorum. There
+ * is a quorum if some node has links to a majority of each voting group. A negative result means
+ * that the quorum is already lost: for example, -2 means that it is two nodes short.
  */
 export function tolerableFailures(
   groups: readonly (readonly NodeId[])[],

@@ -5,7 +5,7 @@ import type { ClusterReport } from "./report-types.ts";
 
 /**
  * Warn this long before a certificate expires. Nodes renew their own 30-day certificates daily, so
- * one this close to expiry was not renewed in time.
+ * a certificate this close to expiry has missed its renewals.
  */
 const EXPIRY_WARNING_MS: number = 7 * 86_400_000;
 

@@ -68,6 +68,10 @@ function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): S
   return [[agreeing, disagreeing]];
 }
 
+/**
+ * Only nodes with equal keys have hashes that can be compared. Null if this node's hash cannot be
+ * compared with any other.
+ */
 function comparisonKey(node: NodeReport): string | null {
   const status = statusOf(node);
   return status === null || node.health === "refused" ? null : hashComparisonKey(status);

@@ -16,7 +16,7 @@ import { type NodeObservation, statusOf } from "../health/node-health.ts";
 const CONNECTIONS_MAX = 10;
 /**
  * How long failed connections are retried. A balancer may pick a paused node, which costs one
- * handshake timeout. This allows for two of those.
+ * handshake timeout. This limit allows for two such timeouts.
  */
 const SEARCH_MAX_MS = 3500;
 
@@ -73,9 +73,9 @@ export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): 
 }
 
 /**
- * Adjusts the observations of a client that can reach the members only through a balancer. Its
- * direct connection errors say nothing about the members, so each error is replaced by what the
- * node behind the balancer knows about that member.
+ * Adjusts the observations of a client that can reach the members only through a balancer. The
+ * client's failure to connect to a member directly says nothing about that member. So each such
+ * error is replaced by what the node behind the balancer knows about the member.
  */
 export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObservation[] {
   const balancerObservation = nodes.find(
@@ -91,6 +91,10 @@ export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObse
   });
 }
 
+/**
+ * Whether connecting to the node failed. False if the node was reached, but authentication failed
+ * or the node has no data.
+ */
 export function hasNoConnection({ answer, waiting }: NodeObservation): boolean {
   if (answer.kind !== "unreachable") return answer.kind === "refused";
   return answer.denial === undefined && waiting === undefined;

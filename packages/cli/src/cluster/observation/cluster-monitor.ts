@@ -182,6 +182,7 @@ export class ClusterMonitor {
     });
   }
 
+  /** Returns the delay in milliseconds before subscribing again, or null to stop subscribing. */
   #onDisconnect(address: string, error: Error): number | null {
     const denial = denialCode(error);
     if (denial === "permissionDenied") {

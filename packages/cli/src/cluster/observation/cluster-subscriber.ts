@@ -32,8 +32,8 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
   /** Called on every call of `follow`, even if the address is already followed. */
   readonly onFollow?: (address: string, member: NodeId | null) => void;
   /**
-   * Called when a node turns out to be followed at two addresses: its address in the member list,
-   * and the alias `address`, for example one that the user typed.
+   * Called when one node turns out to be followed at two addresses. `address` is the one that is
+   * not in the member list, for example an alias that the user typed.
    */
   readonly onDuplicate?: (address: string) => void;
 }

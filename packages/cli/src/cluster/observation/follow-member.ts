@@ -136,6 +136,14 @@ class MemberSubscription {
   #directSubscription: Subscription;
   /** Why the last direct attempt failed; null if none has. */
   #directError: StreamError | null = null;
+  /**
+   * How the member's status is obtained:
+   * - `trying`: no status has arrived yet.
+   * - `forwarded`: it is polled through other nodes.
+   * - `directOnly`: polling has failed, and the direct subscription has not answered yet.
+   * - `streaming`: the direct subscription works.
+   * - `ended`: the subscription was canceled or has failed.
+   */
   #state: "trying" | "forwarded" | "directOnly" | "streaming" | "ended" = "trying";
   #isPolling = false;
   #pollTimer: NodeJS.Timeout;

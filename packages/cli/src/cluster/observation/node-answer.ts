@@ -145,9 +145,9 @@ function observeEmptyNode(address: string, received: NodeAnswer): NodeObservatio
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
-  // A matching pid is also accepted, because a process that started without data gets a new boot ID
-  // when it becomes a member. So is pid 0, which a node reports to users who are not permitted to
-  // see its pid.
+  // The boot ID normally identifies the process. But a process that started without data gets a new
+  // boot ID when it becomes a member, so a matching pid is accepted too. Pid 0 is also accepted: a
+  // node reports 0 to users who may not see its pid.
   const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;

@@ -6,7 +6,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import { memberStatuses } from "./upgrade-lines.ts";
 
-/** How far back the store's history (the old values of keys) reaches. */
+/** How far back the store keeps the old values of its keys. */
 interface HistoryExtent {
   readonly oldestRevision: number;
   readonly atMs: number | null;

@@ -27,8 +27,9 @@ function describeVersion({ softwareVersion, newestFormat = null }: NodeStatus): 
 }
 
 /**
- * Returns the old data format that the cluster is holding, or null if it holds none. To hold a
- * format is to keep using it until `quorate finish-upgrade`, so that an upgrade can be rolled back.
+ * After an upgrade, a cluster can keep its old data format until `quorate finish-upgrade`, so that
+ * a rollback stays possible. The format is then said to be "held". Returns the held format, or null
+ * if there is none.
  */
 function heldFormat(statuses: readonly NodeStatus[]): number | null {
   // Consider only the members with the highest format, because a lagging member may not have

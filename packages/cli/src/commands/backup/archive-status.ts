@@ -15,7 +15,10 @@ import {
 import { CommandError } from "../../shell/errors.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 
-/** `quorate snapshot status` for an archive. */
+/**
+ * Prints `quorate snapshot status` for an archive. The report has a section for each lineage, which
+ * is a cluster's history between restores or recoveries.
+ */
 export async function printArchiveStatus(context: CommandContext, location: string): Promise<void> {
   const { printer } = context;
   const lineages = await runArchiveJob<CheckedLineage[]>(context, location, null);
@@ -39,9 +42,8 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
   const usable = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
-  // An archive can hold several lineages, even of different clusters. A lineage is a cluster's
-  // history between restores or recoveries. For the restore advice, prefer a lineage that has
-  // problems and has not been replaced.
+  // An archive can hold several lineages, even of different clusters. For the restore advice,
+  // prefer a lineage that has problems and has not been replaced.
   const lineage =
     usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
     usable.at(-1);

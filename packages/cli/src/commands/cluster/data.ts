@@ -103,8 +103,8 @@ const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
 };
 
 /**
- * Examines a data directory in a child process (`#lab`), because that program includes the node's
- * storage code.
+ * Examines a data directory in a child process. The child runs the separate program `#lab`, which
+ * includes the node's storage code.
  */
 async function examineDirectory(
   job: Job,

@@ -182,9 +182,9 @@ async function writeFiles(
   const conflicts = files.filter(
     (file) => mayReplace && file.mustBeCurrent && folder.conflictsWith(file),
   );
-  // The update is about to fail, and the user will then replace the conflicting files. Files that
-  // are meant for the user to edit may take their initial values from those files. So create them
-  // now, while the values are still there.
+  // The update is about to fail, and the user will then overwrite each conflicting file with its
+  // new version. A missing `belongsToUser` file may take its initial values from one of the
+  // conflicting files. So create any such file now, before those values are overwritten.
   if (conflicts.length > 0) {
     for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
   }

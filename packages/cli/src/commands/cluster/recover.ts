@@ -48,7 +48,10 @@ interface RecoverFlags {
 
 const PLAN_AGAIN = "quorate recover   (prints the plan for the cluster as it is now)";
 
-/** `RecoveryErrorCode` explains the codes. `retryCommand` repeats the command that failed. */
+/**
+ * Converts a recovery error to a command error with remedies. `RecoveryErrorCode` explains the
+ * codes. `retryCommand` is the suggestion to repeat the command that failed.
+ */
 function toCommandError(error: RecoveryError, retryCommand: string): CommandError {
   const failures: Readonly<Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>> = {
     unreachable: [

@@ -103,8 +103,8 @@ async function waitFor(
 }
 
 /**
- * The members' URLs for etcd's API. All replies are merged, because a node knows the URLs only of
- * the members that it has heard from.
+ * The URLs at which the members serve etcd's API. They are collected from every node's status,
+ * because a node knows a member's URL only after hearing from that member.
  */
 function etcdUrlsOf({ cluster }: Target, { members, nodes }: ClusterReport): string[] {
   if (cluster !== null) return etcdEndpointsOf(cluster.file);

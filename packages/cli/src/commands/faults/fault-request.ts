@@ -14,9 +14,9 @@ import {
 } from "../../target/observed-cluster.ts";
 
 /**
- * A fault and the node to inject it into. An `AimedFault` affects a single node: for example a
- * failing disk, or a gate (a rule that holds or drops matching messages, or crashes the node on
- * one).
+ * A fault and the node to inject it into. An `AimedFault` affects a single node. Examples are a
+ * failing disk and a gate. A gate matches certain messages, and then holds them, drops them or
+ * crashes the node.
  */
 export interface FaultInjection {
   readonly id: NodeId;

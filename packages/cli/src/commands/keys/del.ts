@@ -156,8 +156,8 @@ async function confirmEveryKey(context: CommandContext, isConfirmed: boolean): P
 }
 
 /**
- * Whether the range covers all keys. As in etcd, a single NUL byte means the lowest key as the
- * start, and no upper bound as the range_end.
+ * Whether the range covers all keys. As in etcd, a start key of one NUL byte means the lowest key,
+ * and a range_end of one NUL byte means no upper bound.
  */
 function isEveryKey([from, to]: Bounds, { prefix }: RangeFlags): boolean {
   const isNul = (key: Uint8Array): boolean => key.length === 1 && key[0] === 0;

@@ -54,7 +54,12 @@ function describeAge(ageMs: number): string {
 interface GetFlags extends RangeFlags, SelectFlags {
   readonly maxStaleness?: number;
   readonly consistency: ReadConsistency;
+  /**
+   * `--value-only`: prints a single key's value as its exact bytes. For a range, it acts like
+   * `printValueOnly`.
+   */
   readonly valueOnly: boolean;
+  /** `--print-value-only`, as in etcdctl: prints a range's values without their keys. */
   readonly printValueOnly: boolean;
 }
 

@@ -33,8 +33,8 @@ export interface StoppedNode {
 }
 
 /**
- * Finds running nodes whose `run.json`, the file that records their process, is missing. Asks those
- * nodes for their status and records their processes, so that they can be stopped.
+ * Finds running nodes that have no `run.json`. That file records a node's process, and is needed to
+ * stop the node. So this asks those nodes for their status, and records their processes.
  */
 async function adoptUntrackedProcesses(cluster: LocalCluster): Promise<void> {
   const untracked = cluster
@@ -93,8 +93,8 @@ async function purgeClusterFile(
 }
 
 /**
- * Asks before deleting. Unless `location.kind` is `own`, the cluster's folder is treated as a copy
- * of another cluster's folder.
+ * Asks the user to confirm the deletion. The question says "the copy" if this folder is treated as
+ * a copy of another cluster's folder.
  */
 async function confirmPurge(
   context: CommandContext,

@@ -100,8 +100,8 @@ async function waitForCatchUp(
 }
 
 /**
- * Starts nodes that are down, and reports their catch-up. `clusterLock` is the cluster's lock, which is
- * released as soon as the processes are spawned.
+ * Starts nodes that are down, and reports their catch-up. Releases `clusterLock` as soon as the
+ * processes are spawned.
  */
 export async function startNodes(
   context: CommandContext,

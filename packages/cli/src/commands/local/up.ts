@@ -103,8 +103,8 @@ interface Startup {
   readonly signal: AbortSignal;
   readonly startedAtMs: number;
   /**
-   * How long to wait for a leader. False (`--no-wait`) does not wait; null waits as long as the
-   * nodes make progress.
+   * How long to wait for a leader. False means not at all, as with `--no-wait`. Null means for as
+   * long as the nodes make progress.
    */
   readonly waitMs: number | null | false;
 }

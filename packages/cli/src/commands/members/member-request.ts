@@ -40,7 +40,10 @@ export async function requestChange(
   }
 }
 
-/** Adds advice to a failed membership change: the member list shows what happened. */
+/**
+ * Adds advice to the error of a failed membership change. If the outcome is unknown, or the error
+ * has no advice of its own, it suggests `quorate member list`, which shows what happened.
+ */
 function withMemberAdvice(error: CommandError): CommandError {
   const isOutcomeUnknown = error.code === "outcomeUnknown";
   const message = isOutcomeUnknown

@@ -1,6 +1,6 @@
 /*
- * Plays stories (scripted Raft scenarios on real nodes) full-screen in a terminal. It can play a
- * single story, the introductory story ("the tour"), or stories picked from a menu ("the course").
+ * Plays stories full-screen in a terminal. A story is a scripted Raft scenario on real nodes. The
+ * tour is the introductory story, and the course is a menu of stories to pick from.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runDash, runScreen, whyPlain } from "../../dash/index.ts";
@@ -24,8 +24,8 @@ const SLOW_CLUSTER_COMMAND = "quorate up --slow";
 const NODE_EXIT_WAIT_MS = 200;
 
 /**
- * How playback ended: the story finished, the user left it, the program should exit with this code
- * (a number), or the story failed with this error.
+ * How playback ended: the story finished, or the user left it. A number is the code with which the
+ * program should exit. An error means that the story failed.
  */
 type PlaybackResult = "finished" | "left" | number | CommandError;
 

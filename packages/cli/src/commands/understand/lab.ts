@@ -54,8 +54,8 @@ function storyNamed(name: string): Story {
 }
 
 /**
- * Runs a story (a scripted Raft scenario) on a temporary cluster. Resolves with the reason for its
- * failure, or null if it passed.
+ * Runs a story on a temporary cluster. A story is a scripted Raft scenario. Resolves with the
+ * reason for its failure, or null if it passed.
  */
 async function runStory(
   story: Story,

@@ -97,8 +97,8 @@ function openHistory(model: ScreenModel): UiChange {
 }
 
 /**
- * Opens the selected node's page. The sequence page is an exception: it shows an election or a
- * write as a sequence diagram, and there this starts a slow-motion replay from the selected step.
+ * Opens the selected node's page. On the sequence page, which shows an election or a write as a
+ * sequence diagram, it instead starts a slow-motion replay from the selected step.
  */
 function inspect({ page, playback }: UiState): UiChange {
   if (page === "history") return {};

@@ -13,6 +13,7 @@ export type Plan =
 /** What this dashboard may change. */
 export interface Permissions {
   readonly readOnly: boolean;
+  /** Whether the dashboard can kill, pause and start node processes on this machine. */
   readonly hasLocalActions: boolean;
   readonly isFrozen: boolean;
   readonly isReplay?: boolean;

@@ -71,8 +71,8 @@ export interface Binding {
   readonly keys: readonly string[];
   readonly action: KeyAction;
   /**
-   * The label in the footer. An empty string shares the next binding's label, and null keeps the
-   * binding out of the footer.
+   * The label in the footer, or null to leave the binding out of the footer. If it is empty, the
+   * key is shown together with the next binding: ↑ and ↓ share the label "node".
    */
   readonly footer: string | null;
   /** Description on the help page. */

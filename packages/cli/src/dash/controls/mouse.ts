@@ -83,7 +83,7 @@ const NODE_CHIP = /[ ▸>][^\s▸>](\S+) T\d+/gu;
 
 /**
  * Finds the node that was clicked in the diagram. A node is drawn as a box with its name in the top
- * edge, or as a one-line label (a "chip").
+ * edge, or as a one-line label.
  */
 function nodeOfDiagram(lines: readonly string[], column: number, row: number): string | undefined {
   const line = lines[row] ?? "";

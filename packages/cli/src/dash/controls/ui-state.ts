@@ -67,15 +67,15 @@ export interface UiState {
   readonly draft: string;
   readonly message: StatusMessage | null;
   /**
-   * The step-by-step replay of an episode (one election or one write). Mode `slow` plays it, and
-   * the sequence page shows it.
+   * The step-by-step replay of an episode, which is one election or one write. It is played in slow
+   * motion while `mode` is `slow`, and drawn as a diagram on the sequence page.
    */
   readonly playback: Playback | null;
   /** Why the sequence page has no episode to show. Null while an episode is being loaded. */
   readonly noEpisodeReason: string | null;
   /**
-   * The point in time for which the user last replayed an election. The dashboard offers a replay
-   * only for later elections.
+   * The time that was on screen when the user last started an election replay. The dashboard
+   * suggests a replay only for elections after that time.
    */
   readonly replayedAtMs: number | null;
   readonly isLoadRunning: boolean;

@@ -2,8 +2,8 @@ import { graphemesOf, isNarrow, printable, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /**
- * A position, measured in terminal character cells. A point called `dot` is measured in braille
- * dots instead, which serve as pixels (see {@link DOTS}).
+ * A position on the canvas, normally measured in terminal character cells. Parameters named `dot`
+ * use a finer unit: the dots of braille characters, which serve as pixels. See {@link DOTS}.
  */
 export interface Point {
   readonly x: number;

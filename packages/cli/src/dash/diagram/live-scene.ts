@@ -6,9 +6,9 @@ import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/selec
 import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
 
 /**
- * Builds a `Scene` (the nodes, links and messages that the cluster diagram draws) from the nodes'
- * latest statuses. Its list of messages is empty, because statuses do not report individual
- * messages.
+ * Builds the content of the cluster diagram from the nodes' latest statuses. A `Scene` holds the
+ * nodes, links and messages to draw. Here the list of messages is empty, because statuses do not
+ * report individual messages.
  */
 export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
   const { rows } = view;
@@ -153,8 +153,8 @@ function leads(leader: NodeStatus | null, follower: NodeStatus | null): boolean 
 }
 
 /**
- * The sides of a partition, and whether each has a quorum. Empty if there is no partition.
- * @param groups - the sets of voters that each need a majority
+ * The sides of a partition, and whether each has a quorum. Empty if there is no partition. A quorum
+ * needs a majority in each of `groups`.
  */
 export function sceneSides(
   ids: readonly NodeId[],

@@ -118,7 +118,7 @@ export function noteVariants({ votedFor, note, role, id }: SceneNode): Span[][] 
   return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
 }
 
-/** Draws the client of a write. */
+/** Draws the box that represents the client that sent a write. */
 export function drawClient(canvas: Canvas, rect: Rect): void {
   if (rect.height === 1) {
     canvas.write(rect, "[ client ]", "bold");

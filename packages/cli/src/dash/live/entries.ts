@@ -4,7 +4,7 @@ import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
 
 /**
- * Converts a log entry from a node's trace to an entry of the scene, the dashboard's animated
+ * Converts a log entry from a node's trace to a `SceneEntry`. The scene is the dashboard's animated
  * diagram of the cluster. The trace omits the contents of commands, so those are looked up with
  * `entryAt`.
  */
@@ -50,6 +50,10 @@ export function namedEntries(entries: readonly LoggedEntry[], activity: Activity
     if (name !== null) return [{ ...entry, name, isWrite: true }];
     if (kind === "joint") return [{ ...entry, name: "C_old,new", isWrite: false }];
     if (kind === "new") return [{ ...entry, name: "C_new", isWrite: false }];
+    /**
+     * A "bare" entry is drawn as just its term. Either its content is not known yet, or it is a
+     * placeholder from a figure of the Raft paper.
+     */
     const isFromPaperFigure =
       kind === "bare" && activity.entryAt(index, term, entry.nodeId) !== undefined;
     return isFromPaperFigure ? [{ ...entry, name: `entry ${index}`, isWrite: false }] : [];

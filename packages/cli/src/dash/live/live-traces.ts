@@ -30,6 +30,7 @@ export class LiveTraces {
   readonly #inspect: (address: string) => Inspector;
   readonly #nowMs: () => number;
   readonly #nodes = new Map<string, PollState>();
+  /** For each node, when the last successful read of its trace began. */
   readonly #readUntilMs = new Map<NodeId, number>();
   #tailer: TraceTailer;
   #generation = 0;

@@ -19,8 +19,8 @@ const UNKNOWN = {
 const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
 
 /**
- * Builds the scene (the nodes, links and messages to draw) for one frame of the animated cluster
- * diagram, from the nodes' Raft event traces.
+ * Builds one frame of the animated cluster diagram from the nodes' Raft event traces. The result
+ * lists the nodes, links and messages to draw.
  */
 export function animatedScene(context: LiveContext): Scene {
   const { links, configuration } = context;

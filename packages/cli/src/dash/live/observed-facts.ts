@@ -32,7 +32,10 @@ export interface ObservedNode {
   readonly absence: (typeof UNAVAILABLE_REASONS)[number] | null;
   readonly note?: string | null;
   readonly timer?: NodeInternals["timer"];
-  /** The node and its log according to its status. Used only if the node has no trace. */
+  /**
+   * The node as the diagram would draw it from its status reply alone. This and `reportedLog` are
+   * used only if the node has no trace.
+   */
   readonly reported?: SceneNode;
   readonly reportedLog?: LogEnd;
 }

@@ -23,8 +23,8 @@ const PAGES_MAX = 48;
 export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "log">;
 
 /**
- * Follows each node's trace (its record of Raft events), like `tail -f`. It also fetches the
- * contents of the log entries that the events mention.
+ * Follows each node's trace of Raft events, like `tail -f`. It also fetches the contents of the log
+ * entries that the events mention.
  */
 export class TraceTailer {
   readonly #nowMs: () => number;

@@ -18,8 +18,8 @@ export interface Cell {
 }
 
 /**
- * The label of each kind of entry. `bare` is an entry that is drawn as its term alone, as when its
- * content is unknown.
+ * The label of each kind of entry. A `bare` entry has no label, for example because its content is
+ * unknown. Its cell shows only the term.
  */
 const KIND_NAMES = {
   joint: "C_old,new",

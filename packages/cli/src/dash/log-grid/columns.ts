@@ -159,7 +159,7 @@ function widthWithFolds(columns: readonly Column[]): number {
   return gridWidth(columns) + FOLD_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length;
 }
 
-/** Sorts the columns, and adds one for each run of indexes that is left out. */
+/** Sorts the columns, and adds a "…" column for each run of indexes that is left out. */
 function withFolds(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
   return columns
     .toSorted((a, b) => a.from - b.from)

@@ -1,9 +1,9 @@
 import type { Paint, Tone } from "../text/paint.ts";
 
 /**
- * The symbols in the log grid. The least obvious come first, because a legend that lacks room
- * shortens or drops the last ones. Each has an id, a symbol, a colour, and a long and a short
- * meaning.
+ * The symbols in the log grid. Each has an id, a symbol, a colour, and a long and a short meaning.
+ * The least obvious symbols come first, because a legend that lacks room shortens or drops the last
+ * ones.
  */
 const LEGEND_SYMBOLS = [
   ["conflict", "!", "bad", "conflicts with the leader", "conflict"],
@@ -22,7 +22,7 @@ const LEGEND_SYMBOLS = [
 
 export type LegendSymbol = (typeof LEGEND_SYMBOLS)[number][0];
 
-/** Every symbol, for the help page. */
+/** The symbols that the help page explains: all except the election timer. */
 export const LOG_SYMBOLS: readonly (readonly [symbol: string, tone: Tone, meaning: string])[] =
   LEGEND_SYMBOLS.filter(([id]) => id !== "timer").map(([, symbol, tone, long]) => [
     symbol,

@@ -31,9 +31,9 @@ interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
   /**
-   * The leader's commit index. It is omitted when the logs are built from statuses, because
-   * `termAt` then infers the terms of some committed entries. Without it, {@link isConflict} never
-   * reports an entry that its own node has committed.
+   * The leader's commit index. If it is omitted, {@link isConflict} never flags an entry that the
+   * node holding it has committed. Logs built from statuses omit it, because their `termAt` only
+   * infers the terms of some committed entries.
    */
   readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;

@@ -2,7 +2,7 @@ import { renderPieces, type Piece, splitIntoPieces, svgDocument } from "./svg.ts
 
 /** One screen of an animation. */
 export interface Frame {
-  /** Painted in 256 colours. */
+  /** The lines of terminal text, with ANSI escape codes for 256 colours. */
   readonly lines: readonly string[];
   readonly durationMs: number;
 }

@@ -9,7 +9,7 @@
  */
 export const CELL = { width: 8, height: 16 } as const;
 
-/** The attributes of each kind of path, apart from its colour. */
+/** The SVG attributes of each pen, apart from the colour. A pen is a style of stroke or fill. */
 export const PENS = {
   light: 'fill="none"',
   heavy: 'fill="none" stroke-width="3"',

@@ -10,8 +10,9 @@ import { createPaint } from "../text/paint.ts";
 import type { Frame } from "./animation.ts";
 
 /**
- * The input for an animation of one election: the election's steps, the cluster statuses
- * ("moments") that the dashboard recorded around it, and the display settings.
+ * The input for an animation of one election. It consists of the election's steps, the cluster
+ * statuses that the dashboard recorded around it, and the display settings. Each recorded status is
+ * called a moment.
  */
 export interface StoryboardInput {
   readonly rewindBuffer: RewindBuffer;

@@ -45,8 +45,8 @@ export function svgDocument(
 }
 
 /**
- * Renders pieces of terminal output (see {@link Piece}) as SVG elements. Box-drawing and block
- * characters become paths, one for each line style and colour. The text follows them.
+ * Renders {@link Piece}s of terminal output as SVG elements. Box-drawing and block characters
+ * become paths, one for each line style and colour. The text elements come after the paths.
  */
 export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();

@@ -148,8 +148,8 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
 
 /**
  * The summary line: why the cluster is not healthy, or else the quorum size, commit index and key
- * count. While the animated diagram of the cluster (the scene) is shown, the line summarises that
- * diagram instead.
+ * count. While the animated diagram of the cluster is shown, the line summarises that diagram
+ * instead. `shownScene` returns the diagram's contents.
  */
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, hint, ui } = model;

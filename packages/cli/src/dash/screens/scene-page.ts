@@ -8,8 +8,8 @@ import { ringFooter, sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-lo
 import type { ScreenSize } from "./model.ts";
 
 /**
- * A scene (the nodes, their logs and the messages in flight at one moment), with a sentence that
- * explains it.
+ * A scene, with a sentence that explains it. A scene shows the nodes, their logs and the messages
+ * in flight at one moment.
  */
 interface NarratedScene {
   readonly scene: Scene;

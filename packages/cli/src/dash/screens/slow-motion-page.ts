@@ -10,15 +10,18 @@ import type { ScreenModel, ScreenSize } from "./model.ts";
 import { sequenceLines } from "../slow-motion/sequence-lines.ts";
 import { wrapWords } from "../text/sentences.ts";
 
-/** The list of steps is shown beside the diagram if it gets at least `min` columns. */
+/**
+ * The list of steps gets the fraction `share` of the screen's width, up to `max` columns. It is
+ * shown beside the diagram only if that comes to at least `min` columns.
+ */
 const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
 
 /** The logs are left out if the diagram would get fewer rows than this. */
 const DIAGRAM_MIN_ROWS = 17;
 
 /**
- * Draws one frame of the slow-motion replay of an episode (an election or a write). It shows the
- * cluster diagram, the list of steps, and a sentence that explains the current step.
+ * Draws one frame of the slow-motion replay of an election or a write. It shows the cluster
+ * diagram, the list of steps, and a sentence that explains the current step.
  */
 export function slowMotionPage(
   { ui: { playback } }: ScreenModel,

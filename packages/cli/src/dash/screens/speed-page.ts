@@ -26,7 +26,7 @@ const HEADINGS = [
   "DISK",
 ];
 
-/** Extra table columns for wide terminals. `columns` is the minimum terminal width, in characters. */
+/** Extra table columns for wide terminals. The width is in characters. */
 const EXTRA_COLUMNS = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
 
 /**

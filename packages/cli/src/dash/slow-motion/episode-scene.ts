@@ -7,14 +7,17 @@ import {
 } from "../../playback/episode.ts";
 import type { Scene, SceneLink, SceneNode } from "../diagram/scene.ts";
 
-/** Whether a client takes part in the episode (a replayed election or write). */
+/**
+ * Whether a client takes part in the episode. An episode is a replayed election or write. In its
+ * messages, a null sender or receiver stands for the client.
+ */
 export function hasClient({ steps }: Episode): boolean {
   return steps.some(({ message }) => message?.from === null || message?.to === null);
 }
 
 /**
- * What the cluster diagram shows (its nodes, links and messages) at step number `step` of the
- * episode. `progress`, from 0 to 1, is how far the step's messages have travelled.
+ * Returns the nodes, links and messages that the cluster diagram shows at one step of the episode.
+ * `progress`, from 0 to 1, is how far the step's messages have travelled.
  */
 export function episodeScene(episode: Episode, step: number, progress: number): Scene {
   const current = episode.steps[step];

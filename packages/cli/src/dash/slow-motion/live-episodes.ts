@@ -16,8 +16,8 @@ import { ClusterTraces } from "../../playback/cluster-traces.ts";
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
 const SETTLING_MS = 200;
 /**
- * The minimum pause between two captures (readings of the nodes' traces). After a slow capture, the
- * pause is ten times its duration.
+ * A capture is one reading of all nodes' traces. This is the minimum pause between two captures.
+ * After a slow capture, the pause is ten times that capture's duration.
  */
 const PAUSE_MIN_MS = 1000;
 /** Reads a node's entire trace: `pagesMax` is more than the number of pages that a node retains. */
@@ -40,9 +40,9 @@ interface Capture {
 }
 
 /**
- * Finds episodes (an election or a write, as steps to replay) in the traces of a running cluster.
- * It reads traces only after an election and on request, because reading them continuously under
- * load would cost more than the rest of the dashboard.
+ * Finds episodes to replay in the traces of a running cluster. An episode is the sequence of steps
+ * in one election or one write. Traces are read only after an election and on request, because
+ * reading them continuously under load would cost more than the rest of the dashboard.
  */
 export class LiveEpisodes implements EpisodeSource {
   readonly #options: LiveEpisodesOptions;

@@ -1,6 +1,6 @@
 /*
- * Pure functions that turn an episode (the steps of one election or write) into a sequence diagram,
- * for both the terminal and the report.
+ * Pure functions that turn an episode into a sequence diagram, for both the terminal and the
+ * report. An episode holds the steps of one election or write.
  */
 import type { NodeId } from "@quorate/wire";
 import type { Unavailability, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";

@@ -75,8 +75,8 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
 }
 
 /**
- * The hint for the `u` key, which switches between all steps and a shorter (folded) list in which
- * related steps are merged.
+ * The hint for the `u` key, which folds and unfolds the steps. Folding merges related steps into a
+ * shorter list.
  */
 function foldingHint({ unfolded, foldedSteps }: Playback["episode"]): string {
   if (unfolded !== undefined) return ` · u unfolds all ${unfolded.steps.length}`;

@@ -16,8 +16,8 @@ export interface Chapter<Story> {
 }
 
 /**
- * A menu of the course's stories (Raft lessons), by chapter. Its result is the story that the user
- * picks.
+ * A menu of the Raft course's stories, grouped by chapter. Each story answers one question about
+ * Raft. The menu's result is the story that the user picks.
  */
 export class CourseMenu<Story extends Lesson> extends Page<Story> {
   readonly #chapters: readonly Chapter<Story>[];

@@ -28,8 +28,9 @@ interface PlayerOptions {
 }
 
 /**
- * Plays back a `Film`: the recorded steps of the guided tour or of a story (a scripted Raft
- * lesson). The key bindings are those of the dashboard's slow-motion mode.
+ * Plays back a scripted Raft lesson, which is either the guided tour or a story. The lesson's
+ * recorded steps are called a `Film`. The key bindings are those of the dashboard's slow-motion
+ * mode.
  */
 export class StoryPlayer extends Page<"finished" | "left"> {
   readonly #options: PlayerOptions;

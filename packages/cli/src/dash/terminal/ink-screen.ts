@@ -74,9 +74,9 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
 }
 
 /**
- * The root component. Ink (the terminal UI library) provides the keyboard input and the terminal's
- * size, but the lines are written directly to stdout. Rendering them through Ink would re-parse
- * every cell's colours, which costs several times as much as building the frame.
+ * The root component. Ink provides the keyboard input and the terminal's size, but the lines are
+ * written directly to stdout. Rendering them through Ink would re-parse every cell's colours, which
+ * costs several times as much as building the frame.
  */
 function App(
   props: InkScreenOptions & { readonly scheduler: FrameScheduler },

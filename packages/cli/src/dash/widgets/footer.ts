@@ -33,6 +33,10 @@ interface FooterItem {
   readonly isOff: boolean;
 }
 
+/**
+ * Lists the shortcuts for the footer. A binding whose `footer` is null is left out. If `footer` is
+ * empty, the binding's key joins the next item, as in "↑↓ scroll".
+ */
 function footerItems(context: KeyContext): FooterItem[] {
   let label = "";
   const hasSlowNode = context.view.rows.some(({ status }) => status !== null && isSlow(status));

@@ -1,6 +1,7 @@
 /*
- * The two header lines above a scene (the cluster state that a diagram shows). They are computed
- * from the scene itself, so they cannot contradict the diagram.
+ * The two header lines above the dashboard's cluster diagram. The header and the diagram are
+ * computed from the same `Scene`, a snapshot of the cluster's state, so they cannot contradict each
+ * other.
  */
 import { isAvailable, leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene, SceneNode } from "../diagram/scene.ts";

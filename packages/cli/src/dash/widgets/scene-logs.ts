@@ -19,8 +19,9 @@ interface LogsLayout {
   /** The number of screen lines per log. */
   readonly linesPerLog: LinesPerLog;
   /**
-   * Whether each log has its node's role, timer and a lane for messages beside it. Set when the
-   * ring diagram of the nodes is not shown above the panel.
+   * Whether to draw each node's role, election timer and messages beside its log. Messages travel
+   * along horizontal lines, called lanes. Set when the ring diagram of the nodes is not shown above
+   * the panel.
    */
   readonly hasMessageLanes: boolean;
 }

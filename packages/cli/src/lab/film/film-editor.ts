@@ -13,16 +13,16 @@ export interface CaptionOptions extends ClipOptions {
   /** Replaces the title, from here on. */
   readonly title?: string;
   /**
-   * A second caption, which replaces this one when a node wins an election. The lesson's script
-   * must supply it in advance, because it cannot pause real nodes at the moment of the win to set a
-   * new caption.
+   * A second caption, which replaces this one when a node wins an election. The story must supply
+   * it in advance, because real nodes cannot be paused at the moment of the win.
    */
   readonly captionAfterElection?: string;
 }
 
 /**
- * Builds the animation ("film") of a scripted Raft lesson ("story"). The cluster's recording yields
- * clips, each of which is one animation step. This class pairs each clip with the current caption.
+ * Builds the film of a story. A story is a scripted Raft lesson, and its film is the animated
+ * version. The recording of the story's cluster yields short animations called clips. This class
+ * makes each clip a step of the film by pairing it with the current caption.
  */
 export class FilmEditor implements Film {
   readonly name: string;

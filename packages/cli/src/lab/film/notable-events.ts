@@ -39,8 +39,8 @@ export function isPreVote(event: TraceEvent): boolean {
 }
 
 /**
- * Returns the events worth animating. A message is kept only if it changes its receiver's state, or
- * if no equivalent message (one with the same deduplication key) came before it. That leaves out
+ * Returns the events worth animating. A message is kept if it changes its receiver's state, or if
+ * it is the first with its deduplication key. Equivalent messages share such a key. That leaves out
  * idle heartbeats, and the endless retries of a message that an injected fault drops.
  * @param seen - the deduplication keys seen so far; new ones are added to it
  */
@@ -98,9 +98,9 @@ export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
 }
 
 /**
- * Removes messages that would hide a more interesting one from `wave`, the events of one animation
- * step. The diagram shows only the latest message on each link. So once entries or a snapshot chunk
- * were sent on a link, later heartbeats and snapshot chunks on that link are dropped.
+ * Removes the messages that would hide a more interesting one in the same animation step. The
+ * diagram shows only the latest message on each link. So once entries or a snapshot chunk were sent
+ * on a link, later heartbeats and snapshot chunks on that link are dropped.
  */
 export function dropOverlapping(wave: readonly OrderedEvent[]): OrderedEvent[] {
   const busyLinks = new Set<string>();

@@ -14,14 +14,14 @@ import { addSimulation } from "./simulated-film.ts";
 const DELAY_MS = 60;
 
 /**
- * The traces are read every `quietMs` (a few message delays), at most `roundsMax` times. The nodes
- * count as idle once a read brings no new event to animate.
+ * How the traces are polled until the nodes are idle. The interval spans a few message delays. The
+ * nodes count as idle once a read brings no new event to animate.
  */
 const IDLE_POLLING = { quietMs: 150, roundsMax: 40 } as const;
 
 /**
- * Runs a story (a scripted Raft lesson) at the nodes' own speed, and records it as an animation
- * (film) for playback. It prints nothing.
+ * Runs a scripted Raft lesson at the nodes' own speed, and records it as an animation for playback.
+ * The lesson is called a story, and the animation a film. Nothing is printed.
  */
 export class RecordingStoryRunner extends StoryRunner {
   readonly #film: FilmEditor;
@@ -163,9 +163,9 @@ export class RecordingStoryRunner extends StoryRunner {
     const film = this.#film;
     const { ids, isSimulated = false } = film.recording.options;
     if (ids.length > 0 && !isSimulated) {
-      // In slow mode, where the nodes are slowed down for watching, refresh the statuses to sample
-      // the election timers. Otherwise keep the cached statuses. A story waits for a condition and
-      // then checks claims, and those checks must see the same statuses that ended the wait.
+      // In slow mode, refresh the node statuses, to sample the election timers. At normal speed,
+      // keep the cached statuses: a story waits for a condition and then makes its checks, and
+      // those checks must see the same statuses that ended the wait.
       if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
       film.addPendingClips();

@@ -16,8 +16,8 @@ import {
 import { isTimeout, toWaves } from "./waves.ts";
 
 /**
- * The time from one wave (the messages that are drawn in flight together) to the next, on the
- * recording's virtual clock.
+ * How long each wave lasts on the recording's virtual clock. A wave is a group of messages that are
+ * drawn in flight together.
  */
 const FLIGHT_MS = 1000;
 
@@ -309,8 +309,8 @@ function hasVisibleChange(scene: Scene, before: Scene): boolean {
 }
 
 /**
- * A string for comparing two scenes (states of the cluster diagram). It omits details that do not
- * deserve an animation step, such as internal log entries.
+ * A string for comparing two states of the cluster diagram. It omits details that do not deserve an
+ * animation step, such as internal log entries.
  */
 function sceneFingerprint({ nodes }: Scene): string {
   return JSON.stringify(

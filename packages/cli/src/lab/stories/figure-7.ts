@@ -1,6 +1,7 @@
 import type { Story } from "../story-runner.ts";
 import { checkSameState, UP_TO_DATE_DEFINITION, termAt, winElection } from "./shared-steps.ts";
 
+/** Parses a log that is written as one digit per entry. Each digit is that entry's term. */
 const parseTerms = (digits: string): number[] => Array.from(digits, Number);
 
 const LEADER_LOG = parseTerms("1114455666");

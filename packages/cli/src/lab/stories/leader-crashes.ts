@@ -22,7 +22,10 @@ interface Crash extends Omit<Story, "name" | "play"> {
   readonly voters: number;
   /** Whether the crashed leader's entry survives. */
   readonly entrySurvives: boolean;
-  /** Installs the message filters (gates), sends the write, and crashes n1. */
+  /**
+   * Sends the write and crashes n1. It first calls `lab.gate` to intercept messages, which controls
+   * how far the write gets. `index` is the log index that the write will have.
+   */
   crashLeader(lab: StoryRunner, index: LogIndex, write: () => void): Promise<void>;
 }
 

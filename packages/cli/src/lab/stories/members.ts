@@ -59,8 +59,8 @@ export const naiveChange: Story = {
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
     await lab.show(withJointConsensus, "simulated");
-    // This story can be shown as text or as an animation. The next check mentions a client, but the
-    // animation shows none here, so leave the check out of the animation.
+    // This story can be shown as text or as an animation. The next check mentions a client that the
+    // animation does not draw, so the animation skips the check.
     await lab.skipToNextCaption();
     lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",

@@ -16,8 +16,8 @@ const LONG_TIMEOUT_NOTE =
   "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";
 
 /**
- * Partitions a five-node cluster so that its leader, n1, is in the minority. In these lessons,
- * `say` writes the narration for text output, and `caption` the narration for the animated view.
+ * Partitions a five-node cluster so that its leader, n1, is in the minority. Each story in this
+ * file is narrated twice: with `say` for text output, and with `caption` for the animated view.
  */
 async function partitionLeaderIntoMinority(lab: StoryRunner): Promise<void> {
   lab.say(

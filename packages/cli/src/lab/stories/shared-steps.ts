@@ -105,6 +105,7 @@ export function leadersIn(nodes: readonly Pick<NodeLogView, "role" | "nodeId">[]
     .join(" ");
 }
 
+/** The voters in the configuration that node `id` has, separated by spaces. */
 export function votersAt(lab: StoryRunner, id: NodeId): string {
   return lab
     .node(id)

@@ -128,7 +128,10 @@ function createCandidate(stateRoot: string, folder: string, stored: StoredCluste
   return { folder, stored, home: stored.home?.path ?? inferredPath };
 }
 
-/** The other folders that hold the same cluster in `stateRoot`, the directory of all local clusters. */
+/**
+ * Finds the other folders that hold the same cluster. It searches `stateRoot`, the directory of all
+ * local clusters.
+ */
 function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
   const names = withFileErrorsOrNull(stateRoot, "read", () => readdirSync(stateRoot)) ?? [];
   return names.flatMap((name) => {

@@ -67,9 +67,10 @@ const NODE_FILES: OwnFiles = {
 };
 
 /**
- * Deletes the `own` files in a folder, and the folder if it is then empty. Returns the paths that
- * remain. The user may have moved the folder to another disk and left a symlink. The link is always
- * deleted, and is followed only if `followsLinks`. Other files at its target are kept.
+ * Deletes the files in a folder that match `own`, and the folder if it is then empty. Returns the
+ * paths that remain.
+ * `path` may be a symlink, if the user has moved the folder to another disk. The link itself is
+ * always deleted. The matching files at its target are deleted only if `followsLinks` is true.
  */
 function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[] {
   const wasLink = isLink(path);

@@ -56,7 +56,7 @@ export function requireKeyFile(cluster: ClusterFile): void {
 export function deleteKey(cluster: ClusterFile): void {
   const path = keyPathOf(cluster);
   if (path === null) return;
-  // A key's first line names its cluster.
+  // The first line of a key file contains the id of its cluster.
   const text = withFileErrorsOrNull(path, "read", () => readFileSync(path, "utf8"));
   if (text?.includes(cluster.clusterId) !== true) return;
   for (const file of [caPathOf(path), path]) {

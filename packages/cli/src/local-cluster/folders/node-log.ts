@@ -84,8 +84,9 @@ export function readLogTail(path: string, count: number): string[] {
 /** Tails a log across rotations. */
 export class LogTailer {
   readonly #path: string;
-  /** The leading bytes of the current file, and the offset after the last complete line read. */
+  /** The leading bytes of the file that is being read. They identify it after a rotation. */
   #head: Buffer;
+  /** The offset after the last complete line that was read. */
   #offset: number;
 
   constructor(path: string) {

@@ -33,8 +33,8 @@ export function caPathOf(keyPath: string): string {
 }
 
 /**
- * The offsets of a node's side ports (HTTP and etcd) from its main port. Absent: no node has that
- * port.
+ * The offsets from a node's main port to its side ports, which serve HTTP and etcd's API. If an
+ * offset is absent, no node has that port.
  */
 export interface PortOffsets {
   /** For metrics and probes. */
@@ -112,8 +112,8 @@ export interface ClusterFile extends PortOffsets {
    */
   readonly restoreFrom?: string | undefined;
   /**
-   * The `--to` or `--to-rev` flag of the unfinished `up --from`, if it selected an earlier state of
-   * an archive.
+   * The `--to` or `--to-rev` flag of the unfinished `up --from`. Set only for a point-in-time
+   * restore from an archive.
    */
   readonly restorePoint?: string | undefined;
 }

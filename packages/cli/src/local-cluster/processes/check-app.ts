@@ -55,7 +55,8 @@ export function safeAppCheckDepth(nodes: readonly LocalNodeReport[], newId?: str
 
 /**
  * Checks the module of `--app` in a process of its own.
- * @throws CommandError `usage`, which suggests how to fix the module, followed by `remedies`.
+ * @throws CommandError `usage` if the check fails. The error suggests a fix for the module first,
+ * and then lists `remedies`.
  */
 export async function checkApp(
   app: string | undefined,

@@ -26,6 +26,7 @@ import { keyPathOf, sidePortOf } from "../folders/stored-cluster.ts";
 
 /** A node's process that this command has just started. */
 export interface SpawnedNode {
+  /** The process's record, as written to the node's `run.json`. */
   readonly run: RunFile;
   /** Rejects with the logged errors when the process exits. Never resolves. */
   readonly exited: Promise<never>;
@@ -65,8 +66,8 @@ export function childDaemonProgram(): string[] {
 }
 
 /**
- * The daemon's environment: this process's, without any daemon settings, which the user's shell may
- * have for a different node.
+ * This process's environment, without the variables that configure a daemon. The user's shell may
+ * have set those for a different node.
  */
 export function daemonEnvironment(): NodeJS.ProcessEnv {
   const variables = Object.entries(process.env);

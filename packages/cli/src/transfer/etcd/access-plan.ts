@@ -15,10 +15,11 @@ export interface EtcdAccess {
 
 export interface AccessPlan {
   /**
-   * The changes, as one list for each new role or user, so that an interruption leaves none of them
-   * half created.
+   * The changes that create the new roles, as one list per role. Each list is applied atomically,
+   * so an interrupted import leaves no role half created.
    */
   readonly roles: readonly (readonly AuthChange[])[];
+  /** The changes that create the new users, as one list per user. */
   readonly users: readonly (readonly AuthChange[])[];
   /** What is left out, and why. */
   readonly notes: readonly string[];

@@ -15,7 +15,7 @@ const REASON = "quorate verify";
 const STOP_WAIT_MS = 2_000;
 const POLL_MS = 5;
 
-/** The variant ("shape") of a fault, which says which nodes it targets. */
+/** Which nodes a fault targets. Fault events report this as their `shape`. */
 type VictimShape = "leader" | "follower" | "majority" | "all";
 
 /** The reason why the nodes cannot be signalled. */
@@ -29,8 +29,8 @@ interface Victims {
 }
 
 /**
- * Chooses the nodes for the next variant (shape) of the fault. If no nodes match, returns a
- * `missed` event, and the variant is tried again later.
+ * Takes the next group from the rotation, and chooses the nodes for it. If no nodes match, returns
+ * a `missed` event and puts the group back, to be tried again later.
  */
 function nextVictims(
   shapes: Rotation<VictimShape>,

@@ -68,7 +68,7 @@ export class Callers {
     return getOrAddCaller(callers, principal);
   }
 
-  /** The caller of the calls that have no token. */
+  /** The caller to use for this connection's calls that carry no token. */
   defaultCallerFor(connection: ClientConnection): Caller {
     return this.#callersFor(connection).defaultCaller;
   }

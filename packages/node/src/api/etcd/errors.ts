@@ -2,7 +2,7 @@ import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../service/request-context.ts";
 
-/** An error with one of etcd's own texts, which all have this prefix. */
+/** Creates an error with one of etcd's own messages, all of which start with `etcdserver:`. */
 export function etcdError(code: number, text: string): EtcdError {
   return new EtcdError(code, `etcdserver: ${text}`);
 }

@@ -60,9 +60,9 @@ export class ReplyMemory {
 
   /**
    * Releases the reservation, and waits for a new one of `bytes`. `progress` returns a counter that
-   * changes when the client reads earlier replies, which frees memory. If the budget refuses but
-   * the counter has changed, this waits again, unless `bytes` would not fit even with those replies
-   * freed.
+   * changes when the client reads earlier replies, which frees memory. So if the counter has
+   * changed during the wait, a refused reservation is retried. There is no retry if `bytes` would
+   * not fit even with those replies freed.
    * @throws EtcdError
    */
   async awaitReservation(bytes: number, progress: () => number = () => 0): Promise<void> {

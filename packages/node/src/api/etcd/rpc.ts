@@ -29,8 +29,8 @@ export interface ClientConnection {
    */
   noteLogin(caller: Caller): void;
   /**
-   * Backpressure: calls `read` when the connection has room for a possibly large reply, or
-   * immediately if it has room now.
+   * Delays a read of the store until the connection has room for a possibly large reply. Calls
+   * `read` then, or immediately if there is room now.
    */
   whenWritable(read: () => void): void;
   /**
@@ -55,7 +55,10 @@ export interface Call {
   readonly deadlineMs: number | null;
   /** The encoded size of the request of a unary call. */
   readonly requestBytes: number;
-  /** Whether it was completed, cancelled or timed out. Nothing more reaches the client then. */
+  /**
+   * Whether the call was completed, cancelled or timed out. After that, nothing more reaches the
+   * client.
+   */
   readonly isEnded: boolean;
   /**
    * If the client has half-closed its HTTP/1.1 connection: the time at which its last request
@@ -101,7 +104,10 @@ export interface RequestMemory {
 
 /** Receives the requests of a bidirectional call, in order. */
 export interface RequestStream<Request> {
-  /** `request` is charged to the memory budget until `memory` is released, at the latest when the call ends. */
+  /**
+   * Receives one request. Its size counts against the memory budget until `memory` is released or
+   * the call ends.
+   */
   onRequest(request: Request, memory?: RequestMemory): void;
   /** The client sends no more requests, but still reads. */
   onHalfClose(): void;

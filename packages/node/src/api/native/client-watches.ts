@@ -12,8 +12,8 @@ import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 const WATCH_BYTES = 2560;
 
 /**
- * The memory that must be free before a message is built: a full batch of events. The message's
- * real size is charged later.
+ * The memory that must be free before a message is built. It is enough for a full batch of events.
+ * The message's real size is charged later.
  */
 const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
@@ -52,7 +52,10 @@ export class ClientWatches implements WatchSink, ReplySource {
   readonly #ready = new Set<RequestId>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */
   #cursor = this.#ready.values();
-  /** A ready watch that could not share the last message, and is therefore served next. */
+  /**
+   * The watch to serve next. Its turn came while recipients were added to the last message, but it
+   * could not join them.
+   */
   #nextToServe: RequestId | null = null;
 
   constructor(options: ClientWatchesOptions) {

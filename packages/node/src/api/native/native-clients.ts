@@ -41,8 +41,9 @@ export class NativeClients {
 
   /**
    * Checks whether a connection may count against `to` instead of `from`, as happens at a login.
-   * The new owner needs the same capacity as for a new connection. Returns the refusal, or null if
-   * it is allowed.
+   * The new owner needs the same capacity as for a new connection. If another node uses the
+   * connection to forward requests, only memory is checked. Returns the refusal, or null if the
+   * change is allowed.
    */
   checkOwnerChange(
     from: Owner,

@@ -310,7 +310,8 @@ export class NativeConnection implements ConnectionHandlers {
 
   /**
    * Charges a request's memory to the client's budget, and handles the request. A large request was
-   * granted memory before its frame was read, so only what it needs beyond that can be refused.
+   * already granted memory before its frame was read. It is refused only if it needs more than that
+   * grant, and the extra does not fit.
    */
   #accept(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
     const { account } = this.#memory;

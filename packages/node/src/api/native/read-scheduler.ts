@@ -15,8 +15,8 @@ export interface StoppedReader {
 
 /**
  * Bounds the time that a node spends on arriving requests per event loop iteration, however many
- * connections send them. When the time is used up, a connection stops reading. A later round
- * resumes the stopped connections in turn.
+ * connections send them. When the time is used up, a connection stops reading. The stopped
+ * connections are later resumed in turn. One such pass over them is called a round.
  */
 export class ReadScheduler {
   readonly #clock: Clock;
@@ -59,8 +59,8 @@ export class ReadScheduler {
   }
 
   /**
-   * Schedules a round, unless one is running. A running round schedules the next when it ends, so
-   * that the work started by its requests runs first.
+   * Schedules a round, unless one is running. A running round schedules the next round only when it
+   * ends. The work started by this round's requests then runs before more requests are read.
    */
   #schedule(): void {
     if (!this.#isInRound) this.#stopped.schedule();

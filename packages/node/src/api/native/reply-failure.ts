@@ -4,9 +4,9 @@ import { RECORD_VALUES, STEP_VALUES } from "../../kv/transaction/transaction-lim
 import type { Refusal } from "../../service/refusal.ts";
 
 /*
- * The errors that a node sends when it cannot send a request's real reply. They use the codes
- * `tooLarge` and `invalid` where a retry would not help, because no released client retries those
- * on other nodes.
+ * The errors that a node sends when it cannot send a request's real reply. Where a retry would not
+ * help, the error has the code `tooLarge` or `invalid`. Those codes are chosen because no released
+ * client retries them on other nodes.
  */
 
 /** Whether the request took effect: `notApplied`, `unknown`, or `executed` if it certainly did. */
@@ -32,8 +32,8 @@ export function overflowRefusal(effect: Effect): Refusal {
 const ENVELOPE_VALUES = 7;
 
 /**
- * Returns an error if `reply` has too many values for an older client, one without the capability
- * `large-revisions`. Otherwise returns null.
+ * Returns an error if `reply` has too many MessagePack values for a client that lacks the
+ * capability `large-revisions`. Otherwise returns null.
  */
 export function checkReplyLength(reply: TxnReply): Refusal | null {
   if (ENVELOPE_VALUES + valuesIn(reply.answer) <= BODY_VALUES_MAX) return null;

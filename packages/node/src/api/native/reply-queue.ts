@@ -15,7 +15,10 @@ const UNREAD_MAX_BYTES = 64 * 1024;
  */
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
-/** With more unread bytes than this, the largest reply might not fit. */
+/**
+ * Once more than this is queued, a reply of the maximum size might exceed `BACKLOG_MAX_BYTES`.
+ * Replies passed to `whenQueueHasSpace` are then deferred.
+ */
 const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
 
 /**
@@ -73,8 +76,8 @@ export class ReplyQueue implements ReplySource {
   /** Sends a reply that is already built, regardless of backpressure. Returns its size in bytes. */
   send(reply: ClientReply): number {
     const { connection, memory } = this.#options;
-    // An evicted connection closes in the next event loop iteration, and must not buffer more until
-    // then.
+    // The account is closed when the client is evicted to free memory. The connection itself closes
+    // only in the next event loop iteration, and must not buffer more until then.
     if (memory.account.isClosed) return 0;
     const bytes = connection.sendShared(reply);
     this.#sentBytes += bytes;

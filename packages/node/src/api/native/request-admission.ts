@@ -39,10 +39,10 @@ export interface RequestAdmissionOptions {
 
 /**
  * Decides when a connection's next frame is read: credentials are checked first, then memory is
- * reserved, and only then is the frame decoded. Without memory, reading normally pauses. But a
- * paused socket holds memory too, and delays lease renewals, so the frame may be discarded instead.
- * Its refusal is then delayed until the memory is available, so that the client does not keep
- * resending megabytes in vain.
+ * reserved, and only then is the frame decoded.
+ * If no memory is available, reading normally pauses. But a paused socket holds memory too, and
+ * delays lease renewals, so the request may be discarded instead. The client is told to retry only
+ * once memory is available, so that it does not keep resending megabytes in vain.
  */
 export class RequestAdmission implements FrameAdmission, StoppedReader {
   readonly #options: RequestAdmissionOptions;
@@ -101,6 +101,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
     this.#options.memory.recount();
   }
 
+  /** Pauses or resumes the socket to match the current state, and schedules any waiting frames. */
   update(): void {
     const { connection, readScheduler, isReadingBlocked } = this.#options;
     const isStopped = this.#awaitsMemory || isReadingBlocked();

@@ -13,7 +13,7 @@ type UserChange = Extract<AccessChange, { readonly user: string }>;
 type RoleChange = Exclude<Extract<AccessChange, { readonly role: string }>, UserChange>;
 type SettingChange = Exclude<AccessChange, UserChange | RoleChange>;
 
-/** Applies `changes` in order to a copy of `records`. Passwords in them are hashes. */
+/** Applies `changes` in order to a copy of `records`. Any password in `changes` is already hashed. */
 export function changeRecords(
   records: AccessRecords,
   changes: readonly AccessChange[],
@@ -129,8 +129,8 @@ class AccessDraft implements AccessRecords {
 
   /**
    * Adds a certificate, and removes this user's expired certificates. Expiry is judged by the
-   * leader's clock, which may be far ahead. Removing them only here limits the harm of such a clock
-   * to one user.
+   * leader's clock. If that clock is far ahead, valid certificates are removed too. To limit that
+   * harm to one user, this is the only place that removes expired certificates.
    */
   #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
     const kept = user.certificates.filter(

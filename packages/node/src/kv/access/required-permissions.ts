@@ -23,8 +23,9 @@ export type RequiredPermission =
 const NO_RANGE_END = new Uint8Array(0);
 
 /**
- * Everything that `action` requires beyond a valid user. For a transaction, that covers every
- * compare and both branches at every depth, whichever would run.
+ * Every permission that `action` requires beyond a valid user. For a transaction, that includes
+ * every compare and both branches, also of nested transactions, regardless of which branch would
+ * run.
  */
 export function requiredPermissions(action: Action): RequiredPermission[] {
   switch (action.kind) {
@@ -74,8 +75,8 @@ function addTxnPermissions(
 }
 
 /**
- * A write also needs read permission if it returns the previous record, or has a condition, which
- * reveals the key's revision.
+ * The permissions for a put or a delete. It also needs read permission if it returns the previous
+ * record. So does a conditional write, because its outcome reveals the key's revision.
  */
 function writePermissions(
   write: Extract<Action, { kind: "put" | "delete" | "deleteRange" }>,

@@ -36,9 +36,9 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
 
 /**
  * Makes all certificates that were issued in `period` valid, although the store has no record of
- * them. To do so, it adds to each user's certificates a placeholder record that stands for the
- * period. A user is skipped if the extra record would exceed a limit on certificates, because the
- * store would then refuse every later change to users or permissions.
+ * them. The period is stored as a placeholder record in each user's list of certificates.
+ * A user is skipped if the extra record would exceed a limit on certificates. A store that is over
+ * such a limit would refuse every later change to users or permissions.
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;

@@ -85,9 +85,11 @@ export type ReplyResult =
   | { readonly kind: "refusal"; readonly revision: number; readonly refusal: StoreRefusal };
 
 /**
- * The result of a housekeeping command, which the leader proposes itself. `leasesKept` follows
- * lease renewals, and `maintained` periodic maintenance. `upgraded` follows a data format upgrade,
- * and `epochBegun` records the start of a period of leadership.
+ * The result of a housekeeping command, which the leader proposes itself. The kinds mean:
+ * - `leasesKept`: leases were renewed.
+ * - `maintained`: periodic maintenance ran.
+ * - `upgraded`: the data format was upgraded.
+ * - `epochBegun`: the start of a period of leadership was recorded.
  */
 export type HousekeepingResult =
   | {
@@ -141,8 +143,8 @@ export type SessionResult =
     }
   | {
       /**
-       * The client has already acknowledged the reply to this serial (sequence number), so the
-       * session no longer stores it. The command is not applied again.
+       * The client has already acknowledged the reply to the command with this sequence number, so
+       * the session no longer stores that reply. The command is not applied again.
        */
       readonly kind: "serialDropped";
       readonly revision: number;

@@ -61,7 +61,10 @@ export const RESPONSE_BYTES = 41;
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
 export const VERSION_ROW_BYTES = 44;
-/** From format 9 on, a row ends with its stamp (write time and author): see primitives/stamp.ts. */
+/**
+ * From format 9 on, a row ends with a stamp, which holds the write's time and author. See
+ * primitives/stamp.ts.
+ */
 export const STAMP_AT = 44;
 export const STAMPED_ROW_BYTES = 52;
 /**
@@ -90,10 +93,11 @@ export const TAG_ACCESS = 10;
 /** A marker without fields, from format 7 on. Present if a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
 /**
- * Summary of compacted deletes, from format 8 on, if the last compaction was automatic: u64
- * revision of the last non-automatic compaction plus one, u32 number of key spans. Each span: u64
- * revision, u32 position plus one (0: none), u8 length of its first and of its last key, and both
- * keys (see `CompactedDeletes`).
+ * Summary of the deletes that compaction has removed from the history. Present from format 8 on, if
+ * the last compaction was automatic. See `CompactedDeletes`.
+ * Fields: u64 revision of the last non-automatic compaction plus one, u32 number of key spans.
+ * Each span: u64 revision, u32 position plus one (0: none), u8 length of its first key, u8 length
+ * of its last key, and both keys.
  */
 export const TAG_COMPACTED_DELETES = 12;
 /**
@@ -102,7 +106,10 @@ export const TAG_COMPACTED_DELETES = 12;
  * ascending order: u32 number, u8 length, name (see `Authors`).
  */
 export const TAG_AUTHORS = 13;
-/** From format 10 on, a reply of the application, the oldest first: u64 index, u32 length, bytes. */
+/**
+ * One stored reply of the application, from format 10 on: u64 index, u32 length, bytes. These
+ * records run from oldest to newest.
+ */
 export const TAG_REPLY = 14;
 export const REPLY_RECORD_BYTES = 13;
 /** From format 6 on, a session record and a lease record end with their owner, a u64. */

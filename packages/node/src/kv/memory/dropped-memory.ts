@@ -2,10 +2,7 @@ import { constants, PerformanceObserver } from "node:perf_hooks";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/**
- * A garbage collection is requested once this much memory has been reported as unreferenced
- * (dropped).
- */
+/** A garbage collection is requested once this much memory has been reported as unreferenced. */
 const DROPPED_MAX_BYTES = 32 * 1024 * 1024;
 /**
  * If a requested collection has not finished after this long, one is forced. That happens when the

@@ -4,8 +4,8 @@ import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";
 
 /**
- * Size of a slab, a buffer that holds key-value pairs. A pair's location is its slab's number times
- * this, plus its offset.
+ * Size of a slab, a buffer that holds key-value pairs. A pair's location is `slab.number *
+ * SLAB_BYTES + offset`.
  */
 export const SLAB_BYTES: number = 1024 * 1024;
 /** A key-value pair larger than this, including its header, gets its own slab of exactly its size. */

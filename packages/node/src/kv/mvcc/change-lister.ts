@@ -5,27 +5,28 @@ import { isInRange, isOneKey, visitUntil } from "./key-range.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** Limits on one part (page) of the list. A part may exceed the byte limit by one change. */
+/** Limits on one page of the list. A page may exceed the byte limit by one change. */
 const PART_CHANGES_MAX = 1024;
 const PART_BYTES_MAX: number = 256 * 1024;
 const PART_WORK = TURN_WORK / 4;
 /**
- * The CPU cost, in work units (ports/work.ts), of comparing a change's key with the range,
- * excluding the cost per byte.
+ * The CPU cost of comparing a change's key with the range, excluding the cost per byte. It is
+ * measured in the work units of ports/work.ts.
  */
 const SCAN_WORK = 4;
 
 export type ChangeSelection = Omit<HistoryRequest, "type" | "requestId">;
 
 /**
- * Selects one part (page) of the change history of a key range. The history has two sections:
- *
- * 1. Values written before the compacted revision and still current at it. These are in key order,
- * because sorting them by revision would be unbounded work.
+ * Selects one page of the change history of a key range. The history has two sections:
+ * 1. Values that were written before the compacted revision, and were still current at that
+ * revision. These are in key order, because sorting them by revision would be unbounded work.
  * 2. The changes from the compacted revision on, in log order.
+ * A change is located by its `revision` and by `sub`, its position within that revision. A cursor
+ * has a `key` only while it is in the first section.
  */
 export class ChangeLister {
-  /** The result: the ids of the key versions selected for this part. */
+  /** The result: the ids of the key versions selected for this page. */
   readonly selectedVersions: number[] = [];
   readonly #store: VersionStore;
   readonly #selection: ChangeSelection;

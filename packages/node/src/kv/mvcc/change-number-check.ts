@@ -1,8 +1,8 @@
 import { StateHash } from "../primitives/state-hash.ts";
 
 /**
- * Counters are allocated in chunks on demand, because a damaged snapshot header may claim a huge
- * range of revisions.
+ * The check keeps one counter per revision, in chunks of this many. Chunks are allocated on demand,
+ * because a damaged snapshot header may claim a huge range of revisions.
  */
 const CHUNK_REVISIONS = 256;
 

@@ -3,7 +3,10 @@ import { endOf, isInRange, isOneKey, keyAfter } from "./key-range.ts";
 import type { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** The budget of one step of the scan, in work units (ports/work.ts). */
+/**
+ * The CPU budget of one step of the scan, in work units. One unit is about the cost of visiting one
+ * key. See ports/work.ts.
+ */
 const STEP_WORK = 20_000;
 /** The work of comparing one change with the range, apart from the bytes of its key. */
 const CHANGE_WORK = 4;

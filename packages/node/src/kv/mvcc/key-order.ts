@@ -158,7 +158,10 @@ export class KeyOrder {
     }
   }
 
-  /** Visits the keys from `key` up to `end` (null: all), a leaf at a time. No run is empty. */
+  /**
+   * Visits the keys from `key` up to `end`, or to the last key if `end` is null. `visit` is called
+   * with one run at a time: the slots of one leaf that are in the range. No run is empty.
+   */
   visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
     const first = this.#leafOf(key);
     const last = end === null ? this.#leaves.length - 1 : this.#leafOf(end);

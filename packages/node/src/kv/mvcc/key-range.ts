@@ -8,7 +8,10 @@ import { NONE } from "./version-table.ts";
 /** The CPU cost, in work units (ports/work.ts), of entering a leaf of the sorted key index. */
 export const LEAF_WORK = 3;
 
-/** Called for each version until it returns false. */
+/**
+ * Called for each visited version of a key, with the number that identifies that version in the
+ * store. Returning false ends the scan.
+ */
 export type VersionVisitor = (version: number) => boolean;
 
 /** Whether the range is a single key. */

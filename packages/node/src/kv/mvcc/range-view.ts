@@ -41,9 +41,8 @@ export interface ViewListener {
 
 /**
  * A consistent view of key ranges, which can be read while newer entries are applied. Run `add`,
- * `count`, `select` and `pin` in this order, and always finish with `close`. Pinning a version of a
- * key keeps it in memory even if it is compacted. None of the first four may run once the view is
- * invalidated (see {@link loss}).
+ * `count`, `select` and `pin` in this order, but stop if {@link loss} is set. Always finish with
+ * `close`. Pinning a version of a key keeps it in memory even if it is compacted.
  */
 export class RangeView implements PinHolder {
   /** The store's revision when the view was opened. */
@@ -83,8 +82,8 @@ export class RangeView implements PinHolder {
   }
 
   /**
-   * Sets how large the store may grow while this view's scan delays the sweep (the freeing of
-   * compacted versions). The limit leaves part of the quota free for writes.
+   * Sets how large the store may grow while this view's scan delays the sweep. The sweep frees
+   * compacted versions. The limit leaves part of the quota free for writes.
    */
   holdWithin(quotaBytes: number): void {
     const { payloadBytes } = this.#store;

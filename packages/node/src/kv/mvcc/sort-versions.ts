@@ -31,7 +31,10 @@ const SORTED_KEYS_MAX = 1024;
 
 const FIELDS = { version: "version", create: "createRevision", mod: "modRevision" } as const;
 
-/** The first `limit` versions (0: all) in the selection's order. `versions` are in key order. */
+/**
+ * Sorts `versions` as the selection asks, and returns the first `limit` of them, or all if `limit`
+ * is 0. The input must be in key order.
+ */
 export function firstSorted(
   store: RangeSource,
   { sortOrder, sortTarget, limit }: Order,

@@ -35,11 +35,16 @@ export interface RevisionSpan {
 
 export interface VersionTotals {
   readonly keyCount: number;
+  /** The bytes of the current keys and values, without their older versions. */
   readonly payloadBytes: number;
   readonly oldVersionBytes: number;
   readonly deletionBytes: number;
+  /** The size of the puts from the compact revision on, including each version's overhead. */
   readonly putBytes: number;
-  /** See {@link ChangeNumberCheck.hasGapsAtCompaction}. */
+  /**
+   * Whether the snapshot lacks some changes of the compact revision. See
+   * {@link ChangeNumberCheck.hasGapsAtCompaction}.
+   */
   readonly hasGapsAtCompaction: boolean;
 }
 

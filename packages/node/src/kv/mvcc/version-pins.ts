@@ -7,8 +7,8 @@ const DROPPED = 0x80_00_00_00;
 /** The memory overhead of a version, besides its key and value. */
 export const VERSION_BYTES = 88;
 /**
- * Any scan may delay the sweep (the freeing of compacted versions) until the history has grown by
- * this many bytes since the scan began.
+ * The sweep is the task that frees compacted versions. A reader that is scanning the store may
+ * delay the sweep until the history has grown by this many bytes since the scan began.
  */
 const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 /**
@@ -18,8 +18,8 @@ const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 const CHARGE_STEP_BYTES = 64 * 1024;
 
 /**
- * What the store needs to know about a reader that pins versions, which keeps them in memory even
- * if they are compacted.
+ * A reader that pins versions, as the store sees it. A pinned version stays in memory even if it is
+ * compacted.
  */
 export interface PinHolder {
   /** The oldest revision that it reads. */

@@ -100,7 +100,7 @@ export class VersionRestorer {
   }
 
   /**
-   * The changes within a revision are numbered 0, 1, 2 and so on (`sub`). A snapshot from release
+   * The changes within a revision have the sub-revisions 0, 1, 2 and so on. A snapshot from release
    * 0.2.0 may lack some changes of its compacted revision, which leaves gaps in those numbers. This
    * renumbers them, because some releases would refuse to load the next snapshot if it had gaps.
    */

@@ -69,13 +69,13 @@ interface Pair {
 
 /**
  * Only key-value pairs of at least this size count towards `grownBytes`, which postpones snapshots.
- * Small pairs must not postpone them, because keeping these in the log costs much more memory and
- * startup time than their size suggests.
+ * Small pairs must not postpone a snapshot. Keeping their entries in the log costs much more memory
+ * and startup time than their size suggests.
  */
 const LARGE_PAIR_BYTES = 1024;
 /**
- * The CPU cost, in work units (ports/work.ts), of adding or freeing a version or building its
- * record, excluding the cost per byte.
+ * The CPU cost of one operation on a version: adding it, freeing it or building its record. It is
+ * in the work units of ports/work.ts, and excludes the cost per byte.
  */
 const VERSION_WORK = 40;
 

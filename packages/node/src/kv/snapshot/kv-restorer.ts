@@ -52,8 +52,8 @@ const RESERVED_KEYS_MAX = 4 * 1024 * 1024;
 type OnLoaded = (state: KvState, hasApplication: boolean) => void;
 
 /**
- * Receives the part of a snapshot that holds the state of the application (the user's state
- * machine). By default that part is skipped.
+ * Receives the application's part of a snapshot. The application is the user's own state machine.
+ * By default that part is skipped.
  */
 interface ApplicationTarget {
   /** Receives the application's state as the chunks arrive, before the snapshot has been verified. */
@@ -223,7 +223,8 @@ export class KvRestorer implements StateRestorer {
     this.#state.appliedIndex = reader.safeInteger();
     const { revision } = this.#state;
     const hasMvcc = hasFeature(this.#state, "mvcc");
-    // Store level (data format version) 1 keeps only the newest value of each key.
+    // The oldest data format, store level 1, has no MVCC. It keeps only the newest value of each
+    // key.
     const compactRevision = hasMvcc ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
       throw damaged("it was compacted at a later revision than its own");

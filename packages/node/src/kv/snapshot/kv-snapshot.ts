@@ -59,14 +59,17 @@ const FIRST_KEY: Uint8Array = new Uint8Array(1);
 /**
  * A snapshot of the store at one revision, written while newer entries are applied. Key versions
  * are immutable, and are not compacted until the snapshot ends. So the snapshot scans the keys in
- * order and skips newer versions. Sessions are mutable: if one is about to change before it is
- * written, its old state (its preimage) is saved.
+ * order and skips newer versions. Sessions are mutable. If a session is about to change before it
+ * is written, its old state is saved. That copy is called a preimage.
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;
   readonly #snapshotPoint: RevisionPoint;
   readonly #compactRevision: number;
-  /** Whether the store is at level (data format version) 1, which keeps no history of keys. */
+  /**
+   * Whether the store uses version 1 of its data format, which keeps no history of keys. The code
+   * calls that version the store's level.
+   */
   readonly #isLevel1: boolean;
   readonly #format: number;
   /** The random ids that successive leaders have committed, by which clients detect a restore. */

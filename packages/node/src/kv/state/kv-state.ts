@@ -19,8 +19,8 @@ import { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
 /**
- * The CPU cost, in work units (ports/work.ts), of removing a lease, and of finding each of its
- * keys.
+ * The CPU cost of removing a lease, in work units (ports/work.ts). It is charged once for the
+ * lease, and once for each of its keys.
  */
 const LEASE_WORK = 30;
 
@@ -54,9 +54,9 @@ export class KvState {
   /** Index of the last applied command. */
   appliedIndex = 0;
   /**
-   * The most recent epochs, oldest first. An epoch is one period of leadership with a random id, by
-   * which clients detect a diverged history. The array is replaced, never modified, so a snapshot
-   * may keep it.
+   * The most recent epochs, oldest first. An epoch is one period of leadership. Each has a random
+   * id, which clients compare to detect a diverged history. The array is replaced, never modified,
+   * so a snapshot may keep it.
    */
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();

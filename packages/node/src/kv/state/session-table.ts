@@ -32,16 +32,17 @@ const RESPONSE_HASH_TAG = 2;
 const OWNER_HASH_TAG = 4;
 
 /**
- * While there are at most this many sessions, their response maps (2 KiB when full) are not shrunk,
- * so that busy sessions do not keep reallocating them.
+ * A session's response map is shrunk only when there are more than this many sessions. A full map
+ * takes 2 KiB. With few sessions that is affordable, and saves busy sessions from reallocating
+ * their maps.
  */
 const UNTRIMMED_SESSIONS = 1000;
 
 /** A client's session in the replicated state. */
 export interface Session {
   /**
-   * A random number from data format level 3 on. At lower levels, the index of the log entry that
-   * opened the session.
+   * A random number if the store's data format is at level 3 or higher. At lower levels, it is the
+   * index of the log entry that opened the session.
    */
   readonly id: number;
   readonly owner: OwnerId;
@@ -51,8 +52,8 @@ export interface Session {
   /** The cluster time of that entry. */
   readonly lastActiveMs: number;
   /**
-   * The client has acknowledged the responses to all changes whose serial (sequence number) is
-   * below this.
+   * The client numbers its changes with increasing serials. It has acknowledged the responses to
+   * all changes with a serial below this.
    */
   readonly ackedBelow: number;
   readonly responses: Pick<SequenceMap<ChangeResult>, "get" | "size" | "entries">;

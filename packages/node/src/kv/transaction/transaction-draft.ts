@@ -106,8 +106,8 @@ export class TransactionDraft implements SizedSource {
   }
 
   /**
-   * Visits a range in key order: as stored at `revision`, or including the draft's writes if that
-   * is 0.
+   * Visits a range in key order, as it was stored at `revision`. If `revision` is 0, visits the
+   * current state, including the draft's writes.
    */
   *visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
     const isCurrent = revision === 0;

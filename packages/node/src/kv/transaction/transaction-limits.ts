@@ -73,8 +73,8 @@ export interface TransactionCost {
   /** Keys that it scans: see {@link CostLimits.countsEveryScan}. */
   keys: number;
   /**
-   * Keys scanned by conditions and deletes that are not counted in `keys`, minus the allowance of
-   * {@link FREE_SCANS}.
+   * The keys that conditions and deletes scan, unless `keys` counts them. It starts below zero by
+   * the size of {@link FREE_SCANS} full scans, so it is positive only once those are used up.
    */
   excessScannedKeys: number;
   deletedKeys: number;
@@ -89,8 +89,8 @@ export interface TransactionCost {
 /** The number of MessagePack values that encode one record. */
 export const RECORD_VALUES = 7;
 /**
- * The number of MessagePack values that encode each kind of step (one operation's result in a
- * TxnReply), without its records.
+ * The number of MessagePack values that encode each kind of step, without its records. A step is
+ * one operation's result in a TxnReply.
  */
 export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const;
 /** MessagePack values in a TxnReply apart from its steps, with a margin for future fields. */

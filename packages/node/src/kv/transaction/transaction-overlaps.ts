@@ -41,7 +41,7 @@ export function hasOverlap(operations: readonly Operation[]): boolean {
   return conflicts(branch, new Coverage(keys.length));
 }
 
-/** Adds the keys of all puts to `keys`. */
+/** Collects the writes of `operations` into a branch. Also adds the keys of all puts to `keys`. */
 function collectWrites(operations: readonly Operation[], keys: string[]): Branch {
   const branch: Branch = { deletes: [], nested: [], puts: [], size: 0 };
   for (const operation of operations) {

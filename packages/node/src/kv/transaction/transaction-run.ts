@@ -41,8 +41,8 @@ interface Plan {
 export interface TransactionOutcome {
   readonly hasChanged: boolean;
   /**
-   * Null if the reply would not fit into a frame. That happens only at store level (data format
-   * version) 2. Later levels refuse such a transaction.
+   * Null if the reply would not fit into a frame. That happens only at store level 2; later levels
+   * refuse such a transaction. The store level is the version of the store's data format.
    */
   readonly answer: TransactionAnswer | null;
 }
@@ -58,8 +58,8 @@ export interface RunStart {
 }
 
 /**
- * The CPU cost, in work units (ports/work.ts), of evaluating a condition or an operation, excluding
- * the keys that it visits.
+ * The CPU cost of evaluating a condition or an operation, excluding the keys that it visits. It is
+ * measured in the work units of ports/work.ts.
  */
 const STEP_WORK = 20;
 
@@ -115,7 +115,7 @@ export class TransactionRun {
     return true;
   }
 
-  /** The number of keys that {@link finish} will write. Known once it is evaluated. */
+  /** The number of keys that {@link finish} will write. It is 0 until the evaluation has ended. */
   get writeCount(): number {
     const isAccepted = this.#result !== null && !("code" in this.#result);
     return isAccepted && !this.start.isRepeat ? this.#draft.writeCount : 0;

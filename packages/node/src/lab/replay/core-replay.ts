@@ -20,6 +20,10 @@ export class CoreReplay {
   readonly #cells: Cells = [];
   #randomValues: number[] = [];
 
+  /**
+   * `missingRule` is set if the trace came from a deliberately flawed core, which omits that Raft
+   * safety rule. The replay then uses the same flawed core.
+   */
   constructor(checkpoint: SavedCheckpoint & { readonly missingRule?: unknown }) {
     const { plain, beforeFirst } = checkpoint.image;
     const { config, snapshot, voteFloor } = plain;

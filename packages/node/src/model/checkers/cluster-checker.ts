@@ -269,8 +269,8 @@ export class ClusterChecker {
     if (observed === undefined || disk === undefined) return;
     const view = observed.core.view();
     observed.transferTerm = term;
-    // Count entries that disk damage has just destroyed as present, because the leader cannot know
-    // of that loss yet.
+    // Disk damage may have just destroyed some of the target's entries. Count them as present,
+    // because the leader cannot know of that loss yet.
     const hadAllEntries = disk.chainHashAt(view.lastLogIndex) !== null;
     const lastIndex = hadAllEntries ? view.lastLogIndex : disk.lastIndex;
     checkTarget(node, view, { to, lastIndex }, (index) => observed.core.entryAt(index));
@@ -353,8 +353,8 @@ export class ClusterChecker {
   }
 
   /**
-   * Updates the coverage counters for a new snapshot that meets a membership change or replaces a
-   * conflicting log. It reads the old log, so call it before the log mirror is updated.
+   * Updates the coverage counters if a new snapshot overlaps with a membership change, or replaces
+   * a conflicting log. This reads the old log, so call it before the log mirror is updated.
    */
   #countSnapshotOverlaps(
     { core, mirror }: ObservedProcess,

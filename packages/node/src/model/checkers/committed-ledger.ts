@@ -15,7 +15,7 @@ interface CommittedEntry {
 /**
  * Every entry that any node has ever committed. Checks Leader Completeness (Raft §5.4), State
  * Machine Safety (§5.4.3), that committed entries never change, and that equal entries produce
- * equal states. It outlives every process.
+ * equal states. The ledger is kept outside the nodes, so it survives their crashes.
  */
 export class CommittedLedger {
   /** The index after which the log begins: 0, unless the cluster was restored from a backup. */
@@ -74,9 +74,10 @@ export class CommittedLedger {
   }
 
   /**
-   * `node` has won the election of `term`, so its log (hashed by `chainHashAt`) must contain
-   * everything committed in earlier terms. If its votes arrived late, leaders of later terms may
-   * already have committed more. `node` need not have those entries, and can never overwrite them.
+   * `node` has won the election of `term`, so its log must contain everything committed in earlier
+   * terms. `chainHashAt` returns the hash of that log up to an index. If the node's votes arrived
+   * late, leaders of later terms may already have committed more. `node` need not have those
+   * entries, and can never overwrite them.
    */
   leaderElected(node: NodeId, term: Term, chainHashAt: (index: LogIndex) => number | null): void {
     const last = this.#entries.findLast(({ committedInTerm }) => committedInTerm < term);

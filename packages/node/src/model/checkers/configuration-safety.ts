@@ -17,9 +17,11 @@ export interface AppendedConfiguration {
 }
 
 /**
- * One membership change at a time (Raft §6): the previous one is committed, the leader has
- * committed an entry of its own term (the fix for the membership bug found in Raft in 2015), and
- * every quorum of the previous configuration overlaps every quorum of the next.
+ * Checks that the leader makes one membership change at a time (Raft §6):
+ * - The previous configuration is committed.
+ * - The leader has committed an entry of its own term. This rule fixes the membership bug found in
+ * Raft in 2015.
+ * - Every quorum of the previous configuration overlaps every quorum of the next.
  */
 export function checkAppended(change: AppendedConfiguration): void {
   const { leader, leaderTerm, before, appended, commitIndex, commitTerm } = change;
@@ -128,7 +130,7 @@ export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView
   );
 }
 
-/** Whether each quorum of one shares a server with each quorum of the other. */
+/** Whether every quorum of the first configuration shares a server with every quorum of the second. */
 export function quorumsOverlap(one: Configuration, other: Configuration): boolean {
   const ids = [...new Set([...allVoters(one), ...allVoters(other)])];
   for (let subsetMask = 0; subsetMask < 2 ** ids.length; subsetMask++) {

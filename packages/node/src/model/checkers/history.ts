@@ -256,8 +256,8 @@ export class History {
   }
 
   /**
-   * A unique change was acknowledged at `index`. `changedExistence`: according to the reply, the
-   * put created its key or the delete removed an existing key.
+   * Checks the acknowledgement of a unique change at `index`. `changedExistence` is true if the
+   * reply says that a put created its key, or that a delete removed an existing key.
    */
   uniqueChangeAcknowledged(
     { client, key, command, floor: highestSeenIndex }: Operation,

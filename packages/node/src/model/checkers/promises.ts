@@ -9,9 +9,9 @@ export interface DurableView {
 }
 
 /**
- * Durability Before Promise: a node sends a vote request, a vote or an acknowledgement only when
- * the state behind it would survive a power cut (Raft Figure 2: "Updated on stable storage before
- * responding to RPCs").
+ * Checks the invariant "Durability Before Promise". A node may send a vote request, a vote or an
+ * acknowledgement only once the term, vote or entries that it reports would survive a power cut
+ * (Raft Figure 2: "Updated on stable storage before responding to RPCs").
  */
 export function checkDurableBeforeSend(
   node: NodeId,

@@ -15,7 +15,7 @@ interface OpenSession {
 /**
  * The expected outcome of an entry in a session.
  * - `first`: the change takes effect.
- * - `repeat`: a retry of the entry `of`.
+ * - `repeat`: a retry. Its field `of` names the entry at which the change took effect.
  * - `dropped`: the client has already acknowledged this serial number, so its result is gone.
  * - `expired`: the session has ended.
  */

@@ -88,7 +88,10 @@ export class StoreChecker {
     );
   }
 
-  /** Checks the store of `node` after the entry at `index`. `isRestored`: it loaded a snapshot. */
+  /**
+   * Checks the store of `node` after the entry at `index`. Pass `isRestored` if the store has just
+   * been loaded from a snapshot, which forces a full check.
+   */
   checkStore(node: NodeId, index: LogIndex, machine: KvStateMachine, isRestored = false): void {
     const { revision, compactRevision } = this.model.stateAt(index);
     requireInvariant(

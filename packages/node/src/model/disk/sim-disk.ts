@@ -46,7 +46,7 @@ export class SimDisk {
   #hasLostEntries = false;
   /**
    * Hashes of entries lost to damage. The node still votes as if it had these entries, until its
-   * log reaches its former end (the vote floor) again.
+   * log reaches `#voteFloor` again.
    */
   readonly #lostEntryHashes = new Map<LogIndex, number>();
 

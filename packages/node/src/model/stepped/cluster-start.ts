@@ -31,8 +31,9 @@ export interface SteppedClusterSetup {
    * grant votes well before it starts its own campaign.
    */
   readonly below?: (exclusiveMax: number) => number;
-  /** For tests of the checker: a faulty core, and the limits to enforce. */
+  /** Lets tests of the invariant checker substitute a deliberately faulty Raft core. */
   readonly coreClass?: typeof RaftCore;
+  /** The limits that the invariant checker enforces. */
   readonly bounds?: Bounds;
   /** False disables the checker. */
   readonly isChecked?: boolean;
@@ -51,8 +52,8 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
 };
 
 /**
- * A core draws its first read id from this range. The default random source recognizes that draw by
- * its range, and gives each server a different id.
+ * A Raft core picks the id of its first read request at random, below this bound. When the default
+ * random source is called with this bound, it returns a different id for each server.
  */
 const READ_ID_RANGE = 2 ** 48;
 

@@ -232,7 +232,7 @@ export class Cluster implements ServerObserver {
     for (let ticks = 0; ticks < 10 * TICKS.electionTicks; ticks += 1) {
       if (this.view(id).role === "leader") return true;
       // Tick the others too, because a server refuses to vote while it has recently heard from a
-      // leader. Stop each one tick before its own election timeout.
+      // leader. Stop ticking a server when it is one tick away from its own election timeout.
       const others = this.ids.filter(
         (other) => other !== id && this.isUp(other) && this.view(other).electionTicksLeft > 1,
       );

@@ -6,7 +6,7 @@ import { isKeyInRange, textOf } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
 const DEPTH_MAX = 128;
-/** The limit on operations from store level (data format version) 7 on. */
+/** The higher limit on a transaction's operations, which applies from data format version 7 on. */
 export const LONG_OPERATIONS_MAX = 10_000;
 const KEY_MAX_BYTES = 4096;
 

@@ -152,8 +152,8 @@ export class StoreModel {
       command === null || command.kind === "invalid"
         ? null
         : this.#applyCommand(entry, command, takesEffect);
-    // At store level (data format version) 1, as in release 0.1, the store keeps only the latest
-    // values.
+    // The store level is the data format version. At level 1, as in release 0.1, the store keeps
+    // only the latest values.
     if (this.#storeLevel === 1 && this.revision > revision) this.#compactRevision = this.revision;
     const { revision: newest } = this.#store;
     this.#states.set(entry.index, {

@@ -39,7 +39,10 @@ export class AccessControl {
   readonly #listeners = new Set<() => void>();
   #lastNotified: AccessState;
   #configuration: Configuration | null = null;
-  /** The callbacks of this event loop iteration's `catchUp` calls, which share one read index. */
+  /**
+   * The callbacks that were passed to `catchUp` in this event loop iteration. One read index serves
+   * them all.
+   */
   #catchUpWaiters: ((isCaughtUp: boolean) => void)[] = [];
 
   constructor(node: ServiceDependencies) {

@@ -52,8 +52,8 @@ export class AccessRequests {
   }
 
   /**
-   * Returns the access settings that the caller may see. It reads local state, so call it only once
-   * a linearizable read may be served.
+   * Returns the access settings that the caller may see. This reads local state, so wait until the
+   * node may serve a linearizable read before calling it.
    */
   read({ requestId }: ReadAccessRequest, caller: Caller): ClientReply | Refusal {
     const { access, store, security } = this.#node;

@@ -67,9 +67,9 @@ export class Audit {
   }
 
   /**
-   * Reports a request that this node is about to serve, if it is administrative. Request types
-   * marked `folded` are reported whether administrative or not, but with a rate limit, because
-   * programs repeat them routinely.
+   * Reports a request that this node is about to serve, if it is administrative. Some request types
+   * have the `audit` mode `folded`, which means that their events are rate-limited, because
+   * programs repeat them routinely. These types are reported even if they are not administrative.
    */
   accepted(request: ClientRequest, caller: Caller): void {
     const { permission } = CLIENT_REQUESTS[request.type];

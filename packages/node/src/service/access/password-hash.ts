@@ -10,6 +10,7 @@ interface Cost {
 /** OWASP's recommendation for argon2id. One hash takes about 60 ms. */
 const COST: Cost = { memoryKiB: 19 * 1024, passes: 2, parallelism: 1 };
 const SALT_BYTES = 16;
+/** The length of Argon2's output, which its specification calls the tag. */
 const TAG_BYTES = 32;
 
 /**

@@ -11,7 +11,10 @@ import type { AccessControl } from "./access-control.ts";
 export class PermissionCheck {
   readonly #access: AccessControl;
   readonly #beginWait: () => () => void;
-  /** Null if the node has not tried to catch up since the last reset. */
+  /**
+   * Whether the last attempt to catch up succeeded. Null if no attempt has finished since the last
+   * reset.
+   */
   #isCaughtUp: boolean | null = null;
 
   /** @param beginWait Called when a wait begins. It returns a function to call when the wait ends. */
@@ -41,9 +44,9 @@ export class PermissionCheck {
   }
 
   /**
-   * Forgets the last catch-up, so that the next refusal can trigger a new one. Call it before
-   * authorizing a request that may have arrived after the last catch-up began, because that
-   * catch-up may have missed a permission that the request relies on.
+   * Forgets the last catch-up, so that the next refusal can trigger a new catch-up. A catch-up is
+   * only sure to cover the permissions that were granted before it began. So call this before
+   * authorizing a request that may have arrived after that moment.
    */
   reset(): void {
     this.#isCaughtUp = null;

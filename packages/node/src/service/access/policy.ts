@@ -42,9 +42,9 @@ const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   backup: ["backup"],
   root: ["root"],
   node: ["root"],
-  // A request for keys is normally checked against the user's permissions on those keys. If the
-  // request type does not declare which keys it touches (no `action` in request-traits.ts), only
-  // root may send it.
+  // A request for keys is normally checked against the user's permissions on those keys. Each
+  // request type declares those keys with an `action` in request-traits.ts. If it has no `action`,
+  // only root may send it.
   keys: ["root"],
 };
 

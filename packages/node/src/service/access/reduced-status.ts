@@ -27,8 +27,9 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     currentTerm,
     leaderId,
     members,
-    // The id of the cluster's history, and the ids that it had before a restore or recovery. They
-    // are safe to show, because the connection handshake contains them too.
+    // `origin` is a unique id that the cluster gets when it is created, restored or recovered.
+    // `replaces` lists its earlier origins. Both are safe to show, because the connection handshake
+    // contains them too.
     origin: status.origin ?? null,
     replaces: status.replaces ?? [],
     configurationIndex,

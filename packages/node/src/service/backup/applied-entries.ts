@@ -22,9 +22,10 @@ import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * Entries are added to a ReadEntries reply until it reaches this size. The reader, such as the
- * archiver, has only one request in flight. For it to keep up with large puts, a reply must hold as
- * many bytes as a node accepts at a time from one writing connection.
+ * Entries are added to a ReadEntries reply until it reaches this size. The size matches the number
+ * of bytes that one client connection may have in flight as writes. A reader, such as the archiver,
+ * sends only one request at a time, so with smaller replies it would fall behind a client that
+ * writes large values.
  */
 const REPLY_BYTES = 4 * 1024 * 1024;
 /**
@@ -152,8 +153,9 @@ function hasDiverged({ driver, store }: EntrySource, after: LineagePosition): bo
 }
 
 /**
- * Whether the reader's position lies outside this store's history: its epoch (leadership period) is
- * not in `epochs`, or its revision is past the point at which that epoch ended here.
+ * Whether the reader's position lies outside this store's history. An epoch is one leader's period
+ * in that history. The position has diverged if its epoch is not in `epochs`, or if its revision is
+ * higher than the revision at which that epoch ended in this store.
  */
 function divergesFromEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;

@@ -28,9 +28,9 @@ const IDLE_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
 const REMEMBERED_MAX = 64;
 /**
- * How many bytes of old values an open backup may keep from being freed before it is dropped. The
- * setting `history-bytes` replaces this default. A large backup gets more: up to half of its own
- * size.
+ * An open backup keeps old values from being freed, and is dropped once they exceed this size. The
+ * setting `history-bytes` replaces this default. For a large backup, the limit rises to half of the
+ * backup's own size.
  */
 const RETAINED_DEFAULT_BYTES = 64 * 1024 * 1024;
 const RETAINED_MIN_BYTES = 1024 * 1024;
@@ -46,6 +46,7 @@ type Guard = <Result>(run: () => Result) => Result | null;
 
 interface StreamState {
   readonly stream: BackupStream;
+  /** Tracks this backup's use of the node's memory budget. */
   readonly account: Account;
   /** The store's sizes when the backup began. */
   readonly supersededBytes: number;
@@ -106,7 +107,8 @@ export class BackupRequests {
 
   /**
    * The time of the newest backup that a client has confirmed saving. This is when the backup was
-   * taken, not when it was saved. Stale backups (taken without a read barrier) do not count.
+   * taken, not when it was saved. Backups taken without a read barrier do not count, because they
+   * may be stale.
    */
   get lastSavedAtMs(): number | null {
     return this.#lastSavedAtMs;
@@ -253,7 +255,10 @@ export class BackupRequests {
     }
   }
 
-  /** Call after entries were applied. */
+  /**
+   * Call after entries were applied. Checks how much history the open backups retain. That matters
+   * only while `isSweepBehind` is true, which means that compacted values have not been freed yet.
+   */
   applied(): void {
     if (this.#activeBackups.size === 0 || !this.#node.store.isSweepBehind) return;
     for (const backup of this.#activeBackups) {

@@ -100,7 +100,10 @@ export class BackupStream {
     return this.#isEnded;
   }
 
-  /** See {@link StateSnapshot.fill}. */
+  /**
+   * Prepares the next chunk, so call it before each read. Returns null if the chunk is ready, or
+   * else a promise to wait for. See {@link StateSnapshot.fill}.
+   */
   fill(clock: Clock): Promise<void> | null {
     return this.#snapshot.fill?.(clock) ?? null;
   }

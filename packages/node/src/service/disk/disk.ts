@@ -71,6 +71,7 @@ export class Disk {
     return state === "ok" && this.space.isShort ? "full" : state;
   }
 
+  /** The exhausted resource that blocks writes, such as disk space, or null if there is none. */
   shortage(): Shortage | null {
     const { directory, store } = this.#node;
     const writeShortage = this.#node.faults?.disk.shortage ?? directory.shortage();

@@ -5,9 +5,9 @@ import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
 
 /**
- * If there is no quorum without a follower, the leader sends it up to this many bytes of missing
- * entries even if its disk is full, so that deletes can still commit. This much fits in the
- * follower's preallocated write-ahead log.
+ * A follower with a full disk may be needed for a quorum. The leader then still sends it the
+ * missing entries if they total at most this many bytes, so that deletes can commit. This much fits
+ * in the follower's preallocated write-ahead log.
  */
 const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
 
@@ -56,7 +56,11 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
     });
   }
 
-  /** The message to send, or null to drop it. */
+  /**
+   * Returns the message to send, or null to drop it. On a follower that is low on space, this adds
+   * the space report to each AppendEntries reply. On the leader, it drops entries that the receiver
+   * has no space for.
+   */
   outbound(to: NodeId, message: RaftMessage): RaftMessage | null {
     if (message.type === "AppendEntriesReply") {
       return this.#space.isShort ? { ...message, ...this.#space.report() } : message;
@@ -94,8 +98,8 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
 
   /**
    * Whether the follower has space for all the entries that it lacks. Sending only some is useless,
-   * because a follower helps to commit only once it has caught up. They would also take the disk
-   * space that it needs to catch up from a snapshot.
+   * because a follower helps to commit only once it has caught up. Those entries would also use up
+   * the disk space that the follower needs to receive a snapshot.
    */
   #fitsBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
     const { driver } = this.#node;

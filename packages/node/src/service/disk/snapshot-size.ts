@@ -8,10 +8,10 @@ const ROW_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 const STEP_CHANGES = 32_768;
 
 /**
- * Estimates the size of the next snapshot from the store's totals. Those totals include values that
- * a snapshot leaves out: the previous values of keys that were overwritten or deleted exactly at
- * the compaction revision (the oldest readable one). If the store is compacted right after a large
- * delete, such values are nearly all of its size. So this class counts them, and subtracts them.
+ * Estimates the size of the next snapshot from the store's totals. The compaction revision is the
+ * oldest readable one. If a key was overwritten or deleted exactly at that revision, the totals
+ * include its previous value, but a snapshot does not. After a large delete and a compaction, such
+ * values are nearly all of the store's size. So this class counts them, and subtracts them.
  */
 export class SnapshotSize {
   readonly #store: KvStateMachine;

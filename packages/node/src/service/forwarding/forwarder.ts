@@ -17,9 +17,10 @@ import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-lin
 
 const CHECK_INTERVAL_MS = 100;
 /**
- * A link is stale if its member is disconnected, or is no longer the leader that it was opened for.
- * A stale link with pending requests is closed only after this many consecutive checks, so that a
- * leader that steps down gracefully can still reply.
+ * A link is a connection on which this node forwards requests to another member. It is stale if
+ * that member is disconnected, or was needed as the leader and no longer leads. A stale link with
+ * pending requests is closed only after this many consecutive checks, so that a leader that steps
+ * down gracefully can still reply.
  */
 const STALE_CHECKS_MAX = 3;
 
@@ -99,8 +100,8 @@ export class Forwarder {
     const bytes = connectionBytes(security.hasCertificate);
     // Connection memory has a limit per user and a limit for all users. The link may always exceed
     // the per-user limit, because the caller's connection is useless without it. Exceeding the
-    // overall limit evicts another connection, so only an essential request (one that is served
-    // even when memory is short) may do that.
+    // overall limit evicts another connection. Only essential requests may do that, because they
+    // must be served even when memory is short.
     if (isEssential(request)) {
       account.charge("connections", bytes);
     } else {

@@ -26,7 +26,10 @@ import type { Caller } from "../request-context.ts";
 const CONNECT_TIMEOUT_MS = 2000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
-/** A member's process that this node has admitted as a peer, and where it was reached. */
+/**
+ * Identifies a member's process, and the address at which this node reached it. The process has
+ * passed the peer handshake.
+ */
 export interface MemberRoute {
   readonly id: NodeId;
   readonly address: string;
@@ -38,9 +41,9 @@ export interface MemberLinkOptions {
   readonly route: MemberRoute;
   readonly hello: Hello;
   /**
-   * Receives the identity of the member's cluster and its recent leadership history, by which
-   * clients detect a restore. It is called on connecting and whenever they change, before any reply
-   * that depends on the change.
+   * Receives the identity and recent leadership history of the member's cluster. Clients use these
+   * to detect a restore. Called on connecting and after every change to them, before any reply that
+   * depends on the change.
    */
   readonly onLineage: (update: HistoryUpdate) => void;
   /** Called once, before the pending requests fail. */

@@ -33,8 +33,9 @@ interface PendingQuery {
 }
 
 /**
- * Serves queries: reads of the user's custom state machine (the application). If the application
- * has no answer yet, a query can wait, and is evaluated again whenever the state changes.
+ * Serves queries, which read the user's custom state machine, called the application. If the
+ * application has no answer yet, a query can wait, and is evaluated again whenever the state
+ * changes.
  */
 export class QueryRequests {
   readonly #node: Dependencies;

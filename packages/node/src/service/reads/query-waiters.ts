@@ -5,9 +5,9 @@ import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
 /**
- * The work units that one millisecond of a query counts as. The application's work can only be
- * timed, not counted. At this rate, 4 ms use up `TURN_WORK`, the work budget of one event loop
- * iteration.
+ * Converts a query's running time into work units. Queries run application code, whose work can
+ * only be timed, not counted. One event loop iteration has a budget of `TURN_WORK` units, which 4
+ * ms of queries use up.
  */
 export const QUERY_WORK_PER_MS: number = TURN_WORK / 4;
 

@@ -158,8 +158,8 @@ export class ReadRequests {
   }
 
   /**
-   * Describes a write that this node may have logged but not applied yet, and whose absence would
-   * make `reply` misleading. This happens after a restart. Returns null if the reply can be sent.
+   * Describes why `reply` could be misleading, or returns null if it can be sent. After a restart,
+   * this node's log may hold writes that it has not applied yet, and a stale read would miss them.
    */
   #findMissingWrite(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
     const { driver } = this.#node;

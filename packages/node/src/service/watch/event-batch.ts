@@ -26,7 +26,10 @@ export interface WatchCursor {
   partRevision: number;
 }
 
-/** The events of one message. It never changes, because watchers share it ({@link canShareWith}). */
+/**
+ * The events of one message. A batch is immutable, because several watchers may share it. See
+ * {@link canShareWith}.
+ */
 export class EventBatch {
   readonly events: WatchEvent[] = [];
   /** The revision of the last event, or 0 if there is none. */
@@ -39,8 +42,8 @@ export class EventBatch {
   readonly #store: KvStateMachine;
   /**
    * A copy of the cursor from before the batch, for comparison with other watchers' cursors. Its
-   * `pending` list is cut to the changes that the batch consumes, plus one, which determines where
-   * the cursor ends up.
+   * `pending` list holds only the changes that the batch consumes and the next change after them.
+   * That next change determines where the cursor ends up.
    */
   readonly #startCursor: WatchCursor;
   #bytes = 0;

@@ -13,8 +13,8 @@ interface Proof {
 }
 
 /**
- * Runs incremental scans ("proofs") that check that a key range had no events in automatically
- * compacted revisions. The range's watchers can then skip those revisions. Watchers of the same
+ * Proves that a key range had no events in automatically compacted revisions, so that the range's
+ * watchers can skip those revisions. Each proof is a scan that runs in steps. Watchers of the same
  * range share a proof. Long proofs run one at a time, because every running proof must also examine
  * every new write.
  */

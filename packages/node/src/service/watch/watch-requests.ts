@@ -10,8 +10,9 @@ import type { WatchHub, WatchSink, WatchSyncState } from "./watch-hub.ts";
 type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
 
 /**
- * An open watch, from which the native API or the etcd API pulls events. The connection (a
- * `WatchSink`) is notified when there may be events, and calls `next` when it has room to send.
+ * An open watch, from which the native API or the etcd API pulls events. The connection's
+ * `WatchSink` is notified when there may be events. The connection then calls `next` when it has
+ * room to send.
  */
 export interface OpenWatch {
   /** The watcher's own copy of the request, whose key range selects the events. */

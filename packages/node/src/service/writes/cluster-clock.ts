@@ -23,12 +23,12 @@ type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
  * the new leader's time is never ahead of the previous leader's. Wall clocks, clock skew and leader
  * changes therefore never expire anything early.
  *
- * Clients cannot renew their leases during an outage (a period without commits). So the clock does
- * not count the outage, and is also set back by a grace period. In every release, the state machine
- * keeps the highest timestamp that it has applied. Its time therefore stands still, and nothing
- * expires, until this clock has caught up. If the leader changes meanwhile, the next one continues
- * from the set-back timestamps in its log, which preserves the rest of the grace period (decision
- * 0039).
+ * An outage is a period without commits, in which clients cannot renew their leases. So this clock
+ * does not count the outage, and is also set back by a grace period. The store's own time does not
+ * go back: all Quorate releases keep the highest timestamp applied so far. The store's time
+ * therefore stands still, and nothing expires, until this clock has caught up. If the leader
+ * changes meanwhile, the next leader continues from the lowered timestamps in its log. That
+ * preserves the rest of the grace period (decision 0039).
  */
 export class ClusterClock {
   readonly #nowMs: () => number;

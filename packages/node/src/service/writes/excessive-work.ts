@@ -26,7 +26,11 @@ export function excessiveWorkRefusal(work: number): Refusal {
   return { code: "tooLarge", message };
 }
 
-/** Returns null if a leader with this setting may propose the transaction. */
+/**
+ * Checks a transaction against the leader's `max-txn-ops` setting, and returns null if it may be
+ * proposed. The setting takes effect only once every member supports long transactions. Until then,
+ * the default limit applies.
+ */
 export function checkTransactionLength(
   transaction: Transaction,
   maxTxnOps: number,

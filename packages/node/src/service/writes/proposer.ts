@@ -40,8 +40,9 @@ export class Proposer {
    * Stamps the command with the cluster time, encodes it and proposes it. If the command is too
    * large for a log entry, returns a refusal and never calls `done`. Only a transaction or an
    * application's command can be that large.
-   * `principal` is the user who sent the command. It is encoded only if the store's level (its data
-   * format version) is at least 5, because an older member would skip an entry that names a user.
+   * The encoding depends on the store's level, which is the version of its data format. `principal`
+   * is the user who sent the command. It is encoded only from level 5 on, because an older member
+   * would skip an entry that names a user.
    */
   propose(
     command: Command,
@@ -53,9 +54,9 @@ export class Proposer {
     if (role === "leader") this.beforeCommand(currentTerm);
     const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
-    // An entry may carry a wall-clock time only at a level with the "stamps" feature. For an
-    // upgrade command, check the level that it upgrades to: it is proposed only once every member
-    // supports that level.
+    // An entry may carry a wall-clock time only at a level with the "stamps" feature. An upgrade
+    // command is judged by its target level. That is safe, because an upgrade is proposed only once
+    // every member supports the target level.
     const includesWallTime = hasFeature(
       command.kind === "upgrade" ? command : this.#store,
       "stamps",

@@ -86,8 +86,9 @@ export class StoreQuota {
   }
 
   /**
-   * Rejects a write while old versions take the store too far over its quota, because compacted
-   * values have not been freed yet. The code is `overloaded`, so clients retry.
+   * Rejects a write while the store is too far over its quota and compacted values are still
+   * waiting to be freed. Freeing them will make room, so the code is `overloaded`, which clients
+   * retry.
    */
   #checkHistoryBacklog(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overQuotaAllowanceBytes(this.#limits);

@@ -29,10 +29,10 @@ const BATCH_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * The size charged to a batch for each step (compare or operation) of a transaction, besides its
- * key and value. It is deliberately far more than the encoded size, to limit a batch to as many
- * steps as one large transaction. More steps would block the event loop for too long: each may read
- * a stored value, and a member applies the whole entry without yielding.
+ * The size charged to a batch for each comparison and operation in a transaction, besides the key
+ * and value. It is deliberately far more than the encoded size, to limit a batch to as many of
+ * these steps as one large transaction has. More steps would block the event loop for too long:
+ * each may read a stored value, and a member applies the whole entry without yielding.
  */
 const STEP_OVERHEAD_BYTES = 256;
 

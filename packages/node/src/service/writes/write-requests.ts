@@ -135,8 +135,8 @@ export class WriteRequests {
 
   /**
    * Refuses a transaction with too many operations, and returns whether it did. In a session,
-   * retries must get the same answer, even from a leader with another limit. So a placeholder, a
-   * transaction that always fails, is proposed instead, and the session records its refusal.
+   * retries must get the same answer, even from a leader with another limit. So the leader proposes
+   * a placeholder transaction that always fails, and the session records that failure.
    */
   #refuseIfTooLong(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
     const refusal = this.lengthRefusal(request);
@@ -234,8 +234,8 @@ export class WriteRequests {
       driver.live.role === "leader"
     ) {
       // Without the feature `randomSessionIds`, a session's id is a log index. A cluster re-created
-      // at the same addresses would reuse that id. So if the feature level that the cluster is
-      // upgrading to (`expectedLevel`) includes random ids, make the client retry after the
+      // at the same addresses would reuse that id. `expectedLevel` is the feature level that the
+      // cluster is upgrading to. If that level has random ids, make the client retry after the
       // upgrade.
       const message =
         "the cluster is still enabling the features that its members support; retry shortly";

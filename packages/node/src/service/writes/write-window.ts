@@ -8,9 +8,9 @@ import { LogAllowance, loggedBytes } from "./log-allowance.ts";
 import type { WriteRequest } from "./write-requests.ts";
 
 /**
- * Only writes of at least this size count against the window (the limit on bytes proposed but not
- * yet answered). Smaller writes are exempt, because one connection cannot have enough of them in
- * flight to saturate a slow link for long.
+ * The window limits the bytes that have been proposed but not yet answered. Only writes of at least
+ * this size count against it. Smaller writes are exempt, because one connection cannot have enough
+ * of them in flight to saturate a slow link for long.
  */
 const LARGE_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;

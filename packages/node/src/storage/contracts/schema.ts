@@ -6,9 +6,9 @@ export const FORMAT_FIRST_RELEASE = 2;
 
 /**
  * The highest directory format that this release opens. Formats 3 to 11 have the same tables as
- * format 2. They only signal that the log may contain newer commands: those of versions 2 to 10 of
- * the command set (the store level). An earlier release then refuses the directory, instead of
- * skipping those commands.
+ * format 2. They only signal that the log may contain newer commands, so that an earlier release
+ * refuses the directory instead of skipping those commands. They correspond to versions 2 to 10 of
+ * the store's command set.
  */
 export const FORMAT_NEWEST = 11;
 
@@ -27,8 +27,8 @@ export const SNAPSHOTS_FOLDER = "snapshots";
 export const RESERVE_FILE = "reserve";
 
 /**
- * Holds the seal (the record that `quorate recover` has stopped this member), and the member's old
- * data.
+ * The folder in which `quorate recover` records that it has stopped this member. The member's old
+ * data is kept there too.
  */
 export const RECOVERY_FOLDER = "recovery";
 
@@ -67,7 +67,11 @@ CREATE TABLE members (
 ) STRICT;
 `;
 
-/** Tables that format 2 added or recreated. */
+/**
+ * Tables that format 2 added or recreated. If a damaged log had to be truncated, the `voteFloor`
+ * columns record where it ended before. The node then votes only for candidates whose logs reach
+ * that point.
+ */
 export const FORMAT_2_TABLES = `
 CREATE TABLE meta (
   id            INTEGER PRIMARY KEY CHECK (id = 1),

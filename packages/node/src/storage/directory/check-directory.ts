@@ -6,7 +6,7 @@ import { errorCode, fromSystemError, StorageError } from "../failures/storage-er
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 
-/** The entries that a node reads and writes at startup, if they exist. */
+/** The files and folders that a node reads and writes at startup, if they exist. */
 const USED_NAMES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, SNAPSHOTS_FOLDER];
 
 /**

@@ -27,7 +27,8 @@ export interface LockHolder {
 
 /**
  * The result of connecting to a directory's lock socket. `silent`: a process holds the lock but
- * does not reply, because it is paused, stuck or another user's. `free`: no process is listening.
+ * does not reply, because it is paused, is stuck, or belongs to another user. `free`: no process is
+ * listening.
  */
 export type LockState =
   | { readonly kind: "held"; readonly holder: LockHolder }

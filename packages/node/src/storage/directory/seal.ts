@@ -31,9 +31,9 @@ export interface Seal {
    */
   readonly flags: SecurityFlags;
   /**
-   * The rows of the `peers` table that record that an upgrade is on hold until `quorate
-   * finish-upgrade`. They are copied into the new data directory. Absent from seals that version
-   * 0.2.0 wrote.
+   * Records that an upgrade is on hold until `quorate finish-upgrade`. That state is stored as rows
+   * of the `peers` table, which are copied into the new data directory. Absent from seals that
+   * version 0.2.0 wrote.
    */
   readonly hold?: PeerRows;
 }

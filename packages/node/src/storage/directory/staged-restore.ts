@@ -15,9 +15,9 @@ import { errorCode, fromSystemError } from "../failures/storage-error.ts";
 import type { DirectoryGuard } from "../failures/directory-guard.ts";
 
 /**
- * The folder in which a restore keeps (stages) its snapshot until `raft.db` refers to it. The
- * snapshot cannot go straight into `snapshots`: at startup, that folder without a `raft.db` would
- * look like data loss.
+ * The staging folder, in which a restore keeps its snapshot until `raft.db` refers to it. The
+ * snapshot cannot go straight into the folder `snapshots`: a node that starts with that folder but
+ * no `raft.db` would conclude that it has lost data.
  */
 export const RESTORE_FOLDER = "restoring";
 
@@ -171,7 +171,10 @@ function isFolder(path: string): boolean {
   return fs.lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** Deletes only a restore's files: an operator may keep backups in a folder of this name. */
+/**
+ * Deletes a restore's files from the staging folder, and then the folder if it is empty. Other
+ * files stay, because an operator may keep backups in a folder of the same name.
+ */
 function removeFolder(directory: string): void {
   const folder = join(directory, RESTORE_FOLDER);
   if (!isFolder(folder)) return;

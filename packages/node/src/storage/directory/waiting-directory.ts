@@ -14,13 +14,13 @@ export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 
 /** What a node keeps across restarts while it has no data and waits to create or join a cluster. */
 export interface WaitingRecord {
-  /** The incarnation (unique id) that the node's data directory will have. */
+  /** The unique id that the node's data directory will have. */
   readonly incarnation: Incarnation;
   /** Six hexadecimal digits, which the node appends to its name if it joins an existing cluster. */
   readonly suffix: string;
   /**
-   * Each reservation records that the node has agreed to be an initial member of a planned cluster.
-   * Newest first, at most one per plan.
+   * The proposed new clusters in which the node has agreed to be an initial member. The newest
+   * comes first, and each proposal has at most one reservation.
    */
   readonly reservations: readonly Reservation[];
 }
@@ -37,7 +37,7 @@ export interface InitialState extends EntryId {
  * cluster.
  */
 export interface RestoreStaging {
-  /** The durable state, or null. */
+  /** The uploaded state that is durably on disk, or null if there is none. */
   readonly state: InitialState | null;
   /**
    * Replaces the staged state, which is durable when the promise resolves. Calls must not overlap.
@@ -71,6 +71,7 @@ export interface DirectoryPlan {
 export interface WaitingDirectory {
   /** Null at the first start. */
   readonly record: WaitingRecord | null;
+  /** Holds the uploaded state if the cluster is being restored from a backup. */
   readonly stage: RestoreStaging;
   /**
    * Whether the directory's path now leads to a different directory, for example because a volume
@@ -78,6 +79,6 @@ export interface WaitingDirectory {
    */
   isCovered(): boolean;
   save(record: WaitingRecord): void;
-  /** Turns it into a member's directory, atomically. */
+  /** Atomically turns this directory into a member's data directory with the contents in `plan`. */
   create(plan: DirectoryPlan): void;
 }

@@ -91,10 +91,7 @@ export function isLocked(error: unknown): boolean {
   return /^SQLITE_(?:BUSY|LOCKED)/u.test(errorCode(error) ?? "");
 }
 
-/**
- * Whether `error` means that the disk is full or the quota is exhausted. `isOfRoom` tells a
- * shortage of disk space from other shortages, such as of memory.
- */
+/** Whether `error` means that the disk is full or the quota is exhausted. */
 export function isOutOfSpace(error: unknown): boolean {
   return shortageOf(errorCode(error))?.isOfRoom === true;
 }

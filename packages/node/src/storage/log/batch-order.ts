@@ -51,7 +51,8 @@ export class BatchOrder {
   }
 
   /**
-   * Returns the log's bounds after the batch's snapshot switch, before its entries are appended.
+   * Validates the new snapshot that the batch switches to, if there is one. Returns the log's
+   * bounds after that switch, but before the batch's entries are appended.
    */
   #checkSnapshotSwitch(batch: PersistBatch): LogBounds {
     const beforeFirstIndex = this.#beforeFirstIndex;

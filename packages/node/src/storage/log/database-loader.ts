@@ -28,8 +28,9 @@ interface SnapshotRow extends Checksummed {
 }
 
 /**
- * `beforeFirst` is the entry just before the first stored one. The vote floor is where the log
- * ended before damage truncated it, if that happened.
+ * `beforeFirst` is the entry just before the first stored one. The vote floor is set only if damage
+ * has truncated the log. It records where the log ended before that, and the node votes only for
+ * candidates whose logs reach that point.
  */
 interface LogBoundsRow extends Checksummed {
   readonly beforeFirstIndex: number;

@@ -36,6 +36,7 @@ import { findWriteError, AMBIGUOUS_SQLITE_ERRORS } from "./write-probe.ts";
 export const SYNCHRONOUS_NORMAL = 1;
 
 interface LogBounds {
+  /** The entry just before the first one that the log retains. */
   readonly beforeFirst: EntryId;
   /**
    * Where the log ended before it was damaged, or null. The node refuses its vote to candidates
@@ -95,7 +96,8 @@ export class LogDatabase {
    * identity. Call it once.
    */
   prepareForWrites(sizeMaxBytes: number | null): DirectoryIdentity {
-    // Syncs the migration of an older format, if any: no write may begin before it is durable.
+    // Opening the database may have migrated it from an older format. No write may begin before
+    // that migration is durable, so sync first.
     this.#wal.sync();
     if (sizeMaxBytes !== null) this.limitSize(sizeMaxBytes);
     const identity = { ...this.#identity, bootNumber: this.#identity.bootNumber + 1 };

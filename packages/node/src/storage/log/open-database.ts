@@ -192,10 +192,11 @@ function connectAndLoad(
 /**
  * Checkpoints the frames that SQLite recovered, durably, and refills the write-ahead log with
  * zeros.
- * A crash can leave stale frames beyond the end of that log. SQLite marks frames with salts
- * (numbers from the log's header), and new frames would get the same salts as the stale ones. After
- * a second crash, `findDamage` would then mistake the stale frames for a lost commit. A checkpoint
- * alone does not prevent this: it changes the salts only if it had frames to copy.
+ * A crash can leave stale frames beyond the end of that log. SQLite marks each frame with the
+ * salts, which are numbers from the log's header. Without this reset, new frames would get the same
+ * salts as the stale ones. After a second crash, `findDamage` would then mistake the stale frames
+ * for a lost commit. A checkpoint alone does not prevent this: it changes the salts only if it had
+ * frames to copy.
  */
 function resetWal(connection: Database, wal: WalFile): void {
   // The recovered frames may be only in the page cache.
@@ -239,9 +240,10 @@ function damagedWalPath(path: string): string {
 }
 
 /**
- * Opens the write-ahead log that `connection` has recovered, and verifies that it lost no commit.
- * This must precede any other check that can fail the start: closing a connection deletes the log
- * by name, and with it the evidence of damage. A damaged log is therefore renamed first.
+ * Opens the write-ahead log that `connection` has recovered, and verifies that no commit was lost.
+ * Call this before any other check that can fail the start. A failed start closes the connection,
+ * and SQLite then deletes the write-ahead log, along with any evidence of damage. To keep that
+ * evidence, this function renames a damaged log before it throws.
  */
 function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): WalFile {
   const walPath = `${path}-wal`;

@@ -204,7 +204,7 @@ export class SnapshotDisk {
     await this.#syncFolder(this.folder);
   }
 
-  /** On a copy-on-write file system, even a deletion may have to wait for space. */
+  /** Deletes a file. On a copy-on-write file system, even a deletion may have to wait for space. */
   async remove(path: string): Promise<void> {
     await this.#runPathOperation(() => fs.rm(path, { force: true }));
   }

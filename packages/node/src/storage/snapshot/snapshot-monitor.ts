@@ -14,8 +14,8 @@ const REPAIR_CHECK_MS = 50;
 
 interface MonitorCallbacks {
   /**
-   * Called when the snapshot file is found lost and taking a new snapshot would repair the loss.
-   * `loss` describes what happened. Called again with null after the repair.
+   * Called when the snapshot file is lost, provided that a new snapshot can replace it. `loss`
+   * describes what happened. Called again with null after the repair.
    */
   readonly onChange: (loss: string | null) => void;
   readonly onUnrepairable: (loss: string) => void;

@@ -191,7 +191,10 @@ export class FileSnapshotStore implements SnapshotStore {
     return this.#disk.close();
   }
 
-  /** Reads the file only if its modification time has changed. `touch` alone is harmless. */
+  /**
+   * Whether the file's contents have changed. The file is read only if its modification time has
+   * changed. A new time with the same contents, as after `touch`, does not count.
+   */
   async #isOverwritten(stored: StoredSnapshot): Promise<boolean> {
     const { handle } = stored;
     try {

@@ -25,12 +25,16 @@ const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
 const SENT_COUNT = 0;
 /** The sequence number of the request that is in shared memory. */
 const SHARED_REQUEST_NUMBER = 1;
-/** The size of that request's records (its encoded entries). */
+/** The size in bytes of that request's encoded entries, which are called records. */
 const SHARED_BYTES = 2;
 /** 1 while the storage thread is polling for requests, and so needs no wake-up message. */
 const IS_RECEIVING = 3;
 const WORD_COUNT = 4;
-/** Where the shared batch's ticket is stored: the sequence number by which it is reported durable. */
+/**
+ * The byte offset of the shared batch's ticket. A ticket numbers a batch, and the storage thread
+ * sends it back once the batch is durable. It differs from the request number, which counts
+ * requests of every kind.
+ */
 const TICKET_OFFSET = 4 * WORD_COUNT;
 const RECORDS_OFFSET = TICKET_OFFSET + 8;
 
@@ -61,7 +65,7 @@ export class RequestSender {
     this.#incrementSentCount();
   }
 
-  /** `isIdle` means that all earlier batches are durable, so the shared memory is free. */
+  /** Sends a batch to persist. Pass true for `isIdle` only if all earlier batches are durable. */
   sendBatch(batch: PersistBatch, ticket: number, isIdle: boolean): void {
     const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
     const hasOnlyEntries = hardState === null && snapshot === null && !clearsVoteFloor;

@@ -1,4 +1,7 @@
-/* The Auth service. */
+/*
+ * The protobuf messages of etcd's Auth service. A field is declared as [number, type, JSON name].
+ * The JSON name defaults to the field's key in snake case.
+ */
 import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 
@@ -43,9 +46,11 @@ export const UserChangePasswordRequest = messageOf("UserChangePasswordRequest", 
 });
 export type UserChangePasswordRequest = Decoded<typeof UserChangePasswordRequest>;
 
+/** The request of UserGet, UserDelete and RoleAdd, which is just a user's or role's name. */
 export const NameRef = messageOf("NameRef", { name: [1, "string"] });
 export type NameRef = Decoded<typeof NameRef>;
 
+/** The request of RoleGet and RoleDelete, which is just a role's name. */
 export const RoleRef = messageOf("RoleRef", { role: [1, "string"] });
 export type RoleRef = Decoded<typeof RoleRef>;
 

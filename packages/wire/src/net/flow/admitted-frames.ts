@@ -14,8 +14,8 @@ export const SMALL_BODY_BYTES: number = 8 * 1024;
 const HEAD_BYTES = 32;
 
 /**
- * A client that uploads in Fragments sends Pings and Pongs between them. It sends at most one of
- * each per this many bytes of data.
+ * A client that uploads in Fragments sends Pings and Pongs between them. At least this many bytes
+ * of data separate one Ping from the next, and likewise for Pongs.
  */
 const DATA_PER_PING_MIN_BYTES = 1024;
 const PING_MAX_BYTES = 24;
@@ -231,9 +231,10 @@ const UINT_BYTES: Readonly<Record<number, number>> = { 0xcc: 1, 0xcd: 2, 0xce: 4
 const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
 
 /**
- * The offset of a Fragment's data within the body. Null unless the body is a Fragment in exactly
- * the encoding that we write; a Fragment encoded differently is admitted and decoded like a
- * request.
+ * The offset of a Fragment's data within the body. We write a Fragment as a MessagePack array of
+ * its message code, `isFirst`, an unsigned integer and the binary data. Returns null unless the
+ * body has exactly that encoding. A Fragment that is encoded differently is admitted and decoded
+ * like a request.
  */
 function fragmentDataAt(head: Uint8Array, bodyBytes: number): number | null {
   const [array, code, isFirst, format = 0] = head;

@@ -15,11 +15,12 @@ const POLL_MS = 0.1;
  */
 const TURNS_MAX = 1000;
 /**
- * The number of misses (polls that end without a reply) tolerated before backing off. Occasional
- * misses are normal, because the other side pauses for timer ticks and garbage collection.
+ * A miss is a poll that ends without a reply. Polling backs off only after more than this many
+ * misses. Occasional misses are normal, because the other side pauses for timer ticks and garbage
+ * collection.
  */
 const MISSES_TOLERATED = 3;
-/** This many hits (polls that get a reply) cancel one miss. */
+/** This many successful polls cancel one miss. */
 const HITS_PER_MISS = 8;
 /**
  * Caps the backoff. After n misses, polling is skipped for the next 2^n sends. The cap ensures that

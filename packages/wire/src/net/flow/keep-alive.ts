@@ -25,10 +25,10 @@ export interface KeepAliveConnection {
 }
 
 /**
- * Sends Pings, measures round-trip times and detects silence. After this process stalls (a long
- * garbage collection, SIGSTOP), its timers fire before its sockets are read, so a healthy peer
- * would look silent. To avoid that, stalls do not count as silence, and the sockets are read once
- * more before a timeout is reported.
+ * Sends Pings, measures round-trip times and detects silence. This process may stall, for example
+ * in a long garbage collection or after SIGSTOP. Its timers then fire before its sockets are read,
+ * so a healthy peer would look silent. To avoid that, stalls do not count as silence, and the
+ * sockets are read once more before a timeout is reported.
  */
 export class KeepAlive {
   roundTripMs: number | null = null;

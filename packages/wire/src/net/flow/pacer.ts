@@ -33,10 +33,11 @@ export class Pacer {
   /** Bytes of the first frame that were already sent as fragments. */
   #fragmentedBytes = 0;
   /**
-   * For the frame being written in parts: the bytes still expected, and whether it bypasses the
-   * backlog.
+   * How many more bytes of the current frame `write` expects. A frame may be written in several
+   * parts.
    */
   #expectedBytes = 0;
+  /** Whether the frame that is being written goes straight to the connection. */
   #bypassesBacklog = false;
   #isSuspended = false;
 

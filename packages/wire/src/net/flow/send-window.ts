@@ -49,8 +49,8 @@ interface PendingPing {
 }
 
 /**
- * When each process (identified by its network stack) last caused queueing delay on any connection.
- * Its connections share this value, because they usually use one uplink.
+ * When each process last caused queueing delay on any connection. The key is the process's network
+ * stack. All connections of a process share the value, because they usually use one uplink.
  */
 const lastQueueingAtMs = new WeakMap<NetworkStack, number>();
 

@@ -17,8 +17,8 @@ export interface Authority {
 }
 
 /**
- * The contents of `cluster.key`. `ca`, `cert` and `key` are the options with which `tls.connect`
- * connects as the admin.
+ * The contents of `cluster.key`. To connect as the admin, pass `ca`, `cert` and `key` to
+ * `tls.connect`.
  */
 export interface ClusterKey {
   readonly clusterId: string;

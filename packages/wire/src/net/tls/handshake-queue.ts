@@ -8,8 +8,9 @@ import type { NetworkStack } from "../network-stack.ts";
 const STARTS_PER_TURN = 2;
 
 /**
- * The most handshakes with non-members that may be in progress. Limiting the starts is not enough,
- * because clients could make their final handshake messages all arrive in the same turn.
+ * The limit on handshakes in progress with hosts that are not cluster members. `STARTS_PER_TURN`
+ * alone is not enough: clients could start many handshakes over time, and then finish them all in
+ * the same turn.
  */
 const RUNNING_MAX = 48;
 const RUNNING_PER_HOST_MAX = 16;

@@ -77,8 +77,8 @@ export function refuseClient(
 }
 
 /**
- * Checks that a certificate belongs to the node `id` of the cluster `clusterId`. A null argument
- * matches any value.
+ * Checks that a certificate belongs to the node `id` of the cluster `clusterId`. A null `id`
+ * accepts any node, and a null `clusterId` any cluster.
  */
 export function checkNode(
   certificate: RemoteCertificate | undefined,
@@ -167,7 +167,7 @@ const FAILURE_BY_CODE: Readonly<Record<string, CertificateFailure>> = {
   INVALID_PURPOSE: "wrongIdentity",
 };
 
-/** Converts the TLS library's code for a chain that it could not verify. */
+/** Converts the TLS library's verification error code, such as `CERT_HAS_EXPIRED`, to a rejection. */
 export function rejectionFrom(code: string): Rejection {
   return { failure: FAILURE_BY_CODE[code] ?? "untrusted", detail: code };
 }

@@ -26,8 +26,8 @@ export interface TlsSetup {
   /** Called for each new connection. Connections that get the same object share one TLS context. */
   material(): TlsMaterial;
   /**
-   * Whether a listener also accepts plaintext, and a dial falls back to it if the server has no TLS.
-   * Default: no.
+   * Whether plaintext is allowed. If so, a listener also accepts plaintext connections, and an
+   * outgoing connection falls back to plaintext if the server has no TLS. Default: no.
    */
   allowsPlaintext?(): boolean;
   /** For a listener that speaks HTTP: picks one of the client's ALPN names, or refuses them all. */

@@ -1,6 +1,7 @@
 import { DecodeError } from "../errors.ts";
 import { BODY_VALUES_MAX, NESTING_MAX_DEPTH } from "../limits.ts";
 
+/** The header sizes of the MessagePack formats array 16 and array 32, by format byte. */
 const LONG_ARRAY_HEADER_BYTES: ReadonlyMap<number, number> = new Map([
   [0xdc, 3],
   [0xdd, 5],

@@ -120,8 +120,8 @@ function packWithSharedBytes(
 ): number {
   const { byteLength } = shared;
   const packed = fields.with(at, byteLength);
-  // Find the end of that integer by measuring the fields up to it. Measuring from the frame's end
-  // could be slow, because the later fields may hold thousands of values.
+  // Find where the packed length ends, by measuring the fields up to and including it. Measuring
+  // back from the frame's end could be slow, because the later fields may hold thousands of values.
   const headBytes = at === fields.length - 1 ? null : measureHead(packed, at + 1);
   const arena = pack(packed);
   const { start, end } = arena;
@@ -184,9 +184,9 @@ function measureFields(fields: readonly unknown[]): number {
  */
 function pack(value: unknown): Arena {
   // msgpackr starts each value at a multiple of 8 bytes, which would leave gaps between frames. So
-  // move its position back to the previous multiple, and tell it to skip the `used` bytes there,
-  // which belong to the previous frame. Frames then stay adjacent, so a connection can write many
-  // as one buffer.
+  // move its position back to the previous multiple. The bytes there are the tail of the previous
+  // frame, so tell msgpackr to skip them. Frames then stay adjacent, and a connection can write
+  // many as one buffer.
   const used = packr.position % ALIGNMENT_BYTES;
   packr.position -= used;
   try {

@@ -57,7 +57,7 @@ export function asBytes(value: unknown, field: string): Uint8Array {
   return value;
 }
 
-/** A node id, cluster id, incarnation or boot id. */
+/** An id, such as that of a node, a cluster, a data directory or a process start. */
 export function asIdentifier(value: unknown, field: string): string {
   if (typeof value !== "string" || !isIdentifier(value)) throw badField(field, "an identifier");
   return value;
@@ -94,7 +94,7 @@ export function asName(value: unknown, field: string): string {
   return name;
 }
 
-/** A member of the enumeration `words`. */
+/** One of the strings in `words`. */
 export function asEnum<T extends string>(value: unknown, field: string, words: readonly T[]): T {
   const word = words.find((candidate) => candidate === value);
   if (word === undefined) throw badField(field, `one of ${words.join(", ")}`);

@@ -35,7 +35,8 @@ let zlib: typeof import("node:zlib") | null = null;
 
 function checksumOf(bytes: Uint8Array, previousCrc = 0): number {
   zlib ??= process.getBuiltinModule("node:zlib");
-  // An empty array may have a null pointer, for which zlib resets the CRC (zlib.h).
+  // Do not pass an empty array to zlib. Its data pointer may be null, and zlib then returns the
+  // initial CRC instead of `previousCrc` (zlib.h).
   return bytes.length === 0 ? previousCrc : zlib.crc32(bytes, previousCrc);
 }
 

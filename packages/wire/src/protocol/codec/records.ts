@@ -158,8 +158,8 @@ export function selectionAt(fields: t.Fields, at: number, field: string): RangeS
 }
 
 /**
- * The error for an encoded transaction that ends too early: its list of steps (conditions and
- * operations) is incomplete.
+ * The error for an encoded transaction that ends before its last step. A step is a condition or an
+ * operation.
  */
 export function tooFewSteps(field: string): DecodeError {
   return new DecodeError("badField", `${field} ends before its last step`, { field });

@@ -16,9 +16,9 @@ export interface Field<T> {
   /** The structures that the label refers to. */
   readonly layouts?: readonly Layout[];
   /**
-   * The wire value that means the same as omitting the field, such as 0 or false. This property
-   * exists only if a sender may omit the field. It is set to undefined if no value has that
-   * meaning.
+   * The wire value that means the same as omitting the field, such as 0 or false. A required field
+   * does not have this property at all. A field that may be omitted but has no such value has
+   * `absent: undefined`.
    */
   readonly absent?: unknown;
   encode(this: void, value: T): unknown;
@@ -34,6 +34,7 @@ export interface Optional<T> extends Field<T | undefined> {
 /** Fields by name, in their order on the wire. */
 export type Schema = Readonly<Record<string, Field<unknown>>>;
 
+/** Describes a structure for the generated protocol documentation. */
 export interface Layout {
   readonly name: string;
   readonly form: "array" | "map";
@@ -114,6 +115,7 @@ export function textUpTo(unitsMax: number): Field<string> {
   );
 }
 
+/** A string enum: the value must be one of `words`. */
 export function word<const T extends string>(
   words: readonly T[],
   label = words.map((one) => `\`${one}\``).join(" / "),
@@ -258,7 +260,10 @@ export function partial<T>({ label, layouts = [] }: Field<T>): Field<Partial<T>>
   });
 }
 
-/** One of several tuples or maps. Their first field, `kind`, is their key in `schemas`. */
+/**
+ * A discriminated union of tuples or of maps. Each variant's first field is `kind`, whose value is
+ * the variant's key in `schemas`.
+ */
 export function variants<V extends Readonly<Record<string, Schema>>>(
   label: string,
   form: Layout["form"],

@@ -18,7 +18,7 @@ const RULES = {
 export const OpenBackup = define(
   RULES,
   message("OpenBackup", 0x90, {
-    /** Skips the read barrier, and so needs no quorum. */
+    /** If true, the node does not first confirm that its state is current, and so needs no quorum. */
     isStale: t.boolean,
     /** Leaves out the old values of keys, which only the replay of later log entries needs. */
     omitsHistory: t.flag,
@@ -38,7 +38,7 @@ export const ReadBackup = define(
   message("ReadBackup", 0x91, { handle: t.integer }),
   message("ReadBackupReply", 0x99, {
     data: t.bytes,
-    /** Any later chunk is empty. */
+    /** Whether this chunk ends the file. Any further requests get empty chunks. */
     isLast: t.boolean,
   }),
 );
@@ -62,10 +62,11 @@ export type CloseBackupRequest = RequestOf<typeof CloseBackup>;
 export type CloseBackupReply = ReplyOf<typeof CloseBackup>;
 
 /**
- * A position in the log. Index and term alone are not enough: if all disks of a cluster are rolled
- * back, it reuses them for different entries. To detect that, the position also has a revision and
- * an epoch that the reader has seen, at this entry or later. An epoch is one leader's period in
- * office, identified by a number and a random id.
+ * A position in the log, with enough detail to tell diverged histories of a cluster apart. Index
+ * and term alone are not enough: if all disks are rolled back, the cluster reuses the same indexes
+ * and terms for different entries. So the position also has a revision and an epoch that the reader
+ * has seen, at this entry or later. An epoch is one leader's period in office, identified by a
+ * number and a random id.
  */
 export interface LineagePosition extends t.Of<typeof POSITION> {}
 const POSITION = t.map("position", {
@@ -127,7 +128,7 @@ export const ReadEntries = define(
     isForked: t.boolean,
     /** Consecutive entries, as `encodeEntries` writes them. They may end before `applied`. */
     records: t.bytes,
-    /** Absent from a node of 0.3.0. */
+    /** Nodes of release 0.3.0 do not send this field. */
     summary: t.optional<EntrySummary>(SUMMARY, null),
   }),
 );

@@ -13,7 +13,10 @@ const HISTORY_RULES = {
 /** The pagination cursor of a History request. It is opaque to clients. */
 export interface HistoryCursor extends t.Of<typeof CURSOR> {}
 const CURSOR = t.tuple("cursor", {
-  /** The cursor's position: just after the first `sub` changes within `revision`. */
+  /**
+   * One revision can contain several changes. `sub` counts the changes of `revision` that come
+   * before the cursor.
+   */
   revision: t.integer,
   sub: t.integer,
   /** The next key, while listing values that were written before the compaction revision. */

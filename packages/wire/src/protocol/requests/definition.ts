@@ -56,12 +56,13 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
   readonly reply?: "stream" | "large";
   /**
    * For a request type added in release 0.3.0 or earlier: the capability that a node lists in its
-   * handshake (`Hello`) if it supports the request.
+   * `Hello` handshake if it supports the request.
    */
   readonly capability?: string;
   /**
-   * For any later request: the lowest `requestLevel` (client protocol feature version) of a node
-   * that supports it. Give a new request one more than the current `REQUEST_LEVEL`.
+   * For a request type added after release 0.3.0: the lowest `requestLevel` that supports it. A
+   * node's `requestLevel` is the version of the client protocol features that it implements. For a
+   * new request type, use the current `REQUEST_LEVEL` plus one.
    */
   readonly level?: number;
 }

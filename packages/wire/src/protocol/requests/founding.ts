@@ -18,10 +18,10 @@ import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 const ADMIN_STEP_RULES = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
 
 /**
- * Runs one of the two steps of `quorate init` at a blank node (a node without data). With
- * `reserve`, the node promises to create a cluster only with the given founders. As in Paxos, only
- * a higher ballot number overrides that promise. With `create`, it creates the cluster. The node
- * makes each step durable before it replies.
+ * Runs one of the two steps of `quorate init` at a node that has no data yet. With `reserve`, the
+ * node promises to create a cluster only with the given founders. As in Paxos, only a higher ballot
+ * number overrides that promise. With `create`, it creates the cluster. The node makes each step
+ * durable before it replies.
  */
 export const Found = define(
   { ...ADMIN_STEP_RULES, capability: FOUNDING_CAPABILITY },
@@ -32,8 +32,9 @@ export const Found = define(
      */
     step: t.word(["reserve", "create"]),
     ...RESERVATION,
-    // Overrides the `founders` field of `RESERVATION`, keeping its position. This request encodes
-    // each founder as a pair, whereas a status encodes it as a map.
+    // Overrides the `founders` field of `RESERVATION`, keeping its place in the field order. This
+    // request encodes each founder as a pair. `RESERVATION`, which status replies also use, encodes
+    // each founder as a map.
     founders: FOUNDERS,
   }),
   message("FoundReply", 0x88, {}),
@@ -42,8 +43,8 @@ export type FoundRequest = RequestOf<typeof Found>;
 export type FoundReply = ReplyOf<typeof Found>;
 
 /**
- * Sends a chunk of the backup that a blank node has agreed to restore. An empty chunk only queries
- * the progress.
+ * Sends a chunk of a backup to a node that has no data and has agreed to restore that backup. An
+ * empty chunk only queries the progress.
  */
 export const Upload = define(
   { ...ADMIN_STEP_RULES, capability: RESTORE_CAPABILITY },
@@ -118,7 +119,7 @@ export const Recover = define(
     plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
   }),
   message("RecoverReply", 0xa8, {
-    /** Null from a blank node. */
+    /** Null from a node that has no data. */
     state: t.nullable<SurvivorState>(SURVIVOR_STATE),
   }),
 );
@@ -126,8 +127,9 @@ export type RecoverRequest = RequestOf<typeof Recover>;
 export type RecoverReply = ReplyOf<typeof Recover>;
 
 /**
- * Reads a chunk of a sealed node's recovery copy: a backup file built from its whole log, committed
- * or not. The first request makes the node write that file.
+ * Reads a chunk of a node's recovery copy: a backup file built from its whole log, committed or
+ * not. The node must have completed the `seal` step of {@link Recover}. The first request makes the
+ * node write the file.
  */
 export const ReadCopy = define(
   { ...ADMIN_STEP_RULES, effect: "read", capability: RECOVERY_CAPABILITY },

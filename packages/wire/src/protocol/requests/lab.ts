@@ -70,8 +70,9 @@ const ENTRY = t.map("described entry", {
   /** For example `put a=1`. Long keys and values are truncated. */
   text: t.text,
   /**
-   * What applying a command did on this node: `applied`, `duplicate` (a retry, which was skipped),
-   * `refused`, or `mixed` for a batch. Absent if it is not applied yet, or too old.
+   * The result of applying the entry's command on this node: `applied`, `duplicate` for a skipped
+   * retry, `refused`, or `mixed` for a batch with different results. Absent if the entry is not
+   * applied yet, or is too old for its result to be known.
    */
   outcome: t.optional(t.shortName),
 });
@@ -131,7 +132,7 @@ export const Measure = define(
     durationMs: t.number,
   }),
   message("MeasureReply", 0x6d, {
-    /** The node's wall clock at the end, since 1970. */
+    /** The node's wall-clock time at the end of the measurement, in ms since 1970. */
     wallMs: t.number,
     /** The longest delay of a timer. */
     loopDelayMaxMs: t.nullable(t.number),

@@ -23,7 +23,7 @@ const CELLS_PER_FRAME = 1024;
 const DESCRIBED_MAX_BYTES = 4096;
 
 /**
- * The key of a typed application's method that screens (validates) a command before it is proposed.
+ * The key of the method with which a typed application validates a command before it is proposed.
  * The method returns the bytes to append to the log. Other applications do not have it.
  */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");

@@ -17,6 +17,11 @@ import { firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
 
 type VoteReply = TraceEvent<MessageFact>;
 
+/**
+ * Describes recent elections in sentences for the dashboard, which prefers the newest sentence. A
+ * sentence's `recencyBonus` makes it count as newer by that many message delays, or as older if it
+ * is negative.
+ */
 export function narrateElections(context: LiveContext): Narration[] {
   const { recentEvents, runningNodes } = context;
   const wins = recentEvents.filter(
@@ -128,7 +133,7 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
   };
 }
 
-/** A campaign for a term that another node has won. */
+/** Describes a campaign for a term that another node has already won. */
 function lateCampaignText(
   { nodeId, term }: LiveEvent,
   winner: string,

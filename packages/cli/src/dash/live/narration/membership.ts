@@ -5,8 +5,12 @@ import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-co
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
 /**
- * Describes recent membership changes in sentences for the dashboard. An entry's `kind` is `joint`
- * for C_old,new, `new` for the C_new after it, and `members` for any other configuration.
+ * Describes recent membership changes in sentences for the dashboard. The dashboard prefers the
+ * newest sentence, and `recencyBonus` makes a sentence count as newer. A configuration entry's
+ * `kind` is one of:
+ * - `joint`: the joint configuration, C_old,new.
+ * - `new`: the C_new that follows it.
+ * - `members`: any other configuration.
  */
 export function narrateMembership(context: LiveContext): Narration[] {
   return context.recentEvents.flatMap((event) => {

@@ -7,9 +7,10 @@ import { SessionPool } from "./session-pool.ts";
 export type CallerContext = RequestContext & { caller: Caller };
 
 /**
- * Creates the context in which the node handles an etcd client's requests. Its writes may be
- * batched with others into one log entry. `onLineage` does nothing, because only native clients use
- * those updates, to detect a restored cluster.
+ * Creates the context in which the node handles an etcd client's requests. The client's writes may
+ * be batched with others into one log entry.
+ * `onLineage` receives the cluster's leadership history, which lets native clients detect a
+ * restore. etcd clients have no use for that history, so the callback does nothing.
  */
 export function contextFor(caller: Caller): CallerContext {
   return {
@@ -24,7 +25,7 @@ export function contextFor(caller: Caller): CallerContext {
 }
 
 /**
- * Resources shared by all etcd connections of one principal (user): the sessions that deduplicate
+ * Resources shared by all etcd connections of one user. They are the sessions that deduplicate
  * writes and, on a follower, the connections that forward requests to the leader. Sharing matters
  * because Kubernetes alone opens over 60 connections, and a client of the JSON gateway may open one
  * for each request.

@@ -89,14 +89,16 @@ export class Retries {
     // The store may be full precisely because an earlier attempt of this write was applied. So
     // retry an in-doubt write, to learn its outcome.
     if (code === "storageFull") return this.#mayHaveApplied;
-    // Unlike other overloads, the limit of leases does not clear when the load has passed.
+    // Do not retry `tooManyLeases`, although its code says that the failure is transient. The store
+    // stays at its lease limit even when the load drops.
     return refusalKind(code) === "transient" && reason !== "tooManyLeases";
   }
 
   /**
-   * Reports an in-doubt write as a timeout, because clients take any other error to mean that
-   * nothing was written. A `recorded` error ends the doubt: it is the result that the session
-   * stored for this write, so it holds for every attempt.
+   * Converts the last reply to the error that the client gets. An in-doubt write is reported as a
+   * timeout, because clients take any other error to mean that nothing was written.
+   * The exception is an error of the kind `recorded`. The session has stored that error as this
+   * write's result, so no attempt can have been applied.
    */
   #toEtcdError(reply: ErrorReply): EtcdError {
     const isDefinitelyRejected =

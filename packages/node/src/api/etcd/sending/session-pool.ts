@@ -54,8 +54,9 @@ export class SessionPool {
   }
 
   /**
-   * Waits for a free slot, after {@link take} has returned null. Resolves to an error if no session
-   * can be opened, and to null if the etcd request `call` ends first.
+   * Waits for a free slot, after {@link take} has returned null. `call` is the etcd request that
+   * needs the slot. Resolves to null if that request ends first, and to an error if no session can
+   * be opened.
    */
   wait(call: Pick<Call, "onEnd">): Promise<Slot | ErrorReply | null> {
     const { promise, resolve } = Promise.withResolvers<Slot | ErrorReply | null>();
@@ -120,6 +121,7 @@ class Session {
   /** Indexed by the serial, modulo the window's size. */
   readonly #isInFlight = new Uint8Array(LIMITS.sessionWrites.value);
   #nextSerial = 1;
+  /** Every write with a lower serial has finished, and will not be sent again. */
   #ackedBelow = 1;
 
   constructor(id: number, ttlMs: number, nowMs: number) {

@@ -96,8 +96,8 @@ function toSeconds(durationMs: number): number {
 
 /**
  * Checks only that the caller is a valid user. Used for etcd requests with lease id 0, which is
- * decoded as null. That lease never exists, and Quorate's own protocol cannot express id 0, so a
- * request for lease 1 is authorized in its place, but not run.
+ * decoded as null and never names a lease. Quorate's own protocol cannot express id 0. So this
+ * authorizes a request for lease 1 instead, without running it.
  */
 function requireValidUser(sender: Sender): Promise<void> {
   return sender.authorize({ type: "LeaseTimeToLive", requestId: 1, leaseId: "1", keys: false });

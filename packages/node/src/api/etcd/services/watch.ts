@@ -56,7 +56,7 @@ class RemovalCheck {
   }
 
   /**
-   * Ends the stream once the node is removed.
+   * Registers a stream, to be ended if the node is removed.
    * @throws EtcdError if the node has already been removed.
    */
   add(call: Call, responses: ResponseStream<WatchResponse>): void {

@@ -14,8 +14,9 @@ import { pemBlocks } from "@quorate/wire/net";
 import type { TlsCredentials } from "../../../security/tls-identity.ts";
 
 /**
- * Domain separation: the same key signs TLS handshakes, whose signed data never begins with this
- * prefix.
+ * Prepended to the claims before signing, so that a token's signature cannot pass for that of a TLS
+ * handshake, or the reverse. The same key signs both, and a handshake's signed data never begins
+ * with this prefix.
  */
 const SIGNED_PREFIX = "quorate etcd token 1\0";
 const TOKEN_MAX_LENGTH = 12 * 1024;

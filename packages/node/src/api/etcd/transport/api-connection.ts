@@ -32,11 +32,12 @@ export interface SharedConnectionResources {
   readonly clock: Clock;
   readonly scheduler: ReplyScheduler;
   /**
-   * Unauthenticated clients ("strangers") have their own scheduler, so that even a flood of them
-   * barely delays authenticated users.
+   * `strangers` are unauthenticated clients. They have their own scheduler, so that even a flood of
+   * them barely delays authenticated users.
    */
   readonly jobSchedulers: { readonly users: JobScheduler; readonly strangers: JobScheduler };
   readonly loginDeadlines: LoginDeadlines;
+  /** Periodic checks for clients that send far more bytes than their calls need. */
   readonly overheadPolls: { readonly users: OverheadPoll; readonly strangers: OverheadPoll };
 }
 
@@ -84,12 +85,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   /** Null for HTTP/1.1. */
   limits: SessionLimits | null = null;
   openEndedCallCount = 0;
-  /** Only for HTTP/1.1: whether the client has closed its side, and when its last request arrived. */
+  /** Whether the client has closed its side. Only for HTTP/1.1. */
   isHalfClosed = false;
+  /** When the client's last request arrived. Only for HTTP/1.1. */
   lastRequestAtMs = 0;
   readonly #shared: SharedConnectionResources;
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
+  /** Reads of the store that wait until the connection has room for their replies. */
   readonly #queuedReads = new Set<() => void>();
   /** The streams that wait for space in the connection's send buffer, oldest first. */
   readonly #blockedStreams = new Set<ConnectionCall>();
@@ -152,7 +155,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.calls.size > 0 ? "open" : "idle";
   }
 
-  /** For the connection itself, and for calls whose caller is not known. */
+  /**
+   * The memory budget account that is charged for the connection itself, and for calls whose caller
+   * is not known.
+   */
   get account(): Account {
     return this.#accounts.connectionAccount;
   }

@@ -18,7 +18,7 @@ import { ByteQueue } from "./encoding/byte-queue.ts";
  * client send before it has seen the server's settings.
  */
 const BUFFERED_MAX_BYTES = 128 * 1024;
-/** A request waits this long for the client to acknowledge our settings. */
+/** How long the first request is held back while we wait for the client to acknowledge our settings. */
 const ACK_WAIT_MS = 1000;
 
 /**

@@ -46,7 +46,8 @@ export class ConnectionAccounts {
 
   /**
    * Reassigns each caller's account under the current access policy. Returns the first
-   * authenticated user, or null if all callers are unauthenticated ("strangers").
+   * authenticated user, or null if there is none. An unauthenticated caller's owner has the kind
+   * `stranger`.
    */
   updateOwners(): Owner | null {
     let firstUser: Owner | null = null;
@@ -73,8 +74,8 @@ export class ConnectionAccounts {
   }
 
   /**
-   * Charges the connection's own memory to `owner`. If the budget refuses, nobody is charged for
-   * it.
+   * Charges the connection's own memory to `owner`, and returns null. If the budget refuses, it
+   * charges nobody and returns the reason.
    */
   chargeTo(owner: Owner): Shortfall | null {
     const { connectionAccount } = this;
@@ -87,8 +88,8 @@ export class ConnectionAccounts {
     const { connections, watches, waiters } = connectionAccount.user.usage;
     // A user's requests in progress may have filled the budget. They finish soon, so they must not
     // keep the user from connecting. The connection may therefore use the budget's emergency
-    // reserve, as long as the user's long-lived memory stays within the per-user limit
-    // (`largestBytes`).
+    // reserve, as long as the user's long-lived memory stays within the per-user limit,
+    // `largestBytes`.
     const isWithinShare = connections + watches + waiters + bytes <= connectionAccount.largestBytes;
     return this.#memory.trySet(connectionAccount, "connections", bytes, isWithinShare);
   }

@@ -72,8 +72,8 @@ export class EtcdListener implements Listener {
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
     // New sockets are not charged to the memory budget yet, so limit their number instead. Allow as
-    // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. With
-    // TLS, one host may take 5/8 of them, which is also its share of that pool.
+    // many as would fit in `budget.strangers`, the memory pool for unauthenticated clients. One
+    // host may use 5/8 of that pool, so with TLS one host may also open 5/8 of these sockets.
     const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
     this.#unauthenticated = new UnauthenticatedSockets({

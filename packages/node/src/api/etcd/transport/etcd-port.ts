@@ -71,9 +71,9 @@ export class EtcdPort {
   readonly #servers: HttpServers;
   readonly #pages: StatusPages;
   /**
-   * The limits and schedulers that all connections share. Unauthenticated clients (`strangers`) are
-   * limited separately from users. An `OverheadPoll` limits the received bytes that are not request
-   * bodies.
+   * The limits and schedulers that all connections share. Authenticated clients count against the
+   * `users` limits, and unauthenticated clients against the `strangers` limits. An `OverheadPoll`
+   * limits protocol overhead, meaning received bytes that are not request bodies.
    */
   readonly #budgets: SharedConnectionResources;
   readonly #connections = new Set<ApiConnection>();
@@ -144,8 +144,8 @@ export class EtcdPort {
   }
 
   /**
-   * Tells clients to use another node, but lets the calls in progress finish. Failing those calls
-   * would reach the application, because etcd's clients do not retry writes.
+   * Tells clients to use another node, but lets the calls in progress finish. If those calls
+   * failed, applications would see the errors, because etcd's clients do not retry writes.
    */
   async drain(): Promise<void> {
     void this.listener.stopListening();

@@ -14,9 +14,9 @@ import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
 
 /**
- * The extra memory of a relayed connection: the size of one socket read. Some of etcd's Go clients
- * send an invalid `:authority` header, so `repairAuthority` relays their bytes through JavaScript
- * to fix it.
+ * The extra memory of a connection whose bytes are relayed through JavaScript: the size of one
+ * socket read. `repairAuthority` relays a connection to correct the invalid `:authority` header
+ * that some of etcd's Go clients send.
  */
 const RELAY_BYTES = 64 * 1024;
 
@@ -83,7 +83,7 @@ export class HttpServers {
     connection.requestReconnect = () => void (client.isDraining = true);
     // A client may half-close after its request and still read the reply. But a client that has
     // exited looks the same, and must not keep its watch or its place in a lock's queue. So allow
-    // half-closing, unless such a call is open.
+    // half-closing, unless a call to one of the `WAITING_METHODS` is open.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
       connection.isHalfClosed = true;

@@ -35,6 +35,10 @@ export class JobScheduler {
   #currentQueue: JobQueue | null = null;
   #endMs: number | null = null;
   #steps = 0;
+  /**
+   * True at the start of a queue's turn. Its first step then runs even if time is up, so that it
+   * always makes progress.
+   */
   #isStepGuaranteed = false;
 
   constructor(clock: Clock, phaseMs: number) {

@@ -70,8 +70,8 @@ export const CONGESTED_BYTES: number = 4 * 1024 * 1024;
 export const SATURATED_BYTES: number = 32 * 1024 * 1024;
 
 /**
- * The maximum time spent on requests in each phase of an event loop iteration. Authenticated
- * clients (`users`) and unauthenticated ones (`strangers`) have separate limits.
+ * The maximum time spent on requests in each phase of an event loop iteration. `users` is the limit
+ * for authenticated clients, and `strangers` for unauthenticated ones.
  */
 export const TIME_SLICE_MS = { users: 10, strangers: 2 } as const;
 

@@ -15,9 +15,10 @@ import { WINDOWS } from "./limits.ts";
  */
 const UNACKNOWLEDGED_MAX = 4;
 /**
- * An open-ended call is a streaming call or a wait for a lock. It can occupy its HTTP/2 stream
- * indefinitely, so such calls get extra streams on top of `callsMax`. The extra streams are
- * adjusted only once the number of these calls has changed by this fraction of `callsMax`.
+ * A connection may have `callsMax` ordinary calls open. Streaming calls and waits for a lock are
+ * open-ended: they can occupy an HTTP/2 stream indefinitely, so they get extra streams. The extra
+ * streams are adjusted only once the number of open-ended calls has changed by this fraction of
+ * `callsMax`.
  */
 const UPDATE_THRESHOLD_FRACTION = 1 / 8;
 /**

@@ -33,7 +33,10 @@ const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** The events of one response. */
 export interface Delivery {
-  /** Unless `fragment` is set, the client has every event up to this revision afterwards. */
+  /**
+   * Once the client has this response, it has every event up to this revision. That does not hold
+   * if `fragment` is set.
+   */
   readonly revision: number;
   readonly fragment: boolean;
   readonly events: Events;
@@ -89,7 +92,10 @@ export class EtcdWatch {
   pulledBytes = 0;
   readonly #allowsFragments: boolean;
   #bufferedEvents: WatchEvent[] = [];
-  /** The encoded events of a whole revision, as far as it has been read. */
+  /**
+   * The events read so far for the next response, already encoded. Used only without the `fragment`
+   * option.
+   */
   #encodedEvents: Buffer[] = [];
   /** The revision of the next response's first event. */
   #firstRevision = 0;
@@ -97,8 +103,8 @@ export class EtcdWatch {
   #eventCount = 0;
   #dataBytes = 0;
   /**
-   * Whether those events were dropped for lack of memory, so that the rest of the revision is only
-   * measured.
+   * Whether the next response's events were dropped for lack of memory. The rest of the revision is
+   * then read only to measure its size.
    */
   #isOnlyMeasuring = false;
   /** The measured size of a dropped revision, kept until that revision has been read again. */
@@ -106,7 +112,7 @@ export class EtcdWatch {
   /** The revision of the last message from the store. */
   #revision = 0;
   #isRevisionIncomplete = false;
-  /** Whether the client has fragments, and waits for the last one. */
+  /** Whether the client has received some fragments of a response, and is waiting for the last one. */
   #isLastFragmentPending = false;
   #permissionRefusal: Refusal | null = null;
 
@@ -256,7 +262,10 @@ export class EtcdWatch {
     }
   }
 
-  /** How many of the held events make a fragment. An event is never cut. */
+  /**
+   * How many of the buffered events fit in one fragment. At least 1, because an event is never
+   * split.
+   */
   #fragmentLength(): number {
     let bytes = 0;
     const count = this.#bufferedEvents.findIndex(

@@ -17,6 +17,7 @@ export function estimateEncodedBytes(dataBytes: number): number {
 
 /** Why a stream gave up waiting for memory. */
 export interface MemoryWaitFailure {
+  /** The budget's reason for refusing the last reservation. */
   readonly shortfall: Shortfall;
   /**
    * True if waiting cannot help, because too much of the budget is held by long-lived connections
@@ -62,7 +63,9 @@ export class EventMemory {
     this.#shortfall = null;
     this.#waitingSinceMs = null;
     this.#held.set(this.#account, "replies", bytes);
-    // The node is still building the response, so the client must not count as stalled.
+    // Report progress, because the budget treats a client as stalled if it holds memory without
+    // making any. Here the delay is not the client's fault: the node is still building the
+    // response.
     if (bytes > 0) this.#account.noteProgress();
   }
 

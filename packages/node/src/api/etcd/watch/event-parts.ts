@@ -34,6 +34,10 @@ export function encodePart(events: readonly WatchEvent[], encoding: Call["encodi
   return part;
 }
 
+/**
+ * Encodes only the events of a response. In JSON, the result is the array's items with a leading
+ * comma, so that parts can be concatenated. `frameParts` drops the first part's comma.
+ */
 function encode(events: Events, encoding: Call["encoding"]): Buffer {
   if (encoding === "grpc") {
     return copyIfView(WatchResponse.frame({ events }).subarray(GRPC_PREFIX_BYTES));
@@ -43,8 +47,8 @@ function encode(events: Events, encoding: Call["encoding"]): Buffer {
 }
 
 /**
- * Encodes a response from its `fields` and its already encoded events (`parts`). Returns the
- * buffers to write.
+ * Encodes a response from its `fields` and from `parts`, which hold its already encoded events.
+ * Returns the buffers to write.
  */
 export function joinParts(
   fields: Init<WatchResponse>,

@@ -141,7 +141,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
       this.#serveRequest();
     } else {
       const watch = this.#current ?? this.#table.takeReady();
-      // `#memory` wakes the stream once the wait for memory ends.
+      // `#memory` schedules the next step once the wait for memory ends.
       if (watch !== null && !this.#pull(watch)) return bytes + watch.pulledBytes;
       bytes += watch?.pulledBytes ?? 0;
     }

@@ -13,7 +13,7 @@ import { EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 /** The memory of a watch, excluding its keys, as measured on Node.js 26. */
 const WATCH_BYTES = 2304;
 
-/** Shared by the streams of one connection. */
+/** The number of open watches on one connection. All of the connection's streams share this counter. */
 export interface WatchCount {
   watches: number;
 }
@@ -33,7 +33,10 @@ export type Rejection = string | Refusal;
 
 /** The watches of one stream, by etcd watch id, and the round-robin order in which they are served. */
 export class WatchTable implements WatchSink {
-  /** These watches skip automatically compacted revisions that had no events for them. */
+  /**
+   * If automatic compaction removes revisions that had no events for a watch, the watch skips them
+   * instead of failing.
+   */
   readonly skipsCompacted = true;
   /** Each watch gets its events in a message of its own, as in etcd. */
   readonly isSentPerWatch = true;
@@ -41,7 +44,7 @@ export class WatchTable implements WatchSink {
   readonly #watches = new Map<WatchId, EtcdWatch>();
   /**
    * The same watches, by their request id in Quorate's native protocol. The etcd watch id cannot
-   * serve as the request id, because not every watch id fits in one.
+   * serve as the request id, because watch ids have a wider range.
    */
   readonly #byRequest = new Map<number, EtcdWatch>();
   #nextRequestId = 0;

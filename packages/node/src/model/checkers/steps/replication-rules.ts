@@ -215,6 +215,10 @@ function checkStored(step: Step, from: NodeId, reply: AppendEntriesReply, termAt
   });
 }
 
+/**
+ * The consistency check of AppendEntries (Raft §5.3). `referencedTerm` is the term of this node's
+ * own entry at `prevLogIndex`. A compacted entry is committed, so it always matches.
+ */
 function prevEntryMatches(
   { before, referencedTerm }: PendingStep,
   request: AppendEntries,

@@ -112,8 +112,8 @@ export function checkSnapshotReceivedStep(step: Step, message: InstallSnapshot):
 }
 
 /**
- * Some entries that a snapshot covers stay in the log, so that a follower that is slightly behind
- * needs no snapshot (Raft §7).
+ * Checks that a node keeps `trailingEntries` of the covered entries in its log after taking a
+ * snapshot. They let a follower that is slightly behind catch up without the snapshot (Raft §7).
  */
 export function checkSnapshotTakenStep(
   { node, config, before, after }: Step,

@@ -130,10 +130,10 @@ export function checkElected({ node, before, after }: Step, world: StepWorld): v
 }
 
 /**
- * A voter campaigns when its election timer expires, and no earlier. A removed voter still
- * campaigns until it knows that its removal is committed, because the others may need it to commit
- * or undo the change (Diss. §4.2.2). `uncommittedConfigurations` returns the uncommitted configurations in its
- * log.
+ * Checks that a voter campaigns when its election timer expires, and no earlier. A removed voter
+ * still campaigns until it knows that its removal is committed, because the others may need its
+ * help to commit or undo the change (Diss. §4.2.2). `uncommittedConfigurations` returns the
+ * uncommitted configurations in the node's log.
  */
 export function checkTick(
   { node, before, after }: Step,
@@ -176,7 +176,8 @@ function hasRecentLeader(
 
 /**
  * Whether the candidate's log is at least as up to date as the voter's (Raft §5.4.1). If disk
- * damage shortened the voter's log, its former end (`voteFloor`) counts too.
+ * damage shortened the voter's log, `voteFloor` is where that log used to end. The candidate's log
+ * must then be at least as up to date as that position too.
  */
 function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
   const { voteFloor, lastLogTerm, lastLogIndex } = view;

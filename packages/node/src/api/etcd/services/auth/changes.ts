@@ -50,8 +50,9 @@ export async function changeAccess(
 
 /**
  * Returns etcd's error for an invalid user or role name, or null. No user or role can have such a
- * name, so it is reported as not found. When adding one, only an empty name is rejected here. Other
- * invalid names are left to the store, whose error explains the naming rule.
+ * name, so it is reported as not found. A change that adds a user or role is rejected here only if
+ * the name is empty. For other invalid names, the store rejects the addition with an error that
+ * explains the naming rule.
  */
 function checkNames(change: AccessChange): EtcdError | null {
   if (change.kind === "addUser" || change.kind === "addRole") {

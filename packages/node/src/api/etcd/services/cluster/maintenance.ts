@@ -16,8 +16,9 @@ import { memberWithId, readStatus } from "./members.ts";
 import { hashKeys } from "./hash-kv.ts";
 
 /**
- * Permissions are checked per native request. So to require the role `operator` or `monitor`, a
- * handler asks whether the caller may send one of these two requests.
+ * Permissions are defined for the requests of Quorate's own protocol, not for etcd's methods. To
+ * require the role `operator` or `monitor`, a handler therefore asks whether the caller may send
+ * one of these two requests.
  */
 const OPERATOR_REQUEST = { type: "MoveLeader", requestId: 0, target: null } as const;
 const MONITOR_REQUEST = { type: "Measure", requestId: 0, durationMs: 0 } as const;

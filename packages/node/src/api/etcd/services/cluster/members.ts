@@ -29,8 +29,8 @@ export function clusterHandlers(
 ): Handlers<`Member${"List" | "Add" | "Remove" | "Update" | "Promote"}`> {
   return {
     MemberList: async ({ linearizable }, call) => {
-      // Any linearizable read brings this node up to date. Use `ReadAccess` (list users and roles),
-      // because every user may send it, and ignore its result.
+      // Any linearizable read brings this node up to date. `ReadAccess` is such a read, and every
+      // user may send it. Its result, a list of users and roles, is ignored.
       if (linearizable) await backend.send({ type: "ReadAccess", requestId: 0 }, call);
       return {
         header: headerWithoutRevision(backend),

@@ -119,8 +119,10 @@ export class LockQueue {
 
   /**
    * Joins the queue by writing the contender's key. Unlike etcd, it rewrites a key that already
-   * exists. The key keeps its place in the queue but gets a new modRevision, so a delayed
-   * `#withdraw` by an earlier call with the same lease (perhaps at another node) cannot delete it.
+   * exists. The key keeps its place in the queue, but gets a new modRevision.
+   * This guards against an earlier call with the same lease, perhaps at another node, whose
+   * `#withdraw` is still under way. That deletion requires the old modRevision, so it now has no
+   * effect.
    */
   async #join(lease: LeaseId, value: Uint8Array): Promise<Ticket> {
     const key = Buffer.concat([this.#prefix, Buffer.from(leaseNumber(lease).toString(16))]);

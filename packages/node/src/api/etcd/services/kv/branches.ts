@@ -13,17 +13,18 @@ export interface Branch {
 }
 
 /**
- * A transaction that writes has a limit on the keys that its compares may scan: `FREE_SCANS` full
- * scans of the store, plus `LIMITS.rescannedKeys`. This file measures scanning with `view.effort`,
- * which also counts deleted keys and seeks. So it allows this larger margin in place of
- * `rescannedKeys`, to avoid giving up on a transaction that is within the limit.
+ * The extra scan work that compares may do, beyond `FREE_SCANS` full scans of the store. On the
+ * write path, a transaction gets an extra `LIMITS.rescannedKeys`. This file measures work with
+ * `view.effort`, which counts more, because it includes deleted keys and seeks. The margin here is
+ * therefore larger, to avoid giving up on a transaction that the write path would accept.
  */
 const SCAN_WORK_MARGIN = 4 * LIMITS.rescannedKeys.value;
 
 /**
  * Evaluates the compares, and appends the chosen branch's ranges to `ranges`. Returns null if that
  * branch writes. Also returns null once the compares have scanned more than `maxScanWork`. Only a
- * transaction that contains writes has such a limit, and the write path would reject it anyway.
+ * transaction that contains writes has this limit. If it exceeds the limit, the write path would
+ * reject the transaction too.
  */
 export function* chooseBranch(
   view: RangeView,

@@ -48,6 +48,7 @@ export interface ReadContext {
 
 /** Serves ranges and read-only transactions. The methods throw `EtcdError`. */
 export class RangeReads {
+  /** Runs the work of long reads in steps, so that they do not block the event loop. */
   readonly stepQueue: StepQueue;
   readonly #backend: Backend;
 

@@ -46,9 +46,9 @@ export type ReplyKind = "range" | "stream" | "txn" | "records";
 export interface Deletion {
   readonly revision: number;
   /**
-   * A read view opened before the delete, which keeps the deleted records available for the reply.
-   * While it is open, they count against the store's quota. They may be far too large to count
-   * against the memory budget for replies.
+   * A read view that was opened before the delete. It keeps the deleted records available for the
+   * reply. Until the view is closed, those records count against the store's quota, because they
+   * may be far too large for the memory budget for replies.
    */
   readonly heldView: RangeView;
 }
@@ -84,10 +84,10 @@ export function canSendInOnePiece(call: Call, bytes: number): boolean {
 }
 
 /**
- * Builds and sends the reply to one or more range reads. It selects the record versions, pins them
- * in the store, and encodes them one buffer (a "slice") at a time, as fast as the client reads. So
- * it needs memory for only one slice, plus four bytes per record. If that memory is unavailable, it
- * closes its read view, waits, and starts again.
+ * Builds and sends the reply to one or more range reads. It selects the record versions, and pins
+ * them in the store. It then encodes the reply in buffer-sized slices, as fast as the client reads.
+ * So it needs memory for only one slice, plus four bytes per record. If that memory is unavailable,
+ * it closes its read view, waits, and starts again.
  */
 export class RangeReply {
   readonly #options: ReplyOptions;

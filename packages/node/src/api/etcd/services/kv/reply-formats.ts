@@ -8,22 +8,24 @@ import type { ViewRecords } from "../../../../kv/mvcc/range-view.ts";
 import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
 
 /**
- * Encodes records into the output buffer `slice`. Each write method returns the offset after the
- * last byte written.
+ * Encodes records into an output buffer. Each write method returns the offset after the last byte
+ * written.
  */
 export interface ReplyFormat {
   /**
-   * Returns a function that gives a record's encoded size, which for JSON is an estimate. Its
-   * `version` parameter identifies the record in `records`.
+   * Returns a function that gives a record's encoded size, which for JSON is an estimate. That
+   * function's `version` is a handle to one record in `records`, not etcd's per-key version
+   * counter.
    */
   sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
-  /** Writes all that precedes the bytes of the value. */
+  /** Writes the part of a record that comes before the bytes of its value. */
   writeHead(slice: Buffer, at: number, record: RecordHead): number;
   /**
    * Writes a piece of a value. Because of base64, every piece but the last must be a multiple of
    * three bytes, and the output may be a third larger.
    */
   writeValue(slice: Buffer, at: number, piece: Uint8Array): number;
+  /** Writes the part of a record that comes after its value, including the lease id. */
   writeTail(slice: Buffer, at: number, record: RecordHead): number;
 }
 
@@ -100,8 +102,8 @@ function varintSize(value: number): number {
 }
 
 /**
- * Writes a protobuf tag and a varint. Uses division, because JavaScript's shifts work on 32 bits,
- * and a restore raises the revisions beyond that.
+ * Writes a protobuf tag and a varint. It divides instead of shifting, because JavaScript's shifts
+ * work on 32 bits, and revisions can need more after a restore from a backup.
  */
 function writeField(slice: Buffer, start: number, tag: number, value: number): number {
   let at = start;

@@ -1,7 +1,7 @@
 /*
- * Splits a large reply into parts, so that it can be encoded and sent gradually. Each part has some
- * framing (the already encoded bytes around the records) followed by a run of records. `versions`
- * holds the store's numeric ids of those records.
+ * Splits a large reply into parts, so that it can be encoded and sent gradually. Each part is some
+ * framing followed by a run of records. Framing means the already encoded bytes between the
+ * records. A part's `versions` are the store's numeric ids of its records.
  */
 import * as etcd from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";

@@ -3,8 +3,8 @@ import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { ReplyFormat } from "./reply-formats.ts";
 
 /**
- * A large reply is encoded and sent one buffer (slice) at a time. Even the smallest slice has space
- * for a record's key and metadata.
+ * A large reply is encoded and sent one buffer at a time. Such a buffer is called a slice. Even the
+ * smallest slice has space for a record's key and metadata.
  */
 export const SLICE_MIN_BYTES: number = 2 * KEY_MAX_BYTES;
 /** A slice of this size takes one to five milliseconds to encode. */
@@ -61,6 +61,7 @@ export function* fillSlices(
       const record = { key, valueBytes, fields: records.fieldsOf(version), isFirst };
       at = format.writeHead(slice, at, record);
       for (let copiedBytes = 0; copiedBytes < valueBytes;) {
+        /** The JSON format writes values in base64, which takes 4 bytes for every 3. */
         const freeBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
         // Look the value up again for each piece, because the store may move it in memory between
         // two slices.

@@ -34,6 +34,7 @@ export interface Route {
 /** What all calls of a serving node share. */
 export interface CallContext {
   readonly openCalls: OpenCalls;
+  /** Checks a call's credentials before the call is admitted. */
   readonly gate: CallGate;
   readonly clock: Clock;
   readonly log: Log;
@@ -139,9 +140,11 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /**
-   * The memory budget category that a request is charged to once it has been read. `pending` is
-   * only for calls that may be writes, which stay in memory after their client disconnects. Other
-   * calls use `requests` if they are bidirectional streams, and otherwise `waiters`.
+   * The memory budget category that a request is charged to once it has been read:
+   * - `requests` for a bidirectional stream.
+   * - `waiters` for any other stream, a lock or a campaign.
+   * - `pending` for the rest. These may be writes, which stay in memory even if their client
+   * disconnects.
    */
   get requestMemoryUse(): MemoryUse {
     if (this.isBidirectional) return "requests";
@@ -256,8 +259,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   onRequest(request: unknown, heldRequest: HeldRequest): void {
-    // A large request holds a permit, which the connection's other large requests wait for. A
-    // stream may never end, so release its permit now.
+    // A large request holds a permit, and the connection's other large requests wait until it is
+    // released. A streaming call may never end, so it releases the permit as soon as the request
+    // has been read.
     if (this.#route.method.kind !== "unary") heldRequest.permit?.release();
     if (this.#requests === null) {
       this.#permit = heldRequest.permit;

@@ -106,8 +106,8 @@ export class CallGate {
   }
 
   /**
-   * Rechecks a caller that appears to have no valid credentials (a `stranger`), after catching up
-   * with the leader. Resolves if the caller is a valid user that this node did not know yet.
+   * Rechecks a caller that appears to have no valid credentials, after catching up with the leader.
+   * Resolves if the caller is a valid user that this node did not know yet.
    * @throws EtcdError
    */
   async #confirmUser(call: GatedCall, caller: Caller): Promise<void> {

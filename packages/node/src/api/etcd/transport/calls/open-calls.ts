@@ -77,8 +77,8 @@ export class OpenCalls {
   }
 
   /**
-   * While the member is stuck (its store is not keeping up with the cluster), it ends and refuses
-   * the calls that would wait for that store.
+   * A member is stuck while its store is not keeping up with the cluster. During that time, calls
+   * that wait for the store to change are ended, and new ones are refused.
    */
   setStuck(isStuck: boolean): void {
     this.#isStuck = isStuck;

@@ -17,9 +17,9 @@ import type { Job } from "../job-scheduler.ts";
 export type { Framing };
 
 /**
- * A counter per user that grows as chunks of its large requests (uploads) arrive. A request that is
- * waiting for memory does not give up while its user's counter grows, because those uploads will
- * finish and free their memory.
+ * Large requests are called uploads. Each user has a counter that grows as chunks of that user's
+ * uploads arrive. A request that is waiting for memory keeps waiting while its user's counter
+ * grows, because those uploads will finish and free their memory.
  */
 const uploadProgress = new WeakMap<User, number>();
 
@@ -38,8 +38,8 @@ export interface RequestReceiver {
    */
   readonly requestMemoryUse: MemoryUse;
   /**
-   * `held` holds the request's share of the memory budget. The receiver releases it when it is done
-   * with the request.
+   * `held` includes the request's share of the memory budget. The receiver must release that share
+   * when it is done with the request.
    */
   onRequest(request: unknown, held: HeldRequest): void;
   onInputEnd(): void;

@@ -159,8 +159,9 @@ function replaceAuthority(block: Buffer): boolean {
 }
 
 /**
- * Fills the value with plain `x`s. Encoders use Huffman coding only if it does not lengthen a
- * value, so the new decoded value is at most as long as the old one.
+ * Fills the value with plain `x`s, and returns whether the old value began with `#`. Encoders use
+ * Huffman coding only if it does not lengthen a value, so the new decoded value is at most as long
+ * as the old one.
  */
 function overwrite(block: Buffer, lengthAt: number, value: Buffer): boolean {
   const lengthByte = block.readUInt8(lengthAt);

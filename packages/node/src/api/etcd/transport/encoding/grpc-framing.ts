@@ -13,8 +13,8 @@ const GZIP_RATIO_MAX = 1032;
 const INLINE_GZIP_MAX_BYTES = 128 * 1024;
 
 /**
- * The latest background decompression. Each waits for the one before, so that they do not fill the
- * thread pool, which writes to the Raft log also need.
+ * The latest background decompression. Decompressions run one at a time, so that they leave room in
+ * the thread pool for writes to the Raft log.
  */
 let inflating: Promise<unknown> = Promise.resolve();
 const ignore = (): void => undefined;
@@ -42,6 +42,10 @@ export class GrpcFraming implements Framing {
     this.#queue.push(chunk);
   }
 
+  /**
+   * Copies any input that still refers to a pushed chunk. Returns the number of bytes of memory in
+   * use.
+   */
   retain(): number {
     return this.#queue.retain() + (this.#body?.length ?? 0);
   }

@@ -17,7 +17,7 @@ const RANGES = {
   watchId: [-(2n ** 63n), 2n ** 64n - 1n],
 } as const;
 
-/** Indexed by the target of a compare. */
+/** The field that holds a `Compare` message's operand, indexed by the value of its `target` enum. */
 const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
 /**
  * If JSON sets several members of a protobuf `oneof`, the one that comes first in this list is

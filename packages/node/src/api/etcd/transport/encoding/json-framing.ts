@@ -21,6 +21,7 @@ const SPACE = 0x20;
  * objects, with or without whitespace between them.
  */
 export class JsonFraming implements Framing {
+  /** Set while the caller has not authenticated. A lower size limit then applies. */
   isAnonymous = false;
   readonly #type: Message<unknown>;
   readonly #declaredBytes: number;
@@ -51,6 +52,7 @@ export class JsonFraming implements Framing {
     this.#queue.push(chunk);
   }
 
+  /** Copies any input that still refers to a pushed chunk. Returns the bytes of memory held. */
   retain(): number {
     return this.#queue.retain();
   }

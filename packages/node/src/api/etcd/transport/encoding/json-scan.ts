@@ -48,7 +48,10 @@ export class JsonScan {
    */
   #nameStart = 0;
   #names: Set<string> | null = null;
-  /** The start and the end of each long number that is not a safe integer. */
+  /**
+   * The offsets at which `toText` inserts quotes: the start and the end of each long number that is
+   * not a safe integer.
+   */
   readonly #quotePositions: number[] = [];
   readonly #valuesMax: number;
 
